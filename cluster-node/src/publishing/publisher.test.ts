@@ -7,7 +7,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Publisher } from './publisher.ts';
 
 /** A publisher whose replica stores everything at once. `steps` has the bodies that reached the replica together. */
-function startPublisher(byIdempotencyKey = () => undefined, schemas = undefined) {
+function startPublisher(earlierPublish = () => undefined, schemas = undefined) {
   const steps: string[][] = [];
   let size = 0;
   const place = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
@@ -19,7 +19,7 @@ function startPublisher(byIdempotencyKey = () => undefined, schemas = undefined)
   };
   const publisher = new Publisher({
     origin: '0'.repeat(32),
-    views: { byIdempotencyKey },
+    views: { earlierPublish },
     maxBodyBytes: 10,
     schemas,
     after: () => () => {},

@@ -22,6 +22,11 @@ type SettledOutcome = Omit<Extract<WriteEffect, { type: 'settled' }>, 'type' | '
 
 export type KnownEntry = Pick<PublishResult, 'id' | 'origin' | 'seq' | 'hlc'>;
 
+interface PlacedMessage {
+  readonly id: string;
+  readonly entry: Pick<StoredEntry['entry'], 'origin' | 'seq' | 'hlc'>;
+}
+
 /** A message that is being written: one of the drafts of a publish. */
 interface PendingMessage {
   readonly written: Promise<SettledOutcome>;
@@ -311,13 +316,16 @@ export class Publisher {
     return outcomeOf(owned, acknowledged && held.acknowledged);
   }
 
-  /** The message that owns the author's idempotency key, as far as this node knows. Throws like `requireRepeatable`. */
+  /**
+   * The message that owns the author's idempotency key as far as this node knows, even if it was erased lately. Throws
+   * like `requireRepeatable`.
+   */
   #stored(author: string, idempotencyKey: string | undefined, terms: Terms, index: number): KnownEntry | undefined {
-    const stored =
-      idempotencyKey === undefined ? undefined : this.#parts.views.byIdempotencyKey(author, idempotencyKey);
-    if (stored === undefined) return undefined;
-    requireRepeatable(terms, stored.entry.topic, index);
-    return knownEntry(stored);
+    const earlier = idempotencyKey === undefined ? undefined : this.#parts.views.earlierPublish(author, idempotencyKey);
+    if (earlier === undefined) return undefined;
+    const entry = 'entry' in earlier ? earlier.entry : earlier;
+    requireRepeatable(terms, entry.topic, index);
+    return knownEntry({ id: earlier.id, entry });
   }
 
   /** Like `#stored`, for a message that is being written. */
@@ -384,7 +392,7 @@ function namingMessages(error: GrapevineError, refused: readonly number[], sourc
   return new GrapevineError(code, message, { retryAfterSeconds, extensions: { message: messages[0], messages } });
 }
 
-export function knownEntry({ id, entry: { origin, seq, hlc } }: StoredEntry): KnownEntry {
+export function knownEntry({ id, entry: { origin, seq, hlc } }: PlacedMessage): KnownEntry {
   return { id, origin, seq, hlc: hlcToHex(hlc) };
 }
 

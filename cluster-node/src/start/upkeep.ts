@@ -8,6 +8,7 @@ import { Archiver } from '../storage/archive/archiving/archiver.ts';
 import type { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
 import type { Members } from '../storage/lifecycle/members/members.ts';
 import type { Pruning } from '../storage/lifecycle/pruning/pruning.ts';
+import { forgettingSpentKeys } from '../storage/lifecycle/retention/ended-spent-keys.ts';
 import { Eraser } from '../storage/lifecycle/retention/eraser.ts';
 import { Packer } from '../storage/lifecycle/retention/packer.ts';
 import { Retention } from '../storage/lifecycle/retention/retention.ts';
@@ -57,6 +58,7 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
     versionEraser(node, store.erasedVersions),
     ...expiringMessages(startup, kept),
     ...expiringRecords(startup, kept),
+    forgettingSpentKeys(store.log, members.clock),
     ...archiving(startup, kept),
     pruningEntries(pruning),
     new Packer({ store: store.log, pack: store.pack }),

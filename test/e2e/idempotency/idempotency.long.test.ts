@@ -130,13 +130,15 @@ test('a key is known after its node was killed and after all were', async () => 
   assert.equal(await requireOne('restart'), id);
 });
 
-test("a key lasts as long as its message's body", async () => {
-  const [one, two] = nodes;
+test('a key outlasts a message that has expired, at every node', async () => {
+  const [one] = nodes;
   const first = await publish(one, 'gone', 'gone first', forgetful);
   await until('the body is erased everywhere', async () => {
     const answers = await Promise.all(nodes.map((node) => node.raw(`/v1/messages/${first.id}`)));
     return answers.every(({ status }) => status === 410);
   });
-  const second = await publish(two, 'gone', 'gone second', forgetful);
-  assert.deepEqual([second.duplicate, second.id === first.id], [false, false]);
+  for (const node of nodes) {
+    const second = await publish(node, 'gone', 'gone second', forgetful);
+    assert.deepEqual([second.duplicate, second.id], [true, first.id], node.name);
+  }
 });

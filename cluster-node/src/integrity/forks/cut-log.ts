@@ -9,6 +9,7 @@ import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';
 import type { Indexes } from '../../storage/store/indexes/indexes.ts';
+import { forgetSpentKeys } from '../../storage/store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
 import { replaceSegments } from '../../storage/store/replace-segments.ts';
@@ -48,6 +49,8 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
     bytes += segment.bytes.length;
   }
   cutTiles(batch, origin, end);
+  // These messages count as never stored, and may be published again.
+  forgetSpentKeys(batch, origin, end);
   rewindProgress(batch, origin, end);
   restoreHorizons(end);
   // Lookups ignore index records of removed entries. The flush makes a restart read the log from here on.

@@ -13,6 +13,7 @@ import { Batch } from '../../storage/store/batch.ts';
 import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import { encodeHeadRecord, readHead, readHeads } from '../../storage/store/head-record.ts';
 import { Indexes } from '../../storage/store/indexes/indexes.ts';
+import { spentKeysFrom, spentNotes } from '../../storage/store/indexes/spent-keys.ts';
 import { changesLength } from '../../storage/store/journal/changes.ts';
 import { positionChanges, readPosition } from '../../storage/store/journal/journal-position.ts';
 import type {
@@ -74,7 +75,7 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
     await copy(target, table, everything, (range) => source.range(table, range));
   }
   const records = [unsignedPlace.key, damageHistoryKey].map((key) => ({ from: key, to: successor(key) }));
-  for (const notes of [archiveNotes, pruningNotes, remainsNotes, ...records]) {
+  for (const notes of [archiveNotes, pruningNotes, remainsNotes, spentNotes, ...records]) {
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
@@ -160,7 +161,10 @@ class ViewsRebuild {
   }
 
   async run(): Promise<void> {
-    for (const { ordinal, head } of readHeads(this.#target)) await this.#rebuildOrigin(head.origin, ordinal);
+    for (const { ordinal, head } of readHeads(this.#target)) {
+      await this.#rebuildOrigin(head.origin, ordinal);
+      await this.#indexSpentKeys(head.origin, ordinal);
+    }
     if (this.#unread.size > 0) {
       await this.#keepPostings();
       if (hasLaterViews(this.#source)) await this.#keepStates();
@@ -181,6 +185,20 @@ class ViewsRebuild {
       if (step.findings.length > 0) await this.#write();
       if (step.sound === undefined) await this.#keepUnread({ origin, firstSeq: at, endSeq: scrub.next }, ordinal);
       else this.#project(step.sound, ordinal);
+      if (this.#waiting >= projectedEntries) await this.#write();
+    }
+  }
+
+  /** Their messages are erased, so only their notes have them. */
+  async #indexSpentKeys(origin: string, ordinal: number): Promise<void> {
+    for (let from = 0; ; ) {
+      const notes = spentKeysFrom(this.#target, origin, from).take(maxSegmentRecords).toArray();
+      const last = notes.at(-1);
+      if (last === undefined) return;
+      this.#indexes.reserve(this.#batch, notes.length);
+      for (const { keyHash, seq } of notes) this.#indexes.keys.add(keyHash, { ordinal, seq });
+      this.#waiting += notes.length;
+      from = last.seq + 1;
       if (this.#waiting >= projectedEntries) await this.#write();
     }
   }

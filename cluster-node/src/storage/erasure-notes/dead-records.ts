@@ -3,11 +3,12 @@
 import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
 import type { Gap } from '../../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
-import { type Indexes, indexNumbers, recentMessages } from '../store/indexes/indexes.ts';
+import { type Indexes, indexNumbers, keysIndex, recentMessages } from '../store/indexes/indexes.ts';
 import type { Place } from '../store/indexes/place-record.ts';
 import { readManifest } from '../store/indexes/run-manifest.ts';
 import { recordsPerChunk } from '../store/indexes/run-search.ts';
 import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/indexes/sorted-runs.ts';
+import { spentKeyAt } from '../store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { ordinalKey, tileKey } from '../store/keys.ts';
 import { gapAt } from '../store/stored-log.ts';
@@ -26,7 +27,10 @@ export function countDeadRecords(batch: Batch, entries: number): void {
 export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
   if (unfinished !== undefined) {
-    continueFullMerge(batch, unfinished, recentMessages, isUnprunedIn(batch));
+    const isUnpruned = isUnprunedIn(batch);
+    const isNeeded = (place: Place): boolean =>
+      isUnpruned(place) || (unfinished === keysIndex && isSpent(batch, place));
+    continueFullMerge(batch, unfinished, recentMessages, isNeeded);
     // The filters in memory follow the runs after each flush.
     if (!isInFullMerge(batch, unfinished)) indexes.flush(batch);
     return true;
@@ -36,6 +40,12 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   for (const index of indexNumbers) startFullMerge(batch, index);
   batch.delete('meta', deadKey);
   return true;
+}
+
+/** Pruning can come before the end of a spent idempotency key, whose note only the index finds. */
+function isSpent(reader: KeyValueReader, { ordinal, seq }: Place): boolean {
+  const origin = reader.get('origins', ordinalKey(ordinal))?.toHex();
+  return origin !== undefined && spentKeyAt(reader, origin, seq) !== undefined;
 }
 
 function isDue(reader: KeyValueReader): boolean {

@@ -18,6 +18,7 @@ export type MetaName =
   | `runs/${number | ''}` // store/indexes/run-manifest.ts
   | ('schema' | 'later views') // store/schema.ts
   | 'scrub' // integrity/damage/scrub-position.ts
+  | 'spent ' // store/indexes/spent-keys.ts
   | 'unsigned' // migrations/formats/unsigned-record.ts
   | 'unused'; // store/lmdb/lmdb-key-value.ts
 

@@ -5,15 +5,18 @@ import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor
 import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { erasuresTopic, isInternalTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import type { Segment } from '../../log/segment.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import { readHead } from '../store/head-record.ts';
-import type { Indexes } from '../store/indexes/indexes.ts';
+import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
+import type { SpentKey } from '../store/indexes/spent-keys.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, listedTopic, postingKey, seqKey, seqOfKey, successor, topicKey } from '../store/keys.ts';
 import { checkedIdAt } from '../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
+import { firstSpentKey, spentKeyOf } from './erasure/erased-publishes.ts';
 import { isBehindHorizon } from './erasure/horizons.ts';
 import { erasedBy, type RequestedErasures } from './erasure/requested-erasures.ts';
 import {
@@ -85,6 +88,7 @@ export class Views {
   readonly #erasures: RequestedErasures;
   readonly #closedLogs: ClosedLogs;
   readonly #heads: StoredHeads;
+  readonly #clock: Clock;
   readonly #topicListeners = new Set<(changed: readonly Topic[]) => void>();
 
   constructor(
@@ -94,6 +98,7 @@ export class Views {
     erasures: RequestedErasures,
     closedLogs: ClosedLogs,
     heads: StoredHeads,
+    clock: Clock,
   ) {
     this.#reader = reader;
     this.#indexes = indexes;
@@ -101,6 +106,7 @@ export class Views {
     this.#erasures = erasures;
     this.#closedLogs = closedLogs;
     this.#heads = heads;
+    this.#clock = clock;
   }
 
   /** Number of flushed entries per origin. Like all vectors here, it names closed logs together: see `ClosedLogs`. */
@@ -297,6 +303,23 @@ export class Views {
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     if (owner === undefined) return undefined;
     return this.readable(owner.entry.origin, owner.segment.firstSeq, owner.entry.seq);
+  }
+
+  /**
+   * What a publish with this author and idempotency key would repeat: the message that owns the key, or else the note
+   * of one that is erased. Undefined if the key is free. Throws `DataDamage`.
+   */
+  earlierPublish(author: string, key: string): StoredEntry | SpentKey | undefined {
+    const keyHash = hashOfKey(author, key);
+    const places = this.#indexes.keys.find(this.#reader, keyHash);
+    if (places.length === 0) return undefined;
+    const nowMs = this.#clock.wallMs();
+    const owner = ownerOf(this.#reader, this.#indexes, author, key);
+    const stored = owner && this.#storedAt(owner.entry);
+    if (stored !== undefined && !this.#erasures.has(stored.id))
+      return this.entry(stored.entry.origin, stored.entry.seq);
+    // A message that waits for its erasure has no note yet.
+    return (stored && spentKeyOf(stored, nowMs)) ?? firstSpentKey(this.#reader, places, keyHash, nowMs);
   }
 
   /**

@@ -12,6 +12,14 @@ interface StoredMessage {
   readonly entry: LocalEntry;
 }
 
+/** What a node still knows of a message that was erased within minutes after its publish. */
+export interface ErasedMessage {
+  readonly id: string;
+  readonly entry: Pick<LocalEntry, 'origin' | 'seq' | 'hlc' | 'topic'>;
+  readonly version: number;
+  hadKey(key: string): boolean;
+}
+
 /** A request to store a message only if the newest message of its key is still `newest`. */
 export interface ConditionalPublish {
   readonly ticket: number;
@@ -28,7 +36,7 @@ export interface ConditionalPublish {
 
 /** How a conditional publish has ended. */
 export type Verdict =
-  | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage }
+  | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage | ErasedMessage }
   /**
    * - `changed`: the condition is false.
    * - `changed-before`: it was false for another attempt of the same call.
@@ -36,7 +44,7 @@ export type Verdict =
    * - `reused`: the idempotency key belongs to a message with another topic or key.
    * - `unacceptable`: the request has no draft.
    * - `ahead`: the newest message has a time in the future, so a new one would not replace it.
-   * - `unreadable`: a message on which the verdict depends is damaged, or has just been erased.
+   * - `unreadable`: a message on which the verdict depends is damaged, or is not known any more.
    */
   | {
       readonly kind:
@@ -58,8 +66,8 @@ export interface Decided {
 export interface KeyReader {
   /** The newest message of a key, even if it deletes the key. */
   newest(topic: string, key: string): StoredMessage | undefined | 'damaged';
-  /** The message that owns an idempotency key. */
-  first(author: string, idempotencyKey: string): StoredMessage | undefined | 'damaged';
+  /** The message that owns an idempotency key, or did so until its erasure. */
+  first(author: string, idempotencyKey: string): StoredMessage | ErasedMessage | undefined | 'damaged';
 }
 
 /** What one round does with the waiting requests. */
@@ -118,8 +126,8 @@ export function verdictOfWinner(winner: ConditionalPublish, keys: KeyReader): De
   return { ticket, verdict: isFor(winner, message) ? { kind: 'stored', message } : { kind: 'reused' } };
 }
 
-function isFor({ group, key }: ConditionalPublish, { entry }: StoredMessage): boolean {
-  return entry.topic === group && entry.key === key;
+function isFor({ group, key }: ConditionalPublish, message: StoredMessage | ErasedMessage): boolean {
+  return message.entry.topic === group && ('hadKey' in message ? message.hadKey(key) : message.entry.key === key);
 }
 
 function callOf({ author, idempotencyKey, group, key, newest }: ConditionalPublish): RefusedCall {
@@ -132,7 +140,7 @@ function judge(
   refusals: Refusals,
   wallMs: number,
 ): Verdict | { readonly message: EntryDraft; readonly floor: bigint } {
-  // First, because the message of an earlier attempt has made the condition false.
+  // First, because the message of an earlier attempt has made the condition false, or would be stored twice.
   const first = keys.first(request.author, request.idempotencyKey);
   if (first === 'damaged') return { kind: 'unreadable' };
   if (first !== undefined && !isFor(request, first)) return { kind: 'reused' };

@@ -1,11 +1,12 @@
 import { type DataDamage, orDamaged } from '../../../storage/store/damage.ts';
+import { hadKey } from '../../../storage/views/erasure/erased-publishes.ts';
 import { keyOfTopic } from '../../../storage/views/state-records.ts';
 import type { Views } from '../../../storage/views/views.ts';
 import type { KeyReader } from '../../core/plans/conditions.ts';
 
 /** Reads what conditional publishes depend on from the views. */
 export function storedKeys(
-  views: Pick<Views, 'earlierOfKey' | 'byIdempotencyKey'>,
+  views: Pick<Views, 'earlierOfKey' | 'earlierPublish'>,
   onDamage: (damage: DataDamage) => void,
 ): KeyReader {
   return {
@@ -14,6 +15,11 @@ export function storedKeys(
         const [newest] = views.earlierOfKey(keyOfTopic(topic, key));
         return newest;
       }, onDamage),
-    first: (author, idempotencyKey) => orDamaged(() => views.byIdempotencyKey(author, idempotencyKey), onDamage),
+    first(author, idempotencyKey) {
+      const earlier = orDamaged(() => views.earlierPublish(author, idempotencyKey), onDamage);
+      if (typeof earlier !== 'object' || 'entry' in earlier) return earlier;
+      const { id, version } = earlier;
+      return { id, entry: earlier, version, hadKey: (key) => hadKey(earlier, idempotencyKey, key) };
+    },
   };
 }

@@ -87,13 +87,18 @@ export class ConditionalPublisher {
 
   #responseOf(verdict: Verdict, request: ConditionalPublication): PublishIfResponse {
     if (!('message' in verdict)) throw this.#errorOf(verdict.kind, request);
-    const { origin, seq, contentType, headers } = verdict.message.entry;
+    const { message } = verdict;
+    const { origin, seq } = message.entry;
+    const [version, type] =
+      'hadKey' in message
+        ? [message.version, {}]
+        : [versionOf(message.entry.headers), { contentType: message.entry.contentType }];
     const duplicate = verdict.kind === 'repeated';
     const heldBy = majorityOf(this.#parts.voters);
     return {
       // After a change of the owner, an earlier copy can still arrive.
-      result: { ...knownEntry(verdict.message), duplicate, heldBy, idMayChange: duplicate, contentType },
-      version: versionOf(headers),
+      result: { ...knownEntry(message), duplicate, heldBy, idMayChange: duplicate, ...type },
+      version,
       token: encodeToken(new Map([[origin, seq + 1]])),
     };
   }

@@ -43,6 +43,6 @@ function isStillStored(plan: StoredPlan, keys: KeyReader): boolean {
   const latest = ceilingOf({ ...plan, validMs: usualValidMs });
   return plan.messages.every(({ author, idempotencyKey = '' }) => {
     const stored = keys.first(author, idempotencyKey);
-    return typeof stored === 'object' && stored.entry.hlc <= latest;
+    return typeof stored === 'object' && !('hadKey' in stored) && stored.entry.hlc <= latest;
   });
 }

@@ -56,6 +56,7 @@ function erase(store, segments) {
         hash,
         segment,
         segment.records.map((_, i) => segment.firstSeq + i),
+        Date.now(),
       );
     }
   });

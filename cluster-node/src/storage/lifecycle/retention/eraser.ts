@@ -15,6 +15,7 @@ import type { DueErasure, RequestedErasures } from '../../views/erasure/requeste
 import { locate } from '../../views/reading/locate.ts';
 import { resultPlaces } from '../../views/records/job-results.ts';
 import { Slice } from './slice.ts';
+import { noWork } from './unfinished-work.ts';
 
 /** Time between two passes, in milliseconds. A pass wipes the files, and repeats a transaction that has failed. */
 const passEveryMs = 500;
@@ -107,7 +108,7 @@ export class Eraser implements Task {
     if (messages.length === 0) return false;
     this.#failed = messages;
     const { erased, damage } = await store.maintain((batch, indexes) => {
-      const slice = new Slice(batch, indexes, hash);
+      const slice = new Slice(batch, indexes, hash, noWork, this.#parts.clock.wallMs());
       eraseMessages(slice, batch, indexes, messages);
       return slice;
     });

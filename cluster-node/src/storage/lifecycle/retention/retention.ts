@@ -121,10 +121,10 @@ export class Retention implements Task {
     const { rules, hash, work } = this.#parts;
     resumeProgress(batch, rules.digest(), nowMs);
     // Each kind of work has its own slice, so that a backlog of one kind does not delay the others.
-    const byAge = new Slice(batch, indexes, hash, work);
-    const postponed = new Slice(batch, indexes, hash, work);
-    const bySize = new Slice(batch, indexes, hash, work);
-    const byKey = new Slice(batch, indexes, hash, work);
+    const byAge = new Slice(batch, indexes, hash, work, nowMs);
+    const postponed = new Slice(batch, indexes, hash, work, nowMs);
+    const bySize = new Slice(batch, indexes, hash, work, nowMs);
+    const byKey = new Slice(batch, indexes, hash, work, nowMs);
     const expiry = { rules, nowMs };
     const more = eraseByAge(byAge, expiry);
     const lastPostponed = erasePostponed(postponed, expiry, this.#lastPostponed);

@@ -6,8 +6,8 @@ import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
 /**
  * Age in seconds up to which messages are kept although a newer one has their key, if the rule has no `maxAgeSeconds`.
- * Retries of a publish come within this time. They must find the message, or they would publish the old value again as
- * the newest one.
+ * Within this time, all nodes that run get the message. Only a node that has had it keeps its idempotency key spent;
+ * at another one, a retry would publish the old value again as the newest one.
  */
 const replacedAfterSeconds = 60;
 

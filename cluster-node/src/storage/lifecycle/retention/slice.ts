@@ -35,17 +35,20 @@ export class Slice {
   /** Messages that would be erased if no work queue needed them. */
   readonly unfinished: UnfinishedMessage[] = [];
   readonly #work: UnfinishedWork;
+  readonly #nowMs: number;
   #bytes = 0;
   #hasQuarantine: boolean | undefined;
   #hasDuplicates: boolean | undefined;
   /** The segment that `entryAt` has read last. Neighbouring records mostly name entries of the same segment. */
   #segment: Segment | undefined;
 
-  constructor(batch: Batch, indexes: Indexes, hash: TreeHash, work: UnfinishedWork = noWork) {
+  /** `nowMs` is as for `eraseEntries`. */
+  constructor(batch: Batch, indexes: Indexes, hash: TreeHash, work: UnfinishedWork = noWork, nowMs = 0) {
     this.batch = batch;
     this.#indexes = indexes;
     this.#hash = hash;
     this.#work = work;
+    this.#nowMs = nowMs;
   }
 
   /** Whether a work queue still has to process a message. */
@@ -127,7 +130,7 @@ export class Slice {
     this.#segment = undefined;
     // Use a separate batch, because partial changes to a damaged segment must not be written.
     const own = new Batch(this.batch);
-    this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs));
+    this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs, this.#nowMs));
     for (const change of own.changes()) this.batch.add(change);
   }
 

@@ -11,6 +11,7 @@ import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.
 import { maxOrigins, Ordinals } from './ordinals.ts';
 import { PlaceIndex } from './place-index.ts';
 import { isManifestKey } from './run-manifest.ts';
+import { spentKeysFrom } from './spent-keys.ts';
 
 /**
  * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes,
@@ -21,12 +22,13 @@ export const recentMessages = 4096;
 const checkpointKey = metaKey('checkpoint');
 
 /** The numbers of the two indexes in the table `runs`. */
-export const indexNumbers = [0, 1];
+export const [idsIndex, keysIndex] = [0, 1];
+export const indexNumbers = [idsIndex, keysIndex];
 
 /** The two indexes from hashes to places: by message id, and by author and idempotency key. */
 export class Indexes {
-  readonly ids = new PlaceIndex(0, recentMessages, { mostlyNew: false });
-  readonly keys = new PlaceIndex(1, recentMessages, { mostlyNew: true });
+  readonly ids = new PlaceIndex(idsIndex, recentMessages, { mostlyNew: false });
+  readonly keys = new PlaceIndex(keysIndex, recentMessages, { mostlyNew: true });
   /** A place in the indexes names its origin by one of these numbers. */
   readonly ordinals = new Ordinals();
   #recent = 0;
@@ -92,17 +94,26 @@ export class Indexes {
         this.ids.add(id, { ordinal, seq });
         ids += 1;
       }
-      for (const [key, bytes] of reader.range('segments', seqsFrom(head.origin, indexed))) {
-        for (const entry of readableEntries(head.origin, seqOfKey(key), bytes)) {
-          if (entry.idempotencyKey === undefined) continue;
-          this.keys.add(hashOfKey(entry.author, entry.idempotencyKey), { ordinal, seq: entry.seq });
-          keys += 1;
-        }
+      for (const [seq, hash] of keyHashesFrom(reader, head.origin, indexed)) {
+        if (seq >= head.size) continue;
+        this.keys.add(hash, { ordinal, seq });
+        keys += 1;
       }
     }
     // A damaged tree can lack the ids of entries with keys.
     this.#recent = Math.max(ids, keys);
   }
+}
+
+/** The hashes of the idempotency keys in a log from entry `fromSeq` on, by seq. They include those that are spent. */
+function keyHashesFrom(reader: KeyValueReader, origin: string, fromSeq: number): Map<number, Uint8Array> {
+  const hashes = new Map(spentKeysFrom(reader, origin, fromSeq).map(({ seq, keyHash }) => [seq, keyHash]));
+  for (const [key, bytes] of reader.range('segments', seqsFrom(origin, fromSeq))) {
+    for (const { seq, author, idempotencyKey } of readableEntries(origin, seqOfKey(key), bytes)) {
+      if (idempotencyKey !== undefined) hashes.set(seq, hashOfKey(author, idempotencyKey));
+    }
+  }
+  return hashes;
 }
 
 /**

@@ -12,6 +12,7 @@ import { withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { damaged, leafMismatch, unlessDamaged } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
+import { writeSpentKey } from '../../store/indexes/spent-keys.ts';
 import {
   everything,
   listedTopic,
@@ -26,6 +27,7 @@ import { postedBytes, postedRecords } from '../postings.ts';
 import { settleKey } from '../projection.ts';
 import { Posting, postingOf, postingPlaceOf, removeFromPosting } from '../topic-postings.ts';
 import { forgetInState, removeFromState } from '../topic-state.ts';
+import { spentKeyOf } from './erased-publishes.ts';
 import { noteExpired, noteUnseen } from './horizons.ts';
 
 export interface ErasedEntry {
@@ -35,10 +37,12 @@ export interface ErasedEntry {
 }
 
 /**
- * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. An
- * idempotency key is valid as long as the body of its message. After that, the next message with the key, which was
- * hidden so far, is shown instead. Throws `DataDamage` if an entry does not match the tree or the views; `batch` must
- * then be discarded.
+ * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. The
+ * next message with the same idempotency key, which was hidden so far, is shown instead. Throws `DataDamage` if an
+ * entry does not match the tree or the views; `batch` must then be discarded.
+ *
+ * Their idempotency keys are noted as spent. A wall-clock time `nowMs` that is not ahead of most members saves the
+ * notes that would have ended already.
  */
 export function eraseEntries(
   batch: Batch,
@@ -46,6 +50,7 @@ export function eraseEntries(
   hash: TreeHash,
   segment: Segment,
   seqs: readonly number[],
+  nowMs = 0,
 ): ErasedEntry[] {
   const { origin, firstSeq } = segment;
   const tree = treeOf(batch, origin);
@@ -68,6 +73,8 @@ export function eraseEntries(
     if (hasUsersText || isPruning(batch)) noteArchived(batch, segment);
     const bytes = entryLength(segment, seq);
     erased.push({ topic, bytes });
+    const spent = spentKeyOf({ id: toHex(leafHash), entry }, nowMs);
+    if (spent !== undefined) writeSpentKey(batch, spent);
     const key = seqKey(origin, seq);
     if (batch.get('hidden', key) !== undefined) {
       batch.delete('hidden', key);
