@@ -4,6 +4,7 @@ import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import type { Activity } from './callers/activity.ts';
 import { allCallers } from './callers/all-callers.ts';
 import { causeFaults, expectOwners } from './faults/cause-faults.ts';
+import { LateAttempts } from './faults/late-attempts.ts';
 import { followAdvice } from './faults/operator.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { Ledger } from './model/ledger.ts';
@@ -23,8 +24,9 @@ export async function runSeed(seed: number, plan = drawPlan(seed)): Promise<Stor
   const onCrash = (error: unknown): void => story.crashed('some process', error);
   process.on('unhandledRejection', onCrash).on('uncaughtException', onCrash);
   timeBreakersBy(new SimProcess({ name: 'breakers', clockAheadMs: 0 }, time), { mock });
+  const late = new LateAttempts(world, seed, mock);
   story.note('fault', `seed ${seed}: ${JSON.stringify(plan)}, a BFF runs on ${world.suspect.name}`);
-  await time.until(Promise.race([play(world, plan), untilBroken(world)])).catch(onCrash);
+  await time.until(Promise.race([play(world, plan, late), untilBroken(world)])).catch(onCrash);
   mock.restoreAll();
   process.off('unhandledRejection', onCrash).off('uncaughtException', onCrash);
   return story;
@@ -34,7 +36,7 @@ async function untilBroken({ story, time }: World): Promise<void> {
   while (story.broken.length === 0) await time.sleep(1_000);
 }
 
-async function play(world: World, plan: Plan): Promise<void> {
+async function play(world: World, plan: Plan, late: LateAttempts): Promise<void> {
   const { story, time } = world;
   for (const node of world.nodes) node.start();
   if (!(await comesToRest(world, []))) return;
@@ -51,6 +53,7 @@ async function play(world: World, plan: Plan): Promise<void> {
     `everything works within ${healingMs / 1_000} s after the faults`,
     'a caller still waits',
   );
+  await late.end();
   if (!(await comesToRest(world, activities))) return;
   for (const topic of ledger.topics) await checkTopic(world, ledger, topic);
   await checkUnread(world);

@@ -47,6 +47,7 @@ export function configOf(name: string, setting: Setting): Config {
     { topics: 'short/*', maxAgeSeconds },
     { topics: 'sized/*', maxBytes: 2 * 1024 * 1024 },
     { topics: 'state/*', keep: 'newest-per-key', maxAgeSeconds },
+    { topics: 'locks/*', keep: 'newest-per-key', maxAgeSeconds },
     { topics: 'keys/*', keep: 'newest-per-key', maxAgeSeconds: 10 * maxAgeSeconds },
   ];
   return configSchema.parse({
