@@ -1,5 +1,6 @@
-import type { RequestListener, Server } from 'node:http';
+import type { Server } from 'node:http';
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
+import { AbandonedWrites } from '@grapevine/bff-core/http/abandoned-writes.ts';
 import { gatewayEndpoints } from '@grapevine/bff-core/http/gateway-endpoints.ts';
 import type { Presence } from '@grapevine/bff-core/presence/presence.ts';
 import type { Quotas } from '@grapevine/bff-core/quotas/quotas.ts';
@@ -107,17 +108,18 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
   });
   const trace = traceRequests(ports.tracing);
   const internal = new Map([...bffProbes(ports), ...gatewayEndpoints(ports)]);
-  const app: RequestListener = (request, response) => {
+  const abandoned = new AbandonedWrites();
+  const app = abandoned.dropBefore((request, response) => {
     const serve = internal.get(request.url ?? '');
     if (serve === undefined) trace(request, response, () => serveCall(request, response));
     else serve(request, response).catch((error: unknown) => sendProblem(request, response, error));
-  };
+  });
   // A stream of messages may take any time to arrive.
   const httpLimits = {
     keepAliveTimeout: keepAliveTimeoutMs,
     requestTimeout: 0,
     maxHeaderSize: maxForwardedHeaderBytes,
   };
-  const server = createInternalServer(httpLimits, app, ports.tls, offeredProtocols);
+  const server = abandoned.watch(createInternalServer(httpLimits, app, ports.tls, offeredProtocols));
   return { server, drain: serveHttp2(server, app) };
 }

@@ -17,6 +17,7 @@ import { ipAccess } from './limit/steps/ip-access.ts';
 import { chargeRefusals, limitAddress, limitPrincipal, limitRoute } from './limit/steps/rate-limit.ts';
 import { shedLoad } from './limit/steps/shed-load.ts';
 import { createEdgeApp, type EdgeApp } from './listen/edge-app.ts';
+import { dropAbandonedWrites } from './listen/steps/abandoned-writes.ts';
 import { cors } from './listen/steps/cors.ts';
 import { matchRoute } from './listen/steps/match-route.ts';
 import { requestId } from './listen/steps/request-id.ts';
@@ -62,9 +63,10 @@ interface PipelineParts {
 export function pipeline(
   config: GatewayConfig,
   { clock, random, logger, tracing, edgeKeys }: GatewayDependencies,
-  { pipelining, drain, requestMetrics, limited, waitingSockets, currentApp, currentCache, quotas, load }: SharedParts,
+  shared: SharedParts,
   { routes, cells, identify, limit, cache, upstreams, forwarder, readiness }: PipelineParts,
 ): EdgeApp {
+  const { pipelining, drain, requestMetrics, limited, waitingSockets, currentApp, currentCache, quotas, load } = shared;
   const onError = problemSender(logger);
   const trace = traceRequest(tracing);
   const log = accessLog(logger, requestMetrics, clock);
@@ -100,6 +102,7 @@ export function pipeline(
     securityHeaders(config.tls?.hstsSeconds ?? 0),
     ipAccess(config.ipAccess),
     wellFormed(),
+    dropAbandonedWrites(shared.freezes),
     identityKeys(edgeKeys, upstreams.ownServices),
     cors(config.cors, routes, ({ url }) => gate !== undefined && endpoints.has(pathOf(url))),
     serveSignIn(identify.signIn, logger),

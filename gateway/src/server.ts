@@ -57,7 +57,9 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   const instancesOf = (name: string): readonly UpstreamInstance[] => current.parts.upstreams.instancesOf(name);
   const currentCache = (): ResponseCache => current.parts.cache;
   const shared = createSharedParts(dependencies, certificates.upstreams, app, instancesOf, currentCache);
-  const { pipelining, drain, fleet, revocations, warnClosed, load } = shared;
+  const { pipelining, drain, fleet, revocations, warnClosed, load, freezes } = shared;
+  freezes.start();
+  opened.defer(() => freezes.stop());
   opened.defer(() => load.stop());
   opened.defer(() => fleet.close());
   let current = await openGeneration(config, dependencies, shared);

@@ -1,4 +1,5 @@
 import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
+import { FreezeWatch } from '@grapevine/shared/http/freeze-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import { RefCountedMap } from './collections/ref-counted.ts';
@@ -54,6 +55,7 @@ export function createSharedParts(
     warnClosed,
     pipelining: new Pipelining(warnClosed),
     drain: new Drain(),
+    freezes: new FreezeWatch(),
     waitingSockets: new WaitingSockets(),
     currentApp,
     currentCache,

@@ -7,6 +7,7 @@ import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { Request, Response, Router } from 'express';
 import type { Logger } from 'pino';
+import { AbandonedWrites } from './abandoned-writes.ts';
 
 /** A request with the members that a router of Express adds. */
 export interface BffRequest extends IncomingMessage, Pick<Request, 'originalUrl' | 'baseUrl' | 'params'> {
@@ -37,7 +38,8 @@ export function createBffServer(router: Router, logger: Logger, tls: MutualTls |
       logFailure(logger, request, error);
       sendProblem(request, response, error);
     });
-  return createInternalServer(limits, serve, tls);
+  const abandoned = new AbandonedWrites();
+  return abandoned.watch(createInternalServer(limits, abandoned.dropBefore(serve), tls));
 }
 
 export function unknownPath({ url = '' }: Pick<IncomingMessage, 'url'>, hint = ''): GrapevineError {

@@ -1,0 +1,32 @@
+import { setTimeout as wait } from 'node:timers/promises';
+import { type FreezeWatch, readCloses } from '@grapevine/shared/http/freeze-watch.ts';
+import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
+
+/** Time in which the host of a client that has gone rejects what it is sent, in milliseconds: a long round trip. */
+const resetMs = 500;
+
+/**
+ * Drops the writes whose callers have gone while the gateway was frozen. They may have succeeded at another gateway,
+ * and written newer values since.
+ */
+export function dropAbandonedWrites(freezes: FreezeWatch): Step {
+  return (request, response, next) => {
+    if (!freezes.mayBeAbandoned(request)) return next();
+    return isStillThere(request, response).then((isThere) => (isThere ? next() : undefined));
+  };
+}
+
+async function isStillThere({ context, socket, httpVersion }: EdgeRequest, response: EdgeResponse): Promise<boolean> {
+  const isOpen = (): boolean => !context.finished && !response.closed && !socket.destroyed;
+  await readCloses();
+  // HTTP/2 has no half-close, and HTTP/1.0 no interim responses (RFC 9110 section 15.2).
+  if (httpVersion !== '1.1' || !socket.readableEnded) return isOpen();
+  // A client that has closed only its side looks the same as one that has gone. The host of that one resets the
+  // connection at the first interim response, and so the second one fails.
+  for (const pause of [() => wait(resetMs), readCloses]) {
+    if (!isOpen()) return false;
+    response.writeInformation(100, []);
+    await pause();
+  }
+  return isOpen();
+}
