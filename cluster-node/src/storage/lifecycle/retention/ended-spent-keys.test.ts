@@ -31,7 +31,9 @@ async function openNode() {
   };
   const erase = ({ segment }) => {
     const seqs = segment.records.map((_, i) => segment.firstSeq + i);
-    return log.maintain((batch, indexes) => new Slice(batch, indexes, hash, noWork, clock.wallMs()).erase(segment, seqs));
+    return log.maintain((batch, indexes) =>
+      new Slice(batch, indexes, hash, noWork, clock.wallMs()).erase(segment, seqs),
+    );
   };
   const notes = () => [...disk.range('meta', spentNotes)];
   return { disk, clock, log, own, add, erase, notes };
