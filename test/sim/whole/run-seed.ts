@@ -27,7 +27,8 @@ export async function runSeed(seed: number, plan = drawPlan(seed)): Promise<Stor
   const late = new LateAttempts(world, seed, mock);
   story.note('fault', `seed ${seed}: ${JSON.stringify(plan)}, a BFF runs on ${world.suspect.name}`);
   await time.until(Promise.race([play(world, plan, late), untilBroken(world)])).catch(onCrash);
-  mock.restoreAll();
+  // Unlike `restoreAll`, this also frees the recorded calls, and with them the whole run.
+  mock.reset();
   process.off('unhandledRejection', onCrash).off('uncaughtException', onCrash);
   return story;
 }
