@@ -277,14 +277,23 @@ test('where nothing is protected, a destination can have any form', () => {
   expectOutcomes([open('/**', { methods: dav })], [['COPY /db/old', 'open', { destination: 'new?rev=1-a' }]]);
 });
 
-test('a broader route does not guard what lies below the path of a narrower one', () => {
+test('a route for WebDAV that opens a name does not open a protected folder with that name', () => {
   expectOutcomes(
-    [open('/dav/{file}', { methods: dav }), block('/**')],
+    [open('/pub/**', { methods: dav }), open('/{file}', { methods: dav }), needs('admin', '/**')],
     [
-      ['DELETE /dav/a', 'open'],
-      ['MOVE /dav/a', 'open', { destination: '/dav/b' }],
+      ['/secret', 'open'],
+      ['COPY /pub/a', 'open', { destination: '/pub/b' }],
+      ['COPY /secret', 'admin', { destination: '/pub/b' }],
+      ['DELETE /secret', 'admin'],
     ],
   );
+});
+
+test('DELETE reaches below its path only where WebDAV is served', () => {
+  const orders = needs('orders', '/users/{id}/orders');
+  expectOutcomes([open('/dav/**', { methods: dav }), orders, open('/**')], [['DELETE /users/1', 'open']]);
+  expectOutcomes([orders, open('/users/**'), open('/**', { methods: dav })], [['DELETE /users/1', 'orders']]);
+  expectOutcomes([open('/items/{id}'), needs('files', '/**', { methods: dav })], [['DELETE /items/1', 'open']]);
 });
 
 test('DELETE reaches nothing below its path on a server without WebDAV', () => {
@@ -356,4 +365,12 @@ test('an own service with the name of a BFF may read a parameter as a path', () 
   ];
   const { gateway } = loadConfig({ text: JSON.stringify({ gateway: { routes } }), environment: {} });
   assert.equal(outcomeOf(new RouteTable(gateway, { development: false }), '/web/users/a%2Forders'), 'orders');
+});
+
+test('a block among the extra routes closes no built-in API', () => {
+  const extraRoutes = [{ name: 'none', ...block('/{tenant}/graphql') }];
+  const { gateway } = loadConfig({ text: JSON.stringify({ gateway: { extraRoutes } }), environment: {} });
+  const table = new RouteTable(gateway, { development: false });
+  assert.equal(table.find({ url: '/web/graphql', method: 'POST', headers: {} }).route.name, 'web');
+  assert.equal(outcomeOf(table, 'POST /shop/graphql'), 'blocked');
 });

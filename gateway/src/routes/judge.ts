@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { refuses } from '@grapevine/shared/config/gateway/all-routes.ts';
+import { type RouteLists, refuses } from '@grapevine/shared/config/gateway/all-routes.ts';
 import type { UpstreamLists } from '@grapevine/shared/config/gateway/all-upstreams.ts';
-import { leadsToBffApi } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { entriesOf } from '@grapevine/shared/config/gateway/reach/entries.ts';
 import {
   type CoveredPath,
+  coverAmong,
   coverBelow,
   coverOf,
   type Entry,
@@ -16,6 +16,7 @@ import {
   fold,
   type PathPattern,
   parsePattern,
+  withAllBelow,
 } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import { type Reach, siteOf } from '@grapevine/shared/config/gateway/reach/reach.ts';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
@@ -24,14 +25,7 @@ import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
 import { type PathReader, type Reading, readingsOf } from './readings.ts';
 import type { Route } from './route.ts';
 import { type Check, ownVerdict, Verdict } from './verdict.ts';
-import {
-  type Destination,
-  destinationMethods,
-  destinationOf,
-  methodsOnTarget,
-  reachesBelow,
-  webDavMethods,
-} from './web-dav.ts';
+import { type Destination, destinationMethods, destinationOf, methodsOnTarget, reachesBelow } from './web-dav.ts';
 
 /** A way to read a path, with the routes that may guard it. */
 export type CoveredReading = CoveredPath & Reading;
@@ -45,16 +39,15 @@ interface JudgedRequest {
 }
 
 /** Returns a judge for each route that has an upstream. */
-export function judgesOf(routes: readonly Route[], upstreams: UpstreamLists): ReadonlyMap<Route, Judge> {
+export function judgesOf(routes: readonly Route[], gateway: RouteLists & UpstreamLists): ReadonlyMap<Route, Judge> {
   const byConfig = new Map(routes.map((route) => [route.config, route]));
   // biome-ignore lint/style/noNonNullAssertion: all reaches are made from these routes.
   const routeOf = (config: GatewayRouteConfig): Route => byConfig.get(config)!;
-  const isBffApi = leadsToBffApi(upstreams);
   return new Map(
-    entriesOf([...byConfig.keys()]).map((entry) => {
+    entriesOf([...byConfig.keys()], gateway).map((entry) => {
       const { route } = entry.reach;
       // For a BFF, a topic such as `a/presence` is a name, and no other path.
-      const reader = route.rawPaths ? 'raw' : isBffApi(entry.reach) ? 'exact' : 'unknown';
+      const reader = route.rawPaths ? 'raw' : entry.isBffApi ? 'exact' : 'unknown';
       return [routeOf(route), new Judge(entry, reader, routeOf)];
     }),
   );
@@ -66,16 +59,15 @@ export class Judge {
   readonly #entry: Entry;
   readonly #reader: PathReader;
   readonly #routeOf: (config: GatewayRouteConfig) => Route;
-  readonly #hasWebDav: boolean;
+  /** The routes for WebDAV on its upstream. */
+  readonly #webDav: readonly Reach[];
 
   constructor(entry: Entry, reader: PathReader, routeOf: (config: GatewayRouteConfig) => Route) {
     this.#route = routeOf(entry.reach.route);
     this.#entry = entry;
     this.#reader = reader;
     this.#routeOf = routeOf;
-    const isWebDav = ({ route, methods }: Reach): boolean =>
-      !refuses(route) && webDavMethods.some((method) => methods.has(method));
-    this.#hasWebDav = entry.all.some((other) => isWebDav(other) && entry.reach.meets(other));
+    this.#webDav = entry.all.filter(({ isWebDav }) => isWebDav);
   }
 
   /** Returns what the upstream may make of a client's path. That holds for every request with this path. */
@@ -89,7 +81,7 @@ export class Judge {
 
   /** `readings` is what `read` has returned for the request. Throws `BAD_REQUEST` if it leads where no route does. */
   verdictOn({ method, headers }: JudgedRequest, readings: readonly CoveredReading[]): Verdict {
-    const isDeep = reachesBelow(method, headers, this.#hasWebDav);
+    const isDeep = reachesBelow(method, headers, () => this.#touchesWebDav(readings));
     const applies: Applies = (reach) => this.#applies(reach, headers, headers.host);
     const isUndisputed = ({ covering, hasClimbed }: CoveredReading): boolean => !hasClimbed && !covering.some(applies);
     if (!isDeep && readings.every(isUndisputed)) return ownVerdict(this.#route, method);
@@ -104,6 +96,10 @@ export class Judge {
 
     const block = checks.find(({ route }) => refuses(route.config));
     return block === undefined ? new Verdict(this.#route, checks) : ownVerdict(block.route, method);
+  }
+
+  #touchesWebDav(readings: readonly CoveredPath[]): boolean {
+    return readings.some(({ path }) => coverAmong(this.#webDav, withAllBelow(path)).covering.length > 0);
   }
 
   /** Whether the conditions of a reach hold for a request with these headers, which names a resource of `host`. */

@@ -3,8 +3,6 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isValidHost } from '@grapevine/shared/http/host-name.ts';
 
-export const webDavMethods = ['PROPFIND', 'PROPPATCH', 'MKCOL', 'COPY', 'MOVE', 'LOCK', 'UNLOCK'];
-
 /** What COPY and MOVE do to their source. */
 const sourceMethods = new Map([
   ['COPY', ['COPY', 'GET']],
@@ -30,12 +28,12 @@ export function methodsOnTarget(method: string): readonly string[] {
 }
 
 /**
- * Whether a request also touches everything below its target. DELETE does so only on a server for WebDAV. Without
+ * Whether a request also touches everything below its target. DELETE does so only where WebDAV is served. Without
  * `Depth`, PROPFIND and LOCK have no limit (sections 9.1 and 9.10.3).
  */
-export function reachesBelow(method: string, headers: IncomingHttpHeaders, isWebDavServer: boolean): boolean {
+export function reachesBelow(method: string, headers: IncomingHttpHeaders, isWebDavPath: () => boolean): boolean {
   if (method === 'PROPFIND' || method === 'LOCK') return !hasLimitedDepth(headers);
-  return method === 'DELETE' ? isWebDavServer : sourceMethods.has(method);
+  return method === 'DELETE' ? isWebDavPath() : sourceMethods.has(method);
 }
 
 /** The upstream does not get a header that `Connection` names. */

@@ -11,8 +11,10 @@ const maxRoutes = 256;
 /** The methods of a route that names none. */
 export const usualMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
 
-/** Those of WebDAV and CalDAV, and two more that services use. A route has to name them. */
-const furtherMethods = 'PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT SEARCH QUERY PURGE'.split(' ');
+/** Those of WebDAV and CalDAV. */
+export const webDavMethods = 'PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT'.split(' ');
+/** A route has to name these. */
+const furtherMethods = [...webDavMethods, 'SEARCH', 'QUERY', 'PURGE'];
 export const allMethods: readonly string[] = [...usualMethods, ...furtherMethods];
 
 const method = z.enum(allMethods);

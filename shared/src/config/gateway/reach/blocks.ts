@@ -1,4 +1,4 @@
-/** A block has no upstream, and names a path as clients write it. This finds the resources that it is meant to close. */
+/** A block has no upstream, and names a path as clients write it. This finds the resources that it closes. */
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import {
   commonPart,

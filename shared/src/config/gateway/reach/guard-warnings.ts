@@ -16,7 +16,7 @@ const maxNamedGuards = 3;
 const tightens: Record<RuleOption, (guard: GatewayRouteConfig, route: GatewayRouteConfig) => boolean> = {
   scopes: (guard, route) => guard.scopes !== 'public' && !isDeepStrictEqual(guard.scopes, route.scopes),
   apiKeyHeader: () => false,
-  pages: (guard, route) => route.pages && !guard.pages && guard.scopes !== 'public',
+  pages: (guard, route) => route.pages && !guard.pages && (guard.scopes !== 'public' || guard.optionalToken),
   ipAccess: (guard, route) => guard.ipAccess !== undefined && !isDeepStrictEqual(guard.ipAccess, route.ipAccess),
   cors: (guard, route) =>
     (isConfidential(guard) || guard.cors !== undefined) && !isDeepStrictEqual(guard.cors, route.cors),
@@ -34,7 +34,7 @@ const tightens: Record<RuleOption, (guard: GatewayRouteConfig, route: GatewayRou
 export function guardWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
   const upstreams = upstreamNames(gateway);
   const routes = allRoutes(gateway).filter((route) => !isLeftOut(route, upstreams));
-  return entriesOf(routes).flatMap(({ reach, rivals }) => {
+  return entriesOf(routes, gateway).flatMap(({ reach, rivals }) => {
     const { route, position } = reach;
     const earlier = routes.slice(0, position);
     const guards = rivals

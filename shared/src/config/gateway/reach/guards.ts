@@ -11,6 +11,8 @@ import type { Reach } from './reach.ts';
 
 export interface Entry {
   readonly reach: Reach;
+  /** Whether it leads to a BFF, and has only the parameters of a built-in route. */
+  readonly isBffApi: boolean;
   /** All reaches on its upstream. */
   readonly all: readonly Reach[];
   /** The result of `rivalsOf`. */
@@ -33,10 +35,14 @@ export function coverOf(path: PathPattern, { reach, all, rivals }: Entry): Cover
   return coverAmong(covers(reach.path, path) ? rivals : all, path);
 }
 
-/** The same for a request that also touches everything below its path. */
+/**
+ * The same for a request that also touches everything below its path. An entry for WebDAV serves folders, and so has to
+ * open all of that. Any other one opens a request as a whole if it opens its path.
+ */
 export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPath {
-  const candidates = covers(reach.path, path) ? all.filter((other) => !reach.liesWithin(other)) : all;
-  return coverAmong(candidates, withAllBelow(path));
+  const below = withAllBelow(path);
+  const isOwn = covers(reach.path, reach.isWebDav ? below : path);
+  return coverAmong(isOwn ? all.filter((other) => !reach.liesWithin(other)) : all, below);
 }
 
 /** Returns the guards of a path for one method. All that cover it must apply to the request's host and headers. */
@@ -47,8 +53,10 @@ export function guardsOf({ path, covering }: CoveredPath, method: string): reado
   );
 }
 
-function coverAmong(candidates: readonly Reach[], path: PathPattern): CoveredPath {
+export function coverAmong(candidates: readonly Reach[], path: PathPattern): CoveredPath {
   if (candidates.length === 0) return { path, covering: candidates };
-  const folded = fold(path);
+  // A path can have thousands of segments. Two more than any candidate has still show that it is longer.
+  const depth = candidates.reduce((most, { folded }) => Math.max(most, folded.segments.length), 0) + 2;
+  const folded = fold({ ...path, segments: path.segments.slice(0, depth) });
   return { path, covering: candidates.filter((other) => overlaps(other.folded, folded)) };
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hostNameOf, isSameHost } from '../../../http/host-name.ts';
 import { acceptedMethods, refuses } from '../all-routes.ts';
-import { allMethods, type GatewayRouteConfig, usualMethods } from '../route-schema.ts';
+import { allMethods, type GatewayRouteConfig, usualMethods, webDavMethods } from '../route-schema.ts';
 import { covers, fold, overlaps, type PathPattern, parsePattern } from './path-pattern.ts';
 
 /** The resources of one upstream that a route leads to or blocks: sites, methods, and paths after `rewrite`. */
@@ -19,6 +19,8 @@ export class Reach {
   readonly methods: ReadonlySet<string>;
   /** A route that names no methods protects all, also those that it does not forward. */
   readonly protectedMethods: ReadonlySet<string>;
+  /** Whether its route forwards a method of WebDAV. */
+  readonly isWebDav: boolean;
   /** What its route does with `Host`. */
   readonly #host: 'keeps' | 'sets' | 'drops';
   /** The values of `Host` that the upstream gets; undefined if it can get any, or is not told the client's. */
@@ -31,6 +33,7 @@ export class Reach {
     this.folded = fold(path);
     this.methods = acceptedMethods(route);
     this.protectedMethods = usualMethods.every((one) => this.methods.has(one)) ? new Set(allMethods) : this.methods;
+    this.isWebDav = !refuses(route) && webDavMethods.some((method) => this.methods.has(method));
     this.#host = hostHandlingOf(route);
     this.#sites = sitesOf(route);
     this.position = position;
