@@ -172,13 +172,18 @@ test('the upstream waits for a client that reads slowly', async () => {
 });
 
 test('the access log and the metrics contain the status of the call', async () => {
+  const failedCalls = async () => {
+    const metrics = await (await fetch(`${gateway.adminUrl}/metrics`)).text();
+    return Number(/request_seconds_count\{[^}]*rpc[^}]*5xx[^}]*\} (\d+)/.exec(metrics)?.[1] ?? 0);
+  };
+  // An earlier call has failed too if the gateway noticed its deadline before its client did.
+  const earlier = await failedCalls();
   upstream.respondWith((call) => void call.emit('error', { code: status.UNAVAILABLE, details: 'x' }));
   const call = client.call({ authorization });
   call.stream.end();
   assert.equal((await call.status).code, status.UNAVAILABLE);
   await until('it was logged', () => gateway.logs.some(({ grpcStatus }) => grpcStatus === '14'));
-  const metrics = await (await fetch(`${gateway.adminUrl}/metrics`)).text();
-  assert.match(metrics, /request_seconds_count\{[^}]*rpc[^}]*5xx[^}]*\} 1/);
+  assert.equal(await failedCalls(), earlier + 1);
 });
 
 test('calls that fail only because work queues lack their voters do not open the breaker', async () => {
