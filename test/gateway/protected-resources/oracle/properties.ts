@@ -12,7 +12,7 @@ import {
   siteBehind,
   standsForMethod,
 } from '../route-table.ts';
-import { files, sites, textOf } from '../site-map.ts';
+import { files, type Path, sites, textOf } from '../site-map.ts';
 import { standingOfBlock } from './blocks.ts';
 import { standingOfRoute } from './forwarding-routes.ts';
 import type { Access, Standing } from './standing.ts';
@@ -54,11 +54,15 @@ export function routeThatMustForward(table: RouteTable, { plain, respellings }: 
 }
 
 /** These methods can act on all that lies below their path. The contract does not say whether that counts. */
-function mayLieInFolder(route: Route, { table, resource: { method, path } }: Access): boolean {
+function mayLieInFolder(route: Route, { table, entrance, resource: { method, path } }: Access): boolean {
   if (!['DELETE', 'COPY', 'MOVE', 'PROPFIND'].includes(method)) return false;
   const ways = table.routes.filter((one) => isBlock(route) && matches({ ...upstreamPattern(one), isOpen: true }, path));
   const names = [path, ...ways.map((way) => outerPath(way, path))];
-  return names.some((name) => beginsBelow(upstreamPattern(route), name));
+  const pattern = upstreamPattern(route);
+  // A route that opens the name of a folder has not opened its contents.
+  const hasContents = (name: Path): boolean =>
+    pattern.isOpen && !upstreamPattern(entrance).isOpen && matches(pattern, name);
+  return names.some((name) => beginsBelow(pattern, name) || hasContents(name));
 }
 
 /** The contract promises a COPY or MOVE only for files within one route, and says nothing about rewriting them. */

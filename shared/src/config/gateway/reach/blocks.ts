@@ -53,7 +53,7 @@ export function blockedBy({ route, position }: Block, forwarding: readonly Reach
 
 /** If a route is an exception to the block, its own requests must not leave its path by an encoded slash. */
 export function blockedAround({ route, position }: Block, entry: Reach): Reach | undefined {
-  if (!hasParameter(entry) || !covers(fold(parsePattern(route.path)), entry.clientPath)) return undefined;
+  if (!hasParameter(entry) || !covers(fold(parsePattern(route.path)), withAllBelow(entry.clientPath))) return undefined;
   return new Reach(route, position, entry.upstream, everyPath);
 }
 

@@ -36,13 +36,13 @@ export function coverOf(path: PathPattern, { reach, all, rivals }: Entry): Cover
 }
 
 /**
- * The same for a request that also touches everything below its path. An entry for WebDAV serves folders, and so has to
- * open all of that. Any other one opens a request as a whole if it opens its path.
+ * The same for a request that also touches everything below its path. An entry for WebDAV serves folders. If it opens
+ * only their names, a broader route that reaches below these still guards what they contain.
  */
 export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPath {
-  const below = withAllBelow(path);
-  const isOwn = covers(reach.path, reach.isWebDav ? below : path);
-  return coverAmong(isOwn ? all.filter((other) => !reach.liesWithin(other)) : all, below);
+  const opensOnlyNames = reach.isWebDav && !reach.path.isPrefix;
+  const mayGuard = (other: Reach): boolean => !reach.liesWithin(other) || (opensOnlyNames && other.path.isPrefix);
+  return coverAmong(covers(reach.path, path) ? all.filter(mayGuard) : all, withAllBelow(path));
 }
 
 /** Returns the guards of a path for one method. All that cover it must apply to the request's host and headers. */
