@@ -69,7 +69,8 @@ function byPurpose(block: Route, { route }: Way, { entrance, resource }: Access)
   const opened = upstreamPattern(entrance);
   if (route === entrance || !matches(opened, resource.path)) return 'apply';
   if (covers(outerPattern(block), outerPattern(entrance))) return 'undecided';
-  const isWithinWay = covers(upstreamPattern(route), opened);
+  // Without a rewrite, the block's path is one of the upstream, however little of it the way would forward.
+  const isWithinWay = route.rewrite === undefined || covers(upstreamPattern(route), opened);
   const outer = { segments: outerPath(route, opened.segments), isOpen: opened.isOpen };
   return isWithinWay && covers(outerPattern(block), outer) ? 'undecided' : 'apply';
 }
