@@ -184,6 +184,18 @@ test('a block protects what its path would lead to, for the hosts that it names'
   );
 });
 
+test('a block holds where an encoded slash moves the segments after a parameter', () => {
+  const hidden = block('/repos/team/secret/files', { respond: { status: 404 } });
+  expectOutcomes([hidden, open('/repos/{name}/files')], [['/repos/team%2Fsecret/files', 'blocked']]);
+  expectOutcomes(
+    [hidden, open('/repos/{name}/files', { rewrite: '/git' })],
+    [
+      ['/repos/team/files', 'open'],
+      ['/repos/team%2Fsecret/files', 'blocked'],
+    ],
+  );
+});
+
 test('a block leaves alone what another path is rewritten to', () => {
   expectOutcomes([block('/.git/**'), open('/', { rewrite: '/app' }), open('/**')], [['/app/main.js', 'open']]);
 });

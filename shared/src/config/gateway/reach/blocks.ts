@@ -30,8 +30,7 @@ export function blockedBy({ route, position }: Block, forwarding: readonly Reach
   const isForwarded = forwarding.some(({ clientPath }) => overlaps(clientPath, folded));
   const isForAllUpstreams = !isForwarded && (route.respond?.status === 401 || route.respond?.status === 403);
   const translate = (other: Reach): PathPattern | undefined => {
-    // An encoded slash in a parameter leads below the path of a route.
-    const reached = hasParameter(other) ? withAllBelow(other.clientPath) : other.clientPath;
+    const reached = reachedBy(other, folded.segments.length);
     if (!overlaps(reached, folded)) return undefined;
     if (other.route.rewrite === undefined) return path;
     const isException = other.position < position && covers(folded, other.clientPath);
@@ -55,6 +54,16 @@ export function blockedBy({ route, position }: Block, forwarding: readonly Reach
 export function blockedAround({ route, position }: Block, entry: Reach): Reach | undefined {
   if (!hasParameter(entry) || !covers(fold(parsePattern(route.path)), withAllBelow(entry.clientPath))) return undefined;
   return new Reach(route, position, entry.upstream, everyPath);
+}
+
+/** Returns the paths with `length` segments or more that a route's requests can mean, as clients write them. */
+function reachedBy(reach: Reach, length: number): PathPattern {
+  const { clientPath, route } = reach;
+  if (!hasParameter(reach)) return clientPath;
+  // Encoded slashes in a parameter lead below the route's path, and move the segments after it.
+  const keepsSegments = route.rewrite?.includes('{') !== true;
+  if (!keepsSegments || length <= clientPath.segments.length) return withAllBelow(clientPath);
+  return { segments: clientPath.segments.slice(0, clientPath.segments.indexOf(undefined)), isPrefix: true };
 }
 
 function hasParameter({ path }: Reach): boolean {
