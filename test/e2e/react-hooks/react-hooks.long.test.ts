@@ -164,7 +164,10 @@ test('older messages take the place of removed ones', async () => {
   const results = await publishAll('rooms/refill', numbers(0, 6));
   using room = await openRoom(ada, 'rooms/refill', { pageSize: 2 });
   assert.deepEqual(bodiesOf(room.now), ['4', '5']);
-  for (const { id } of results.slice(4)) await bob.erase(id);
+  // One after the other: an erasure during a refill makes that read a larger page.
+  await bob.erase(results[4].id);
+  await shows(() => bodiesOf(room.now), ['3', '5']);
+  await bob.erase(results[5].id);
   await shows(() => bodiesOf(room.now), ['2', '3']);
 });
 
