@@ -1,4 +1,5 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import { cacheResponses } from './cache/steps/cache.ts';
 import { compose, confinePart } from './compose/steps/compose.ts';
@@ -30,7 +31,6 @@ import { health } from './observe/steps/health.ts';
 import { listCells } from './observe/steps/list-cells.ts';
 import { traceRequest } from './observe/steps/trace-request.ts';
 import type { Cell } from './request/cell.ts';
-import { pathOf } from './routes/request-target.ts';
 import type { Route } from './routes/route.ts';
 import type { RouteTable } from './routes/route-table.ts';
 import type { Authentication, SharedParts } from './shared-parts.ts';

@@ -5,6 +5,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hostNameOf, isSameHost } from '@grapevine/shared/http/host-name.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import { serveHealth } from '@grapevine/shared/run-service/health.ts';
 import { type Request, type RequestHandler, type Response, Router } from 'express';
@@ -17,7 +18,6 @@ import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { Readiness } from '../observe/readiness.ts';
 import type { ConfigReload } from '../reload/config-reload.ts';
 import type { ClusterName } from '../request/cell.ts';
-import { pathOf } from '../routes/request-target.ts';
 import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 

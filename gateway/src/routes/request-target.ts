@@ -1,4 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 
 /**
  * Characters outside printable ASCII, and those that URL parsers treat differently: fragments, and backslashes before
@@ -58,12 +59,6 @@ export function notEncoded(): GrapevineError {
     'BAD_REQUEST',
     'The URL contains a character that is not allowed, such as a space or é: percent-encode it.',
   );
-}
-
-/** Returns the path of a request target, without its query. */
-export function pathOf(target: string): string {
-  const query = target.indexOf('?');
-  return query === -1 ? target : target.slice(0, query);
 }
 
 export function ambiguousPath(found: string): GrapevineError {

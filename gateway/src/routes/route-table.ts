@@ -3,9 +3,10 @@ import { allRoutes, isLeftOut, isOwnRoute } from '@grapevine/shared/config/gatew
 import { upstreamNames } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import { LRUCache } from 'lru-cache';
 import { type CoveredReading, type Judge, judgesOf } from './judge.ts';
-import { ambiguousPath, checkTarget, pathOf, pathSegments, rawSegments } from './request-target.ts';
+import { ambiguousPath, checkTarget, pathSegments, rawSegments } from './request-target.ts';
 import { Route } from './route.ts';
 import { ownVerdict, type Verdict } from './verdict.ts';
 

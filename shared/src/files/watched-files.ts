@@ -41,7 +41,7 @@ const settleMs = 200;
 const maxReadings = 20;
 /**
  * Refused files are read again after this many checks, because the reason may lie outside them, such as in another
- * file. Parsing them at every check would take too much time from a process that goes on serving.
+ * file. Parsing them at every check would take too much time from a process that is serving.
  */
 const checksPerReview = 5;
 /** Errors of the system that end without a change of the file, such as a lack of file descriptors. */

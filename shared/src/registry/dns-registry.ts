@@ -35,7 +35,7 @@ const minPauseMs = 1_000;
  * once this process is running.
  *
  * Names are tried in the system's order, but the system's resolver (getaddrinfo) gets only those of the hosts file. It
- * returns neither SRV records nor TTLs, and goes on to the next domain when a server fails. And its calls cannot be
+ * returns neither SRV records nor TTLs, and tries the next domain when a server fails. And its calls cannot be
  * cancelled: two that wait for a silent server would block every other lookup of the process.
  */
 export class DnsRegistry implements PeerRegistry {

@@ -1,7 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import type { Logger } from 'pino';
 import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
-import { pathOf } from '../../routes/request-target.ts';
 import { type EndpointParts, endpoints, type Reply } from '../sign-in/endpoints.ts';
 import { errorPage, errorPageHeaders } from '../sign-in/error-page.ts';
 

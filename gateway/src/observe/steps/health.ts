@@ -1,5 +1,5 @@
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import type { Step } from '../../request/request-context.ts';
-import { pathOf } from '../../routes/request-target.ts';
 import type { Readiness } from '../readiness.ts';
 
 /**

@@ -18,7 +18,7 @@ const maxDelayMs = 180_000;
 const finalMs = 9 * 60_000;
 
 /**
- * Lets calls that have got their final response arrive again, signed anew, as from a gateway that was frozen with an
+ * Lets calls that have got their final response arrive again, newly signed, as from a gateway that was frozen with an
  * earlier attempt in its socket. It happens in every run, and draws from a sequence of its own.
  */
 export class LateAttempts {
@@ -80,7 +80,7 @@ export class LateAttempts {
       const isRight = !isStoredAgain || !this.#isPromised(first, startedMs);
       story.expect(isRight, 'a success is final', `a ${what} was stored again`, what);
     } catch (error) {
-      // Nobody waits for its response.
+      // No caller waits for its response.
       if (!(error instanceof GrapevineError)) throw error;
     }
   }

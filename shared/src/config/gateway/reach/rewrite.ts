@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { pathOf } from '../../../http/target-path.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import { type PathPattern, parsePattern } from './path-pattern.ts';
 
@@ -55,7 +56,6 @@ export class Rewrite {
 }
 
 const joined = (segments: readonly string[]): string => segments.map((segment) => `/${segment}`).join('');
-const pathOf = (target: string): string => target.split('?', 1)[0] ?? '';
 const segmentsOf = (target: string): string[] => pathOf(target).split('/').slice(1);
 
 function startsWith(target: string, pattern: readonly string[]): boolean {
