@@ -1,35 +1,27 @@
 import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
-import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
-import { openForks } from '../../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
-import { noteSharedRules, sharedRules } from '../../erasure-notes/shared-rules.ts';
 import { uncheckAllHoles } from '../../erasure-notes/unchecked-holes.ts';
 import {
   endUnconfirmedClock,
   hasUnconfirmedClock,
   noteUnconfirmedClock,
 } from '../../erasure-notes/unconfirmed-clock.ts';
-import type { LogStore } from '../../store/log-store.ts';
-import { endOtherRules } from '../retention/progress.ts';
-import type { RetentionRules } from '../retention/rules.ts';
 import { AgreedClock } from './agreed-clock.ts';
+import { CatchingUp } from './catching-up.ts';
 import { FirstResponses } from './first-responses.ts';
 import { OwnClock } from './own-clock.ts';
 import { type PeerStatus, RollCall, type RollCallParts } from './roll-call.ts';
 import { Roster } from './roster.ts';
-import { otherVotersAmong, retentionOf, sharedRulesAmong } from './settings.ts';
+import { otherVotersAmong } from './settings.ts';
+import { SharedSettings, type SharedSettingsParts } from './shared-settings.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
-export interface MembersParts extends Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onDamage'> {
-  readonly rules: RetentionRules;
-  /** Undefined if this node does not prune. */
-  readonly pruneAfterSeconds: number | undefined;
-  readonly voters: readonly string[];
+export interface MembersParts
+  extends SharedSettingsParts,
+    Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onDamage'> {
   readonly forgetAfterMs: number;
-  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
   /** The clock of this machine. */
   readonly clock: Clock;
@@ -52,25 +44,17 @@ const maxStepBackMs = 30_000;
 export class Members {
   readonly roster: Roster;
   readonly clock: AgreedClock;
+  readonly settings: SharedSettings;
   /** This node's `PruningState.rules`. */
   readonly rulesDigest: string;
   readonly voters: readonly string[];
   readonly peerNamed: RollCallParts['peerNamed'];
   readonly #parts: MembersParts;
   readonly #ownClock: OwnClock;
-  /** The digest of this node's retention rules, in hex. */
-  readonly #retention: string;
-  /** The digest of the retention rules that most members have, in hex. Undefined until a majority was found. */
-  #shared: string | undefined;
-  #hasSeenOtherRules = false;
   readonly #first = new FirstResponses();
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
-  /**
-   * Whether gossip shows that this node lacks entries. Only the first such period counts, because under load a node
-   * keeps lacking the newest entries for a moment.
-   */
-  #lagByGossip: 'none yet' | 'lasting' | 'over' = 'none yet';
+  readonly #catchingUp: CatchingUp;
   /** Roll calls in a row at which a reachable member has not responded. */
   #retries = 0;
   readonly #rollCall: RollCall;
@@ -85,14 +69,14 @@ export class Members {
   #lastTimeMs = 0;
 
   constructor(parts: MembersParts) {
-    const { rules, pruneAfterSeconds, replica, clock } = parts;
+    const { replica, clock } = parts;
     this.#parts = parts;
     this.peerNamed = parts.peerNamed;
     this.voters = parts.voters;
     this.#ownClock = new OwnClock(clock);
-    this.#retention = toHex(rules.digest());
-    this.#shared = sharedRules(parts.store.flushed);
-    this.rulesDigest = `${this.#retention}/${pruneAfterSeconds ?? 'never'}`;
+    this.settings = new SharedSettings(parts);
+    this.rulesDigest = this.settings.rulesDigest;
+    this.#catchingUp = new CatchingUp(parts, this.#first);
     this.roster = new Roster({ ...parts, membership: replica.membership });
     this.clock = new AgreedClock(clock, () => this.#hasStoppedWaiting || (replica.hasJoined && this.isAlone));
     this.#stopWaitingMs = clock.monotonicMs() + parts.forgetAfterMs;
@@ -115,16 +99,12 @@ export class Members {
 
   /** Whether this node knows nothing of the other members yet, but is about to. */
   get isAsking(): boolean {
-    const hasTakenRoll = this.#shared !== undefined || this.#statuses.length > 0;
+    const hasTakenRoll = this.settings.hasFoundMajority || this.#statuses.length > 0;
     return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
   }
 
-  /**
-   * Whether this node has the retention rules of the majority. Until it has found a majority, it assumes so unless a
-   * member has shown other rules.
-   */
   get hasSharedRules(): boolean {
-    return (this.#shared === undefined ? !this.#hasSeenOtherRules : this.#shared === this.#retention) || this.isAlone;
+    return this.settings.hasSharedRules || this.isAlone;
   }
 
   /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to doubt the holes. */
@@ -137,11 +117,8 @@ export class Members {
     return otherVotersAmong(this.voters, this.#statuses);
   }
 
-  /** The reachable members that had entries at their first response which this node still lacks. */
   get ahead(): string[] {
-    if (!this.#first.hasAny) return this.#aheadByGossip();
-    const ahead = this.#first.aheadOf(() => this.#ownVector());
-    return ahead.length === 0 ? [] : this.#reachable().filter((name) => ahead.includes(name));
+    return this.#catchingUp.ahead;
   }
 
   /** Time until the next roll call is due, in milliseconds. */
@@ -164,7 +141,7 @@ export class Members {
     const processes = String(replica.membership.reachable().map(({ name, bootEpoch }) => `${name} ${bootEpoch}`));
     const cannotWait =
       !clock.hasHeardOthers ||
-      this.#shared === undefined ||
+      !this.settings.hasFoundMajority ||
       this.#ownClock.hasJumped ||
       this.clockWrongByMs !== undefined;
     if (processes !== this.#processes) this.#retries = 0;
@@ -172,7 +149,7 @@ export class Members {
       await this.#takeRoll();
       this.#processes = processes;
     }
-    await this.#saveSharedRules();
+    await this.settings.save(clock.wallMs());
     await this.roster.save();
     // Retention must not rest for ever on a node that stays cut off, so the node falls back on its own clock. It may
     // then erase too early. If the agreed time goes back, it may have done so already. Both call for a check of holes.
@@ -229,37 +206,10 @@ export class Members {
     this.#ownClock.compare(
       statuses.flatMap(({ name, hasToldTime }) => (hasToldTime ? (clock.aheadOf(name) ?? []) : [])),
     );
-    // Before it has joined, a node may not know that it has peers.
-    if (hasJoined || statuses.length > 0) this.#shared = sharedRulesAmong(this.#retention, statuses, this.#shared);
-    this.#hasSeenOtherRules ||= retentionOf(statuses).some((digest) => digest !== this.#retention);
+    this.settings.note(statuses, hasJoined);
     const isMissing = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
     this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);
     this.#retries = isMissing ? this.#retries + 1 : 0;
-  }
-
-  async #saveSharedRules(): Promise<void> {
-    const { store, rules } = this.#parts;
-    const shared = this.#shared;
-    if (shared === undefined || shared === sharedRules(store.flushed)) return;
-    await store.maintain((batch) => {
-      // This has to come first, because it compares the node's earlier rules with the shared rules that are replaced.
-      endOtherRules(batch, rules.digest(), this.clock.wallMs());
-      noteSharedRules(batch, fromHex(shared));
-    });
-  }
-
-  /**
-   * Replaces `ahead` until a member has responded. Requests can fail while gossip works: behind a firewall, with a
-   * wrong clock, or to a member that starts slowly.
-   */
-  #aheadByGossip(): string[] {
-    if (this.#lagByGossip === 'over') return [];
-    const { replica } = this.#parts;
-    const reachable = replica.membership.reachable();
-    const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.lackingOf(origin)));
-    if (ahead.length > 0) this.#lagByGossip = 'lasting';
-    else if (this.#lagByGossip === 'lasting' && reachable.length > 0) this.#lagByGossip = 'over';
-    return ahead.map(({ name }) => name);
   }
 
   #awaitsResponse(): boolean {
@@ -268,13 +218,5 @@ export class Members {
 
   #reachable(): string[] {
     return this.#parts.replica.membership.reachable().map(({ name }) => name);
-  }
-
-  /** A forked log counts as complete, because this node cannot copy the other branch. */
-  #ownVector(): Vector {
-    const { views, store } = this.#parts;
-    const forked = openForks(store.flushed);
-    const complete = forked.map(({ origin }) => [origin, Number.POSITIVE_INFINITY] as const);
-    return new Map([...views.expand(views.vector()), ...complete]);
   }
 }
