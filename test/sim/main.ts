@@ -34,7 +34,7 @@ async function run(command: Command, signal: AbortSignal): Promise<boolean> {
     case 'whole':
       return runWholeSweep(command, process.stderr, signal);
     case 'story':
-      return tellWholeStory(command.seed);
+      return tellWholeStory(command);
     case 'long':
       return runLong(command);
     case 'queues':

@@ -1,6 +1,9 @@
 import { parseArgs } from 'node:util';
 import { allFaults } from '../acts/all-acts.ts';
 import type { PlanOverrides } from '../plan/draw-plan.ts';
+import { allCallers } from '../whole/callers/all-callers.ts';
+import { allFaults as wholeFaults } from '../whole/faults/all-faults.ts';
+import type { Given } from '../whole/plan.ts';
 
 export const help = `Runs a whole cluster in one process on simulated time, network, disks and clocks.
 
@@ -10,6 +13,8 @@ Real nodes with all their parts, behind the BFFs' cluster client:
   npm run sim -- --story 7              prints all that happens with one of those seeds
   npm run sim -- --hours 168 [--nodes 3]
                                         runs without faults, and says whether disks and memory stay level
+
+  With --whole and --story, --nodes sets the size of the cluster, and --faults and --callers list the kinds to draw from.
 
 The other commands simulate parts of a node, except with --bad-member. One run:
   npm run sim -- [--seed 7]             runs the plan of a seed
@@ -72,8 +77,14 @@ export type Command =
       readonly jobs: number;
       readonly overrides: PlanOverrides;
     }
-  | { readonly kind: 'whole'; readonly from: number; readonly count: number; readonly jobs: number }
-  | { readonly kind: 'story'; readonly seed: number }
+  | {
+      readonly kind: 'whole';
+      readonly from: number;
+      readonly count: number;
+      readonly jobs: number;
+      readonly given: Given;
+    }
+  | { readonly kind: 'story'; readonly seed: number; readonly given: Given }
   | { readonly kind: 'long'; readonly hours: number; readonly nodes: number }
   | { readonly kind: 'queues'; readonly from: number; readonly count: number }
   | { readonly kind: 'report'; readonly nodes: number }
@@ -102,6 +113,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
       nodes: { type: 'string' },
       for: { type: 'string' },
       faults: { type: 'string' },
+      callers: { type: 'string' },
       'no-push': { type: 'boolean', default: false },
       'bad-member': { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
@@ -117,7 +129,9 @@ export function readCommand(args: readonly string[], cores: number): Command {
   const jobs = wholeNumber('jobs', values.jobs, 1, 256);
   if (values.mutants) return { kind: 'mutants', names: positionals, jobs };
   if (values.report) return { kind: 'report', nodes: wholeNumber('nodes', values.nodes ?? '1000', 8, 1_000) };
-  if (values.story !== undefined) return { kind: 'story', seed: wholeNumber('story', values.story, 0, 0xffff_ffff) };
+  if (values.story !== undefined) {
+    return { kind: 'story', seed: wholeNumber('story', values.story, 0, 0xffff_ffff), given: givenBy(values) };
+  }
   if (values.hours !== undefined) {
     const nodes = wholeNumber('nodes', values.nodes ?? '3', 1, 7);
     return { kind: 'long', hours: wholeNumber('hours', values.hours, 1, 10_000), nodes };
@@ -126,7 +140,9 @@ export function readCommand(args: readonly string[], cores: number): Command {
     from: wholeNumber('from', values.from, 0, 0xffff_ffff),
     count: wholeNumber(name, count, 1, 10_000_000),
   });
-  if (values.whole !== undefined) return { kind: 'whole', ...seedsOf('whole', values.whole), jobs };
+  if (values.whole !== undefined) {
+    return { kind: 'whole', ...seedsOf('whole', values.whole), jobs, given: givenBy(values) };
+  }
   if (values.queues !== undefined) return { kind: 'queues', ...seedsOf('queues', values.queues) };
   const unfit = (['for', 'faults'] as const).find((name) => values[name] !== undefined);
   if (values['bad-member'] && unfit !== undefined)
@@ -144,6 +160,23 @@ export function readCommand(args: readonly string[], cores: number): Command {
   if (values.plan !== undefined) return { kind: 'run', source: { word: values.plan }, save, shrinks };
   const seed = wholeNumber('seed', values.seed ?? '7', 0, 0xffff_ffff);
   return { kind: 'run', source: { seed, overrides }, save, shrinks };
+}
+
+function givenBy({ nodes, faults, callers }: Partial<Record<'nodes' | 'faults' | 'callers', string>>): Given {
+  return {
+    ...(nodes !== undefined && { nodes: wholeNumber('nodes', nodes, 1, 7) }),
+    ...(faults !== undefined && { faults: namesIn(wholeFaults, 'faults', faults) }),
+    ...(callers !== undefined && { callers: namesIn(allCallers, 'callers', callers) }),
+  };
+}
+
+function namesIn<Name extends string>(all: Readonly<Record<Name, unknown>>, option: string, text: string): Name[] {
+  const names = text.split(',');
+  const unknown = names.find((name) => !Object.hasOwn(all, name));
+  if (unknown === undefined) return names as Name[];
+  throw new RangeError(
+    `--${option}: found ${JSON.stringify(unknown)}, expected some of ${Object.keys(all).join(', ')}.`,
+  );
 }
 
 function faultKinds(text: string): string[] {

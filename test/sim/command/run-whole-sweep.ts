@@ -1,10 +1,12 @@
 import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
+import { drawPlan } from '../whole/plan.ts';
 import { runSeed } from '../whole/run-seed.ts';
 import { sweepSeeds } from '../whole/sweep-seeds.ts';
+import type { Command } from './options.ts';
 
 /** Simulates whole nodes for many seeds, and prints the story of each that fails. Returns whether none did. */
 export async function runWholeSweep(
-  { from, count, jobs }: { readonly from: number; readonly count: number; readonly jobs: number },
+  { from, count, given, jobs }: Extract<Command, { kind: 'whole' }>,
   stream: ProgressStream,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -13,6 +15,7 @@ export async function runWholeSweep(
   let done = 0;
   await sweepSeeds({
     seeds: Array.from({ length: count }, (_, i) => from + i),
+    given,
     jobs,
     signal,
     onOutcome({ seed, failure }) {
@@ -30,8 +33,8 @@ export async function runWholeSweep(
 }
 
 /** Prints all that happens with one seed. Returns whether it kept every promise. */
-export async function tellWholeStory(seed: number): Promise<boolean> {
-  const story = await runSeed(seed);
+export async function tellWholeStory({ seed, given }: Extract<Command, { kind: 'story' }>): Promise<boolean> {
+  const story = await runSeed(seed, drawPlan(seed, given));
   console.log(story.tell(true));
   return story.broken.length === 0;
 }

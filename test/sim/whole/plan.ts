@@ -11,14 +11,17 @@ export interface Plan extends Setting {
   readonly isOneAtATime: boolean;
 }
 
-export function drawPlan(seed: number): Plan {
+/** What is given instead of drawn. */
+export type Given = Partial<Omit<Plan, 'isOneAtATime'>>;
+
+export function drawPlan(seed: number, given: Given = {}): Plan {
   // The run has a sequence of its own.
   const random = new SeededRandom(2 ** 31 + seed);
-  const setting = drawSetting(random);
-  const names = Object.keys(allFaults) as FaultName[];
+  const setting = { ...drawSetting(random), ...given };
+  const names = given.faults ?? (Object.keys(allFaults) as FaultName[]);
   const possible = names.filter((name) => allFaults[name].fits?.(setting) ?? true);
   const faults = some(random, possible, 1 + random.below(4));
-  const allowed = callerNames.filter((name) =>
+  const allowed = (given.callers ?? callerNames).filter((name) =>
     faults.every((fault) => allFaults[fault].onlyWith?.includes(name) ?? true),
   );
   const callers = some(random, allowed, 2 + random.below(3));

@@ -1,5 +1,6 @@
 /** A thread of a sweep: receives seeds, one at a time, and posts the outcome of each. */
-import { parentPort } from 'node:worker_threads';
+import { parentPort, workerData } from 'node:worker_threads';
+import { drawPlan, type Given } from './plan.ts';
 import { runSeed } from './run-seed.ts';
 
 export interface WholeOutcome {
@@ -10,7 +11,7 @@ export interface WholeOutcome {
 }
 
 parentPort?.on('message', async (seed: number) => {
-  const story = await runSeed(seed);
+  const story = await runSeed(seed, drawPlan(seed, workerData as Given));
   const failure = story.broken.length > 0 ? story.tell() : undefined;
   parentPort?.postMessage({ seed, trace: story.trace.digest(), failure } satisfies WholeOutcome);
 });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { drawPlan } from './plan.ts';
 import { sweepSeeds } from './sweep-seeds.ts';
 
 test('real nodes keep the promises of the manual, and one seed gives one trace', async () => {
@@ -13,7 +12,7 @@ test('real nodes keep the promises of the manual, and one seed gives one trace',
 
 test('a node that gives up its branch of a fork gets back the messages that this branch had replaced', async () => {
   const seed = 477;
-  assert.partialDeepStrictEqual(drawPlan(seed), { hasRetention: true, callers: ['messages'], faults: ['fork'] });
-  const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });
+  const given = { hasRetention: true, callers: ['messages'], faults: ['fork'] };
+  const [{ failure }] = await sweepSeeds({ seeds: [seed], given, jobs: 1 });
   assert.equal(failure, undefined, failure);
 });

@@ -1,9 +1,20 @@
+import * as clockFaults from './clock-faults.ts';
+import * as damageFaults from './damage-faults.ts';
 import * as diskFaults from './disk-faults.ts';
 import type { Fault } from './fault.ts';
 import * as memberFaults from './member-faults.ts';
 import * as networkFaults from './network-faults.ts';
+import * as optionFaults from './option-faults.ts';
 import * as processFaults from './process-faults.ts';
 
-const faults = { ...diskFaults, ...networkFaults, ...processFaults, ...memberFaults };
+const faults = {
+  ...diskFaults,
+  ...networkFaults,
+  ...processFaults,
+  ...memberFaults,
+  ...clockFaults,
+  ...optionFaults,
+  ...damageFaults,
+};
 export type FaultName = keyof typeof faults;
 export const allFaults: Readonly<Record<FaultName, Fault>> = faults;

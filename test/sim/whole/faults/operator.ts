@@ -1,5 +1,7 @@
+import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import { Disk } from '../machine/disk.ts';
-import type { World } from '../world.ts';
+import type { NodeHost } from '../machine/node-host.ts';
+import { service, type World } from '../world.ts';
 
 /** If no majority decides, the manual tells the operator to start the restored node with an empty folder. */
 export async function followAdvice(world: World, problems: string): Promise<void> {
@@ -11,4 +13,13 @@ export async function followAdvice(world: World, problems: string): Promise<void
   await suspect.stop();
   suspect.disk = new Disk(world.random);
   suspect.start();
+}
+
+export async function repair(world: World, { name }: NodeHost, adopt?: string): Promise<void> {
+  const send = (bff: ClusterClient) => bff.callAt(service, name, 'repair', { adopt });
+  const report = await world.call(`repair ${name}`, send, [], world.operator);
+  world.story.note(
+    'fault',
+    `repair ${name}: ${report === 'failed' ? report : report.origins.map(({ state }) => state)}`,
+  );
 }
