@@ -18,6 +18,7 @@ const cases = [
   [{ clockWrongByMs: -7_200_000 }, 'wrong-clock', false, false],
   [{ isAsking: true }, 'asking', true, false],
   [{ hasSharedRules: false }, 'other-rules', true, false],
+  [{ erasingPause: 'This node erases nothing by rule.' }, 'other-rules', true, true],
   [{ otherVoters: ['b'] }, 'other-voters', true, false],
   [{ ahead: ['b'] }, 'behind', true, false],
   [{ hasDoubtedHoles: true }, 'unchecked-holes', true, false],

@@ -12,6 +12,8 @@ export interface MemberFacts {
   readonly isAsking: boolean;
   /** Whether its retention rules are those that most members have, or last had. */
   readonly hasSharedRules: boolean;
+  /** A sentence that says why it erases nothing by rule. Undefined while most members have all its settings. */
+  readonly erasingPause: string | undefined;
   /** Members whose voters could form a majority apart from its own. Empty if more members agree with it. */
   readonly otherVoters: readonly string[];
   /** Reachable members that have had entries since their first response, which it still lacks. */
@@ -45,7 +47,12 @@ export function whyUnfit(duty: 'accept' | 'own', facts: FitnessFacts): Unfitness
   const untrusted = serviceFault(facts) ?? clockFault(facts.members);
   if (duty === 'accept') return untrusted ?? diskFault(facts);
   return (
-    untrusted ?? memberFault(facts.members) ?? dataFault(facts.comparison) ?? diskFault(facts) ?? writingFault(facts)
+    untrusted ??
+    memberFault(facts.members) ??
+    dataFault(facts.comparison) ??
+    diskFault(facts) ??
+    settingsFault(facts.members) ??
+    writingFault(facts)
   );
 }
 
@@ -66,16 +73,27 @@ function memberFault(facts: MemberFacts | undefined): Unfitness | undefined {
   if (facts.isAsking) return unfit('asking', 'This node is asking the others what they have.');
   if (!facts.hasSharedRules) {
     const remedy = `give all nodes the same node.retention; ${ifAbsent}`;
-    return unfit('other-rules', 'Most members do not have the retention rules of this node.', remedy);
+    return unfit('other-rules', withPause('Most members do not have the retention rules of this node.', facts), remedy);
   }
   const { otherVoters } = facts;
   if (otherVoters.length > 0) {
     const found = `The voters of this node could decide apart from those of ${named(otherVoters)}.`;
-    return unfit('other-voters', found, 'give all nodes the same node.queues.voters');
+    return unfit('other-voters', withPause(found, facts), 'give all nodes the same node.queues.voters');
   }
   const { ahead } = facts;
   if (ahead.length === 0) return undefined;
   return unfit('behind', `This node still lacks messages of ${named(ahead)}.`, 'wait until it has copied them');
+}
+
+function withPause(found: string, { erasingPause }: MemberFacts): string {
+  return erasingPause === undefined ? found : `${found} ${erasingPause}`;
+}
+
+/** At an owner that erases nothing, no job or key would expire. */
+function settingsFault(facts: MemberFacts | undefined): Unfitness | undefined {
+  const found = facts?.erasingPause;
+  if (found === undefined) return undefined;
+  return lastResort('other-rules', found, `give all nodes the same settings; ${ifAbsent}`);
 }
 
 function dataFault(facts: ComparisonFacts | undefined): Unfitness | undefined {

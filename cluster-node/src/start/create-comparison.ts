@@ -8,7 +8,6 @@ import { observeComparison } from '../storage/lifecycle/comparison/comparison-me
 import { hasHoles } from '../storage/lifecycle/comparison/holes-in.ts';
 import { LeftoverFile } from '../storage/lifecycle/comparison/leftover-file.ts';
 import type { Members } from '../storage/lifecycle/members/members.ts';
-import { RetentionRules } from '../storage/lifecycle/retention/rules.ts';
 import { DataDamage } from '../storage/store/damage.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
@@ -25,17 +24,17 @@ const pauseMs = 2;
 
 /** Creates what compares this node's messages with those of the other members. */
 export function createComparison(
-  { config, folder, clock, logger, metrics }: Startup,
+  { folder, clock, logger, metrics }: Omit<Startup, 'config'>,
   { store, reserve, archived }: NodeData,
   node: ClusterNode,
   members: Members,
 ): Comparison {
-  const { pruneAfterSeconds, retention } = config.node;
+  const { own, rules } = members.settings;
   const file = new LeftoverFile({ folder, reserve, logger }, clock.wallMs());
   let fetched = 0;
   const comparison = new Comparison({
-    pruneAfterSeconds,
-    rules: new RetentionRules(retention),
+    pruneAfterSeconds: own.pruneAfterSeconds,
+    rules,
     members,
     store: store.log,
     views: store.views,

@@ -4,8 +4,8 @@ import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
+import { erasingSettingsOf } from '../storage/lifecycle/members/erasing-settings.ts';
 import { Members } from '../storage/lifecycle/members/members.ts';
-import { RetentionRules } from '../storage/lifecycle/retention/rules.ts';
 import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
@@ -28,11 +28,10 @@ export function createMembers(
   node: ClusterNode,
   stopping: AbortSignal,
 ): Members {
-  const { pruneAfterSeconds, gossip, retention, queues } = config.node;
+  const { gossip } = config.node;
   return new Members({
-    rules: new RetentionRules(retention),
-    pruneAfterSeconds,
-    voters: queues.voters,
+    settings: erasingSettingsOf(config),
+    isInsecure: gossip.insecure,
     forgetAfterMs: gossip.forgetAfterMs,
     store: store.log,
     views: store.views,

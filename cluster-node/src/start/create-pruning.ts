@@ -3,20 +3,22 @@ import type { Task } from '../background/scheduler.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { Pruning, type PruningParts } from '../storage/lifecycle/pruning/pruning.ts';
+import { Pruning } from '../storage/lifecycle/pruning/pruning.ts';
+import type { Kept } from './kept.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
 export function createPruning(
-  { config, metrics }: Startup,
-  { store, archived }: NodeData,
+  { metrics }: Omit<Startup, 'config'>,
+  { store }: NodeData,
   node: ClusterNode,
-  others: Pick<PruningParts, 'members' | 'comparison'>,
+  others: Pick<Kept, 'members' | 'comparison'>,
 ): Pruning {
+  const { pruneAfterSeconds, archive } = others.members.settings.own;
   const pruning = new Pruning({
     ...others,
-    pruneAfterSeconds: config.node.pruneAfterSeconds,
-    isArchiveOff: archived === undefined,
+    pruneAfterSeconds,
+    isArchiveOff: archive === undefined,
     store: store.log,
     views: store.views,
     replica: node.replica,

@@ -139,7 +139,8 @@ test('an unfit voter is named with its reason, its remedy and the effect on call
   assert.match(handedOver.sentence, /^a is not fit to decide, so other voters take .*: Its rules differ$/);
   assert.deepEqual(handedOver.details, ['correct them']);
   assert.match(problemsOf(['a'])[0].sentence, /no other voter is, so jobs wait and conditional publishes fail/);
-  assert.deepEqual([problemsOf(['b']), problemsOf(['a'], { remedy: null })], [[], []]);
+  assert.equal(problemsOf(['b'])[0].sentence, 'a has no majority for its settings: Its rules differ');
+  assert.deepEqual([problemsOf(['b'], { reason: 'behind' }), problemsOf(['a'], { remedy: null })], [[], []]);
 });
 
 const running = { name: null, silentPort: null, trouble: null };

@@ -10,7 +10,7 @@ export interface OwnerFacts extends VoterFacts {
 }
 
 export function voterProblems(nodes: readonly OwnerFacts[]): Problem[] {
-  return [...differentLists(nodes), ...unfitVoters(nodes)];
+  return [...differentLists(nodes), ...unfitVoters(nodes), ...nodes.flatMap(otherSettings)];
 }
 
 function differentLists(nodes: readonly OwnerFacts[]): Problem[] {
@@ -28,6 +28,19 @@ function differentLists(nodes: readonly OwnerFacts[]): Problem[] {
       runbook: 'docs/reference/runbooks.md#a-voter-is-unfit',
     },
   ];
+}
+
+/** For a node that does not vote, only these reasons matter, because they pause its retention. */
+function otherSettings({ name, voters, unfitness }: OwnerFacts): Problem | [] {
+  if (voters?.includes(name) || unfitness?.remedy == null) return [];
+  if (unfitness.reason !== 'other-rules' && unfitness.reason !== 'other-voters') return [];
+  return {
+    sentence: `${name} has no majority for its settings: ${unfitness.found.replace(/\.$/, '')}`,
+    details: [unfitness.remedy],
+    rank: 'effect',
+    place: { page: 'node', name },
+    runbook: 'docs/reference/runbooks.md#a-voter-is-unfit',
+  };
 }
 
 function unfitVoters(nodes: readonly OwnerFacts[]): Problem[] {

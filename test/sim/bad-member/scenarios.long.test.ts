@@ -13,18 +13,20 @@ const yearMs = 365 * 86_400_000;
 const mistyped = [{ topics: '*', maxAgeSeconds: 1 }];
 
 const reportOf = ({ node }) => node.comparison.report();
-const setRules = (scenario, node, rules) => scenario.restart(node, () => Object.assign(node, { rules }));
+const setRules = (scenario, node, rules, erasesUnconfirmed = false) =>
+  scenario.restart(node, () => Object.assign(node, { rules, erasesUnconfirmed }));
+const eraseByMistypedRule = (scenario, node) => setRules(scenario, node, { retention: mistyped }, true);
 
 function cutOff(scenario, node, forMs) {
   scenario.time.after(forMs, scenario.cutOff([node]));
 }
 
-/** Publishes a message that should stay, and lets the third node erase it by a mistyped rule. */
+/** Publishes a message that should stay, and lets the third node erase it by a mistyped rule, as 0.6.0 does. */
 async function eraseByMistake(scenario) {
   const [, , c] = scenario.nodes;
   const id = await scenario.publish(c, topics.kept);
   await scenario.run(500);
-  await setRules(scenario, c, { retention: mistyped });
+  await eraseByMistypedRule(scenario, c);
   await scenario.run(5_000);
   assert.equal(shows(c, id), false);
   return id;
@@ -56,6 +58,21 @@ test('a node that starts alone waits before it follows its clock, and later take
   await scenario.restart(c, () => Object.assign(c, { clockAheadMs: 0 }));
   await scenario.run();
   assert.ok(shows(c, id));
+});
+
+test('a new rule erases nothing until most members have it, even at a node that is cut off for long', async () => {
+  const scenario = await Scenario.start({ forgetAfterMs: 10_000 });
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(c, topics.kept);
+  const shown = () => [a, b, c].map((node) => shows(node, id));
+  cutOff(scenario, c, 20_000);
+  await setRules(scenario, c, { retention: mistyped });
+  await scenario.run(40_000);
+  assert.deepEqual(shown(), [true, true, true]);
+  assert.match(c.node.fitness.whyUnfit('own').found, /erases nothing by rule, because it differs .* in retention/);
+  await setRules(scenario, b, { retention: mistyped });
+  await scenario.run(5_000);
+  assert.deepEqual(shown(), [true, false, false]);
 });
 
 test('a node that is cut off prunes nothing, while the majority goes on', async () => {
@@ -209,7 +226,7 @@ test('a node prunes no segment whose first entry it has yet to fetch', async () 
   await scenario.publishExpiring(a, 1);
   const [{ id }] = (await written).results;
   await scenario.run(500);
-  await setRules(scenario, c, { retention: mistyped });
+  await eraseByMistypedRule(scenario, c);
   await scenario.run(5_000);
   for (const { node } of [a, b]) node.log.segmentsFrom = () => [];
   await setRules(scenario, c, {});

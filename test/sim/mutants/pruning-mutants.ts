@@ -42,7 +42,7 @@ export const pruningMutants: readonly Mutant[] = [
   mutant(
     'takes other rules for its own',
     'storage/lifecycle/members/roll-call.ts',
-    'state.rules === rulesDigest',
+    'state.rules === settings.rulesDigest',
     'true',
   ),
   mutant(

@@ -4,6 +4,7 @@ import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import { LogCloser } from '@grapevine/cluster-node/replication/log-closer.ts';
 import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { Members } from '@grapevine/cluster-node/storage/lifecycle/members/members.ts';
 import type { KeyValueReader } from '@grapevine/cluster-node/storage/store/key-value.ts';
 import { seqKey, seqsFrom } from '@grapevine/cluster-node/storage/store/keys.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
@@ -20,6 +21,8 @@ export class ScriptedNode extends NodeHost {
   readonly index: number;
   /** Its settings for retention and pruning, if they differ from the cluster's; read at the start. */
   rules: Partial<RuleSettings> = {};
+  /** Whether it erases by its own settings without a majority for them, as 0.6.0 does; read at the start. */
+  erasesUnconfirmed = false;
   /** While set, alters what the node gossips. */
   alter: ((message: NodeMessage) => NodeMessage) | undefined;
   /** The log that it writes, or wrote last. */
@@ -88,6 +91,8 @@ export class ScriptedNode extends NodeHost {
 
   protected override onStarted(node: ClusterNode, process: SimProcess): void {
     this.origin = node.origin;
+    const { settings } = node.fitness.members as Members;
+    if (this.erasesUnconfirmed) Object.defineProperty(settings, 'mayErase', { value: true });
     const { replica, log } = node;
     // A node closes logs only once there are 16 of them, which no short run reaches.
     const { fewestToClose: fewestLogs } = this.#cluster.settings;

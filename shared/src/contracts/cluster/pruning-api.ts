@@ -19,6 +19,8 @@ export const pruningStateSchema = z.object({
   token: z.string(),
   /** A digest of its retention rules and of `pruneAfterSeconds`. */
   rules: z.string(),
+  /** A digest of each setting that decides what it erases, by name. Nodes of 0.6.0 do not send it. */
+  settings: z.record(z.string(), z.string()).readonly().optional(),
   /** False while it may have messages whose erasure it has missed. */
   isReconciled: z.boolean(),
   /** Whether it has compared all its messages, and waits only for votes on some. */

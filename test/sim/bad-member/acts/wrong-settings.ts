@@ -42,11 +42,15 @@ export const wrongPeriod = actKind({
   },
 });
 
-/** Restarts the bad member with these settings, and later with the cluster's. If it is down, it stays down. */
+/**
+ * Restarts the bad member with these settings, and later with the cluster's. If it is down, it stays down. It erases by
+ * them as 0.6.0 does, because there would be nothing to heal otherwise.
+ */
 function runWith(world: BadMemberWorld, wrong: Partial<RuleSettings>, forMs: number): void {
   world.withBadMember((node) => {
     const configure = (rules: Partial<RuleSettings>): void => {
       node.rules = rules;
+      node.erasesUnconfirmed = rules === wrong;
       if (node.process === undefined) return;
       node.kill();
       node.start();

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { onlyWhile } from '../../../background/only-while.ts';
 import type { Task } from '../../../background/scheduler.ts';
 import type { Segment } from '../../../log/segment.ts';
 import type { CopySource } from '../../../log/segment-copies.ts';
@@ -37,6 +38,8 @@ export interface ArchiverParts extends ObjectUpdaterParts {
   readonly options: RemovalOptions;
   /** While the archive is being copied, it must not change. The node only notes what it has to erase from the copy. */
   readonly isReadOnly?: boolean;
+  /** While this returns false, only requested erasures remove anything from the disk or the archive. */
+  readonly mayEraseByRule?: () => boolean;
   readonly work: Pick<UnfinishedWork, 'isKnown' | 'isNeeded'>;
   readonly clock: Clock;
   /** The copies that other nodes have of a segment. */
@@ -147,7 +150,8 @@ export class Archiver {
       retryMs: orphansRetryMs,
       step: async (stop) => void (await removeOrphans(parts, stop)),
     };
-    return parts.isReadOnly === true ? [archiving] : [archiving, repairing, removingOrphans];
+    if (parts.isReadOnly === true) return [archiving];
+    return [archiving, repairing, onlyWhile(() => this.#mayEraseByRule, removingOrphans)];
   }
 
   /** For how long the oldest work has been due, in milliseconds: a block that is not stored, or an erasure. */
@@ -173,8 +177,8 @@ export class Archiver {
     if (this.#parts.isReadOnly === true) return false;
     const worked = await allOf([
       this.#inTurn(() => this.#eraser.eraseUrgent()),
-      this.#inTurn(() => this.#eraser.eraseExpired()),
-      this.#inTurn(() => this.#eraser.erasePruned()),
+      this.#inTurn(async () => this.#mayEraseByRule && this.#eraser.eraseExpired()),
+      this.#inTurn(async () => this.#mayEraseByRule && this.#eraser.erasePruned()),
       this.#inTurn(async () => (await allOf([this.#upload(), this.#remove()])).includes(true)),
     ]);
     return worked.includes(true);
@@ -189,6 +193,10 @@ export class Archiver {
     const hasRepaired = await this.#repairer.examineNoted(stop);
     if (hasRepaired) this.#repairAtMs = 0;
     return hasRepaired;
+  }
+
+  get #mayEraseByRule(): boolean {
+    return this.#parts.mayEraseByRule?.() ?? true;
   }
 
   async #repeat(work: () => Promise<boolean>, stop: AbortSignal): Promise<undefined> {
@@ -230,6 +238,7 @@ export class Archiver {
 
   async #remove(): Promise<boolean> {
     const { options, work } = this.#parts;
+    if (!this.#mayEraseByRule) return false;
     if (!work.isKnown || (options.maxDiskBytes ?? options.removeAfterSeconds) === undefined) return false;
     const removable = await this.#oldest();
     await allOf((removable ?? []).map((one) => this.#removeObject(one)));

@@ -110,6 +110,7 @@ export class Comparison {
     return {
       token: encodeToken(views.vector()),
       rules: members.rulesDigest,
+      settings: members.settings.digests,
       isReconciled: this.isReconciled,
       hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
       keptSinceMs: keptSinceMs(store.flushed),

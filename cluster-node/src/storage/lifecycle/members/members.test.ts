@@ -7,7 +7,6 @@ import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { sharedRules } from '../../erasure-notes/shared-rules.ts';
 import { doubtedHoles, uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
-import { RetentionRules } from '../retention/rules.ts';
 import { Members } from './members.ts';
 
 test('holes are checked when the time goes back, even if a member is listed before it tells its time', async () => {
@@ -19,7 +18,7 @@ test('holes are checked when the time goes back, even if a member is listed befo
   const membership = { self, records: () => [self, ...others], reachable: () => others, forgotten: () => [] };
   let peer: object | undefined;
   const members = new Members({
-    rules: new RetentionRules([]),
+    settings: { retention: [], voters: [] },
     forgetAfterMs: 3_600_000,
     store: log,
     views: log.views,
@@ -44,7 +43,7 @@ async function startOneOfTwo(log) {
   const reachable = () => (other.gossips ? [member] : []);
   const membership = { self, records: () => [self, member], reachable, forgotten: () => [] };
   const members = new Members({
-    rules: new RetentionRules([]),
+    settings: { retention: [], voters: [] },
     forgetAfterMs: 3_600_000,
     store: log,
     views: log.views,
@@ -53,7 +52,7 @@ async function startOneOfTwo(log) {
     peerNamed: () => other.peer,
   });
   const respondWith = (rules, reads) => {
-    const state = { token: encodeToken(new Map()), rules, reads, members: [] };
+    const state = { token: encodeToken(new Map()), rules, reads, members: [], voters: [] };
     Object.assign(other, { gossips: true, peer: { rollCall: async () => ({ wallMs: clock.wallMs(), state }) } });
   };
   await members.watch();

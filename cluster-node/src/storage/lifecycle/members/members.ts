@@ -72,9 +72,9 @@ export class Members {
     const { replica, clock } = parts;
     this.#parts = parts;
     this.peerNamed = parts.peerNamed;
-    this.voters = parts.voters;
+    this.voters = parts.settings.voters;
     this.#ownClock = new OwnClock(clock);
-    this.settings = new SharedSettings(parts);
+    this.settings = new SharedSettings(parts, () => this.isAlone);
     this.rulesDigest = this.settings.rulesDigest;
     this.#catchingUp = new CatchingUp(parts, this.#first);
     this.roster = new Roster({ ...parts, membership: replica.membership });
@@ -107,6 +107,10 @@ export class Members {
     return this.settings.hasSharedRules || this.isAlone;
   }
 
+  get erasingPause(): string | undefined {
+    return this.settings.pause;
+  }
+
   /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to doubt the holes. */
   get isAboutToDoubt(): boolean {
     return this.clock.hasHeardOthers && hasUnconfirmedClock(this.#parts.store.flushed);
@@ -130,8 +134,8 @@ export class Members {
    * In a new roll call, a member's vote is current only once it has the entries that this node had when first asking.
    */
   newRollCall(): RollCall {
-    const { roster, clock, rulesDigest } = this;
-    return new RollCall({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, rulesDigest });
+    const { roster, clock, settings } = this;
+    return new RollCall({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, settings });
   }
 
   /** Keeps the roster, the agreed clock and `differences` up to date. */

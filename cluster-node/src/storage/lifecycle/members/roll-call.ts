@@ -3,6 +3,7 @@ import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/po
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../../views/views.ts';
 import type { AgreedClock } from './agreed-clock.ts';
+import { otherSettingsIn, type SettingDigests } from './erasing-settings.ts';
 import { type AskAgain, type BranchParts, provenEnd } from './own-branch.ts';
 import { Poll } from './poll.ts';
 import type { Roster } from './roster.ts';
@@ -23,8 +24,8 @@ export interface RollCallParts extends BranchParts {
   /** Undefined if the member is not reachable. */
   readonly peerNamed: (name: string) => Peer | undefined;
   readonly views: Pick<Views, 'vector' | 'expand'>;
-  /** This node's `PruningState.rules`. */
-  readonly rulesDigest: string;
+  /** This node's `PruningState.rules` and `PruningState.settings`. */
+  readonly settings: { readonly rulesDigest: string; readonly digests: SettingDigests };
   /** Gets the times that members tell. */
   readonly clock: Pick<AgreedClock, 'note' | 'keepOnly'>;
 }
@@ -40,6 +41,8 @@ export interface PeerStatus {
   readonly voters?: readonly string[];
   readonly reads?: readonly string[];
   readonly vector?: Vector;
+  /** The names of the `ErasingSettings` in which it differs from this node. Absent if it has not responded. */
+  readonly otherSettings?: readonly string[];
   readonly isReconciled: boolean;
   /** Whether the member has missed no erasure, or has compared its logs and only waits for some votes. */
   readonly hasCompared: boolean;
@@ -115,7 +118,7 @@ export class RollCall {
 
   /** Adds the names on the member's roster to `mentioned`. */
   async #ask(name: string, mentioned: Set<string>): Promise<PeerStatus> {
-    const { views, rulesDigest, clock } = this.#parts;
+    const { views, settings, clock } = this.#parts;
     const exchange = this.#exchanges.getOrInsert(name, { ours: this.#own(), theirs: undefined, common: undefined });
     const status = await this.#call(name, async (peer): Promise<PeerStatus> => {
       const { wallMs, state } = await peer.rollCall();
@@ -127,10 +130,11 @@ export class RollCall {
       const reported = views.expand(decodeToken(state.token));
       const isBehind = !covers(reported, exchange.ours);
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
-      const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
+      const response = state.rules === settings.rulesDigest ? 'same-rules' : 'other-rules';
       const { isReconciled, keptSinceMs, rules, voters, reads } = state;
       const hasCompared = isReconciled || state.hasCompared;
-      const told = { hasToldTime, rules, voters, reads, vector: reported };
+      const otherSettings = otherSettingsIn(state, settings.digests);
+      const told = { hasToldTime, otherSettings, rules, voters, reads, vector: reported };
       return { ...told, name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
     });
     return status ?? unreachable(name);

@@ -5,7 +5,6 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Members } from '../members/members.ts';
-import { RetentionRules } from '../retention/rules.ts';
 import { Pruning } from './pruning.ts';
 
 test('a member that is back is no longer reported as unreachable, although pruning has not asked it yet', async () => {
@@ -18,7 +17,7 @@ test('a member that is back is no longer reported as unreachable, although pruni
   const parts = { store: log, views: log.views, replica, pruneAfterSeconds: 604_800 };
   const peer = { rollCall: async () => ({ wallMs: clock.wallMs(), state: 'earlier-release' }) };
   const peerNamed = () => (reachable.length > 0 ? peer : undefined);
-  const members = new Members({ ...parts, rules: new RetentionRules([]), forgetAfterMs: 3_600_000, clock, peerNamed });
+  const members = new Members({ ...parts, settings: { retention: [] }, forgetAfterMs: 3_600_000, clock, peerNamed });
   const pruning = new Pruning({ ...parts, members, comparison: { isReconciled: true } });
   await members.watch();
   await pruning.prune();

@@ -8,6 +8,7 @@ import type { Views } from '../../views/views.ts';
 import type { Comparison } from '../comparison/comparison.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
+import { differs } from '../members/shared-settings.ts';
 import type { CommonHistory } from '../retention/grace-period.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
@@ -27,7 +28,7 @@ type Obstacle = PruningReport['heldUpBy'][number];
 const rollCallMs = { min: 500, max: 60_000 };
 
 /**
- * Decides when a node may prune, which cannot be undone. Every member must respond, have the same rules, and have
+ * Decides when a node may prune, which cannot be undone. Every member must respond, have the same settings, and have
  * received the entries. This node must be sure that it has not erased them by mistake. The class has no timers: its
  * user calls `prune` repeatedly.
  */
@@ -97,6 +98,7 @@ export class Pruning implements CommonHistory {
     const blocking = members.flatMap((member): Obstacle | [] => {
       const { name: node, response, isReconciled, common } = member;
       if (response !== 'same-rules') return { node, reason: response };
+      if (differs(member)) return { node, reason: 'other-rules' };
       if (forks.some(({ peer }) => peer === node)) return { node, reason: 'forked' };
       return isReconciled && common !== undefined ? [] : { node, reason: 'behind' };
     });

@@ -1,0 +1,48 @@
+import type { Registry } from 'prom-client';
+import { onlyWhile } from '../background/only-while.ts';
+import type { Task } from '../background/scheduler.ts';
+import { Retention } from '../storage/lifecycle/retention/retention.ts';
+import { observeRetention } from '../storage/lifecycle/retention/retention-metrics.ts';
+import { removingLeftovers } from './create-comparison.ts';
+import { pruningEntries } from './create-pruning.ts';
+import { createSweepers } from './create-sweepers.ts';
+import { erasing, type Kept } from './kept.ts';
+
+/**
+ * Returns the tasks that erase because of a setting. They run only while most members have this node's settings. They
+ * do not get the configuration, so they cannot depend on an option that the members do not compare.
+ */
+export function erasingByRule(kept: Kept, metrics: Registry): Task[] {
+  const { node, members, comparison, pruning } = kept;
+  const tasks = [
+    ...expiringMessages(kept, metrics),
+    ...expiringRecords(kept),
+    // The rules say which leftovers go without a vote, and without being set aside.
+    removingLeftovers(comparison, node),
+    pruningEntries(pruning),
+  ];
+  return tasks.map((task) => onlyWhile(() => members.settings.mayErase, task));
+}
+
+function expiringMessages(kept: Kept, metrics: Registry): Task[] {
+  const { node, queues, members, comparison } = kept;
+  const { rules } = members.settings;
+  const retention = new Retention({
+    ...erasing(kept),
+    rules,
+    work: queues?.checkedWork,
+    // A comparison needs the node to catch up first, for which only these rules may be able to make room.
+    mayHaveLeftovers: (reader) => node.driver.stalledMs === undefined && comparison.mayHaveLeftovers(reader),
+  });
+  observeRetention(metrics, retention);
+  return rules.all.length > 0 ? [retention] : [];
+}
+
+function expiringRecords(kept: Kept): Task[] {
+  const { queues, members, pruning } = kept;
+  const { pruneAfterSeconds } = members.settings.own;
+  const grace = pruneAfterSeconds === undefined ? undefined : { ms: pruneAfterSeconds * 1_000, history: pruning };
+  // The voters need not be asked: this node knows all groups that were waiting for a message of the common history.
+  const work = queues?.work;
+  return createSweepers({ ...erasing(kept), grace, work }, members.settings.rules, queues?.records);
+}

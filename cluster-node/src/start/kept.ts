@@ -1,0 +1,24 @@
+import type { ClusterNode } from '../node/cluster-node.ts';
+import type { OpenQueues } from '../queues/driver/open-queues.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import type { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
+import type { Members } from '../storage/lifecycle/members/members.ts';
+import type { Pruning } from '../storage/lifecycle/pruning/pruning.ts';
+import type { DataDamage } from '../storage/store/damage.ts';
+import type { NodeData } from './open-data.ts';
+
+/** The parts of a node that its background work uses. */
+export interface Kept {
+  readonly data: NodeData;
+  readonly node: ClusterNode;
+  readonly queues: OpenQueues | undefined;
+  readonly members: Members;
+  readonly comparison: Comparison;
+  readonly pruning: Pruning;
+}
+
+/** What all tasks need that destroy data. Their clock is never ahead of those of most members. */
+export function erasing({ data, node, members }: Kept) {
+  const onDamage = (damage: DataDamage): void => node.suspect(damage);
+  return { store: data.store.log, hash: nodeTreeHash, clock: members.clock, onDamage };
+}

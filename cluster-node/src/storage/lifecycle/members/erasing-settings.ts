@@ -1,0 +1,52 @@
+import { hash } from 'node:crypto';
+import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
+import type { ArchiveConfig, Config } from '@grapevine/shared/config/schema.ts';
+import type { PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+
+/**
+ * All settings that decide what a node erases by rule. Members compare every field, and `status` uses their names. The
+ * tasks that erase get no other settings, so an option that they need has to be added here.
+ */
+export interface ErasingSettings {
+  readonly retention: readonly RetentionRule[];
+  /** Undefined if this node does not prune. */
+  readonly pruneAfterSeconds: number | undefined;
+  /** Sorted. Retention asks them which messages the work queues need. */
+  readonly voters: readonly string[];
+  /** The bucket, without addresses, because those can differ between hosts. Undefined without an archive. */
+  readonly archive: string | undefined;
+}
+
+/** A digest in hex for each setting, by its name. */
+export type SettingDigests = Readonly<Record<string, string>>;
+
+export function erasingSettingsOf({ node, archive }: Config): ErasingSettings {
+  const { retention, pruneAfterSeconds, queues } = node;
+  return { retention, pruneAfterSeconds, voters: queues.voters.toSorted(), archive: bucketOf(archive) };
+}
+
+export function digestsOf(settings: Partial<ErasingSettings>): SettingDigests {
+  return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, digestOf(value)]));
+}
+
+export function digestOf(value: unknown): string {
+  return hash('sha256', JSON.stringify(value ?? null));
+}
+
+/** Returns the names of the settings in which a member differs. One that it does not tell counts as equal. */
+export function otherSettingsIn(state: PruningState, own: SettingDigests): string[] {
+  const told = state.settings ?? digestsOfPreviousRelease(state);
+  return Object.keys(own).filter((name) => told[name] !== undefined && told[name] !== own[name]);
+}
+
+/** A member of 0.6.0 tells three of its settings in other fields. */
+function digestsOfPreviousRelease({ rules, voters }: PruningState): SettingDigests {
+  const [retention = '', period] = rules.split('/');
+  const pruneAfterSeconds = period === 'never' ? undefined : Number(period);
+  return { retention, ...digestsOf({ pruneAfterSeconds, voters: voters.toSorted() }) };
+}
+
+function bucketOf({ servers, bucket, s3 }: ArchiveConfig): string | undefined {
+  if (servers.length > 0) return `nats:${bucket}`;
+  return s3 && `s3:${s3.bucket}/${s3.prefix}`;
+}
