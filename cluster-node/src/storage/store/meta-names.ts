@@ -25,6 +25,7 @@ export type MetaName =
 /** What follows "pruning " in the notes of pruning and of the comparison with other members. */
 export type PruningName =
   | '' // The start of all these names, which a rebuild copies together.
+  | 'confirmed settings' // erasure-notes/confirmed-settings.ts
   | 'dead' // erasure-notes/dead-records.ts
   | `${'holes' | 'doubts'} ${'listed' | 'new ' | 'taken '}` // erasure-notes/hole-notes.ts
   | 'kept since' // erasure-notes/kept-since.ts
