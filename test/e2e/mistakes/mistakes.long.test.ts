@@ -87,14 +87,13 @@ async function publishMetric(node) {
   return (await node.publish({ messages: [{ topic: 'metrics', body: 'cpu 3' }] })).results[0].id;
 }
 
-test('a mistyped rule is named, costs an emptied node nothing, and heals once it is corrected', async () => {
+test('a mistyped rule is named, erases nothing, and costs an emptied node nothing', async () => {
   const [first, , third] = cluster.nodes;
   await cluster.run('node-1', root, rulesWith(1));
-  await untilInvoices(first, 0);
   const { ending } = await untilStatus(
     /^equal: all 3 replicas have the same root, but node-1 has other rules/,
     /\nnode-1 has other rules for retention or pruning than node-2 and node-3, so/,
-    /\nnode-1 is not fit to decide, so other voters take its .*retention rules/,
+    /\nnode-1 is not fit to decide, so other voters take its .*erases nothing by rule.* in retention/,
   );
   assert.equal(ending, 0);
   {
@@ -113,6 +112,7 @@ test('a mistyped rule is named, costs an emptied node nothing, and heals once it
   await rm(join(dataDir, 'node-3'), { recursive: true });
   await cluster.run('node-3', root, rules);
   await untilInvoices(third, invoices.length);
+  assert.equal((await first.topic('invoices')).length, invoices.length);
 
   await cluster.run('node-1', root, rules);
   await untilNoWarning(3);
@@ -150,13 +150,12 @@ test('a node whose clock is a year ahead keeps its messages, accepts none, and i
 
 // This comes after the wrong clock: once queues are in use, a node that reaches no voters erases nothing.
 test('a node with a mistyped rule gives away no taken name, and skips no job', async (t) => {
-  const [first] = cluster.nodes;
   const client = connect({ url: cluster.gateway, token });
   t.after(() => client.close());
   const claim = (topic, name) => client.publishIf(topic, name, { key: 'owner', newest: null });
   await Promise.all(books.map((topic) => claim(topic, 'Ada')));
   await cluster.run('node-1', root, rulesWith(1));
-  await until('node-1 has erased the keys', async () => (await first.topics()).every(({ count }) => count === 0));
+  await untilStatus(/\nnode-1 is not fit to decide/);
 
   await Promise.all(books.map((topic) => assert.rejects(claim(topic, 'Bob'), { code: 'KEY_CHANGED' })));
   await client.publishAll(books.map((topic) => ({ topic, body: 'later' })));

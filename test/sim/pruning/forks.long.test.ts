@@ -268,6 +268,8 @@ for (const { hundreds, isDamaged } of [
   test(`a branch of ${hundreds}00 messages inside a gap stays if its bodies are only in the archive${damage}`, async () => {
     const scenario = await Scenario.start();
     const [a] = scenario.nodes;
+    // Only this node gets an archive, so that the others prune without waiting for one.
+    a.erasesUnconfirmed = true;
     a.rules = { archiveAfterSeconds: 1, forgetAfterMs: 5_000 };
     const id = await forkInsideGap(scenario, 7, async () => {
       const ids = [];

@@ -214,6 +214,9 @@ scenario('a node that has missed the definition of a group does not erase its jo
   const [first, second, absent] = world.nodes;
   const define = (group) => steps.until('it is defined', () => steps.call('defineGroup', { group }).then(() => true));
   const bodiesIn = async (topic) => (await readAll(world, absent.name, 'readPage', topic)).map(({ body }) => body);
+  const retention = [{ topics: '*', keep: 'newest-per-key', maxAgeSeconds: 20 }];
+  for (const node of world.nodes) await node.restartWith({ retention });
+  await steps.until('all are ready', async () => world.nodes.every(({ isReady }) => isReady));
   await define('earlier');
   const messages = ['jobs', 'news'].flatMap((topic) => ['old', 'new'].map((body) => ({ topic, key: 'k', body })));
   await steps.publish(messages, 3);
@@ -223,7 +226,7 @@ scenario('a node that has missed the definition of a group does not erase its jo
 
   // Without other members, a node follows its own clock only after `forgetAfterMs`.
   const gossip = { ...absent.config.node.gossip, forgetAfterMs: 10_000 };
-  await absent.restartWith({ gossip, retention: [{ topics: '*', keep: 'newest-per-key', maxAgeSeconds: 1 }] });
+  await absent.restartWith({ gossip });
   await world.time.sleep(30_000);
   await steps.start(first);
   await steps.until('it erases what no group needs', async () => (await bodiesIn('news')).length === 1);
