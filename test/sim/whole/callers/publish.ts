@@ -1,3 +1,5 @@
+import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
+import { trueWallMs } from '../../node-clock.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
 import { service, type World } from '../world.ts';
 
@@ -26,8 +28,12 @@ export async function publish(world: World, batch: readonly Sent[], others: read
   }
   const node = world.nodes.find(({ origins }) => origins.has(results[0]?.origin ?? ''));
   world.story.note('call', `${what}: stored at ${node?.name}, held by ${results[0]?.heldBy}`);
-  const isContradicted = startedMs > (node?.contradictedSinceMs ?? Number.POSITIVE_INFINITY) + 1_000;
-  world.story.expect(!isContradicted, 'a node with a wrong clock refuses publishes', what, what);
+  const contradictedMs = node?.contradictedSinceMs ?? Number.POSITIVE_INFINITY;
+  const stored = results.filter(({ duplicate }) => !duplicate);
+  const isTooLate = stored.length > 0 && startedMs > contradictedMs + 1_000;
+  world.story.expect(!isTooLate, 'a node with a wrong clock refuses publishes', what, what);
+  const isMisdated = stored.some(({ hlc, heldBy }) => heldBy > 1 && hlcHexMs(hlc) < trueWallMs(startedMs) - 32_000);
+  world.story.expect(!isMisdated || startedMs < contradictedMs, 'no copy contradicts an acknowledged date', what, what);
   return true;
 }
 

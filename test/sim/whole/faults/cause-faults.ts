@@ -13,7 +13,8 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
   const kinds = faults.map((name) => allFaults[name]);
   const lanes = [kinds, kinds.filter((kind) => kind.isForSuspect !== true)].slice(0, isOneAtATime ? 1 : 2);
   const occur = async (kind: Fault): Promise<void> => {
-    const node = kind.isForSuspect === true ? world.suspect : world.pick(world.nodes);
+    const isForAny = kind.isForSuspect !== true || (kind.isForSoleVoter === true && world.nodes.length === 2);
+    const node = isForAny ? world.pick(world.nodes) : world.suspect;
     const isUnharmed = !(['lost disk', 'wrong rule', 'wrong clock'] as const).some((harm) => world.excuses.had(harm));
     const last = async (what: string): Promise<void> => {
       const ms = world.pick([500, 4_000, 20_000, 40_000]) * (0.5 + random.float());
@@ -21,7 +22,8 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
       await time.sleep(ms);
       if (kind.isReported === true && ms > reportedAfterMs && isOneAtATime) {
         await expectReport(world, node.name, what);
-        if (isUnharmed && node.config.node.queues.voters.length >= 3) await expectOwners(world, what);
+        const { voters } = node.config.node.queues;
+        if (isUnharmed && (voters.length >= 3 || !voters.includes(node.name))) await expectOwners(world, what);
       }
       await world.stir();
       story.note('fault', `ends: ${what}`);

@@ -20,6 +20,8 @@ export interface Fault {
   readonly onlyWith?: readonly CallerName[];
   /** Whether it befalls only `World.suspect`. Such faults never overlap. */
   readonly isForSuspect?: boolean;
+  /** Whether such a fault also befalls the voter of two nodes, which is never the suspect. */
+  readonly isForSoleVoter?: boolean;
   /** Whether no other fault may occur at the same time. */
   readonly isAlone?: boolean;
   /** Whether `status` has to name its node if it lasts. */

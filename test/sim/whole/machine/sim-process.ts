@@ -1,10 +1,12 @@
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import { trueWallMs } from '../../node-clock.ts';
+import { clocksOf, type HostClocks } from './host-clocks.ts';
 import type { Time } from './time.ts';
 
 /** A host of the simulated network, whose clock can be wrong. */
 export interface Host {
   readonly name: string;
+  /** By how much its wall clock was set ahead. What its `HostClocks` gain or lose comes on top. */
   clockAheadMs: number;
 }
 
@@ -16,10 +18,7 @@ export class SimProcess implements Clock {
   readonly host: Host;
   readonly #time: Time;
   readonly #startedMs: number;
-  /** The time for which its machine was suspended, in milliseconds. Only `lasting` counts it. */
-  suspendedMs = 0;
-  /** The part of that time in which all clocks stood still, so that not even `lasting` counts it. */
-  #pausedMs = 0;
+  readonly #clocks: HostClocks;
   readonly #onKilled = new Set<() => void>();
   /** Whether a freeze or a slow disk has held it up. */
   hasStalled = false;
@@ -30,7 +29,8 @@ export class SimProcess implements Clock {
   constructor(host: Host, time: Time) {
     this.host = host;
     this.#time = time;
-    this.#startedMs = time.nowMs;
+    this.#clocks = clocksOf(host, time);
+    this.#startedMs = this.#clocks.nowMs;
   }
 
   get isAlive(): boolean {
@@ -38,32 +38,25 @@ export class SimProcess implements Clock {
   }
 
   wallMs(): number {
-    return trueWallMs(this.#time.nowMs) + this.host.clockAheadMs;
+    return trueWallMs(this.#clocks.nowMs) + this.host.clockAheadMs;
   }
 
   /** Node needs some time to start, too. */
   monotonicMs(): number {
-    return this.#time.nowMs - this.#startedMs - this.suspendedMs + 100;
+    return this.#clocks.nowMs - this.#startedMs + 100;
   }
 
   get lasting(): Clock {
     return {
       wallMs: () => this.wallMs(),
-      monotonicMs: () => this.monotonicMs() + this.suspendedMs - this.#pausedMs,
+      monotonicMs: () => this.monotonicMs() + this.#clocks.suspendedMs,
       setTimer: (callback, ms) => this.setTimer(callback, ms),
     };
   }
 
-  /** A timer that spans a suspension starts again. */
   setTimer(callback: () => void, ms: number): Timer {
     let isClosed = false;
-    let cancel = (): void => {};
-    const start = (leftMs: number): void => {
-      const { suspendedMs } = this;
-      const fire = (): void => (this.suspendedMs > suspendedMs ? start(leftMs) : callback());
-      cancel = this.#time.after(leftMs, () => this.run(() => isClosed || fire()));
-    };
-    start(Math.max(1, ms));
+    const cancel = this.#clocks.after(Math.max(1, ms), () => this.run(() => isClosed || callback()));
     const timer: Timer = {
       close() {
         isClosed = true;
@@ -80,9 +73,12 @@ export class SimProcess implements Clock {
   }
 
   run(event: () => void): void {
-    if (!this.#isAlive) return;
-    if (this.#waiting === undefined) event();
-    else this.#waiting.push(event);
+    this.hasStalled ||= this.#clocks.isStopped;
+    this.#clocks.run(() => {
+      if (!this.#isAlive) return;
+      if (this.#waiting === undefined) event();
+      else this.#waiting.push(event);
+    });
   }
 
   freeze(): void {
@@ -90,17 +86,10 @@ export class SimProcess implements Clock {
     this.#waiting ??= [];
   }
 
-  /** Freezes it as a hypervisor does, with all clocks of its host. Returns the function that lets it continue. */
+  /** Stops its host as a hypervisor does, with all clocks. Returns the function that lets it continue. */
   pause(): () => void {
-    const startedMs = this.#time.nowMs;
-    this.freeze();
-    return () => {
-      const ms = this.#time.nowMs - startedMs;
-      this.suspendedMs += ms;
-      this.#pausedMs += ms;
-      this.host.clockAheadMs -= Math.round(ms);
-      this.thaw();
-    };
+    this.#clocks.setRate(0);
+    return () => this.#clocks.setRate(1);
   }
 
   /** Each event gets a turn of its own, before any newer one. */

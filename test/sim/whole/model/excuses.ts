@@ -2,10 +2,16 @@ import type { NodeHost } from '../machine/node-host.ts';
 import type { Time } from '../machine/time.ts';
 
 /** The faults after which the manual promises less. */
-export type Harm = 'lost disk' | 'damage' | 'damaged message' | 'wrong rule' | 'wrong clock' | 'cut off' | 'fork';
+export type Harm = 'lost disk' | 'damage' | 'damaged message' | 'wrong rule' | 'wrong clock' | 'inexact clock' | 'unnoticed clock' | 'cut off' | 'fork';
 
 /** For this long, a BFF may still report that the nodes did not accept it, in milliseconds. */
 const rememberedMs = 10_000;
+
+/**
+ * Clocks that differ by up to 30 s count as right. One that runs fast gains up to 10 s more until the next comparison,
+ * whose times are rounded to seconds.
+ */
+const toleratedMs = 41_000;
 
 /** A write, as its caller knows it. */
 export interface Written {
@@ -58,9 +64,13 @@ export class Excuses {
     return !this.#nodes.some((node) => node !== this.#suspect && node.disk.hasCopied(origin ?? '', seq));
   }
 
-  /** If a node with a wrong clock "is also cut off, its messages can expire early". */
-  mayExpireEarly({ startedMs, origin = '' }: Written): boolean {
-    return this.#suspect.origins.has(origin) && this.had('wrong clock', startedMs) && this.had('cut off');
+  /**
+   * By how much the time may be wrong by which a node has dated a message or started a job since `sinceMs`. There is no
+   * limit while "no other node can tell it".
+   */
+  clockErrorMs(sinceMs = 0): number {
+    if (this.had('unnoticed clock', sinceMs)) return Number.POSITIVE_INFINITY;
+    return this.had('inexact clock', sinceMs) ? toleratedMs : 0;
   }
 
   /** With different rules, "the nodes show different messages", until the node has fetched them again. */

@@ -53,21 +53,19 @@ export class Ledger {
     const { acknowledged, topic, startedMs } = sent;
     if (acknowledged === undefined || sent.isBeingErased === true || excuses.mayBeLost(acknowledged)) return false;
     if (!setting.hasRetention || /^(log|jobs)\//.test(topic)) return true;
-    // Clocks that differ by up to 30 s count as right, but those of the simulation are either exact or far off.
-    return time.nowMs - startedMs < maxAgeMs && !excuses.mayExpireEarly(acknowledged);
+    return time.nowMs - startedMs < maxAgeMs - excuses.clockErrorMs(startedMs);
   }
 
   /** Checks a message that any read, subscription or worker has got. */
-  seen({ body, topic, key, origin, hlc }: Message, by: string): void {
+  seen({ body, topic, key, hlc }: Message, by: string): void {
     // The end of a key has no name.
     if (key !== null && body === '') return;
     const sent = this.of(body);
     const { story, excuses } = this.#world;
     const startedMs = sent?.startedMs ?? 0;
     // "A node whose clock is more than 30 s from those of most nodes refuses publishes."
-    const isDated = hlcMs(BigInt(`0x${hlc}`)) > trueWallMs(startedMs) - 31_000;
-    const isExcused = excuses.mayExpireEarly({ startedMs, origin, heldBy: 1 });
-    story.expect(isDated || isExcused, 'a message has the time of its publish', `${body} seems older`, body);
+    const isDated = hlcMs(BigInt(`0x${hlc}`)) >= trueWallMs(startedMs) - 1 - excuses.clockErrorMs(startedMs);
+    story.expect(isDated, 'a message has the time of its publish', `${body} seems older`, body);
     story.expect(sent?.topic === topic, 'only what was published is read', `${by} got ${body} in ${topic}`, body);
     story.expect(sent?.isRefused !== true, 'a refused message is never stored', `${by} got ${body}`, body);
   }

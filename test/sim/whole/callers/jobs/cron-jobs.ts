@@ -12,9 +12,9 @@ const topic = 'jobs/cron';
 export const cronJobs: StartActivity = (world, ledger) => {
   const { story, time, excuses } = world;
   const workers = new Workers(world, ledger, topic);
-  workers.onDelivery = ({ job: { message } }) => {
-    const isDue = Date.parse(message.headers[runHeader] ?? '') <= trueWallMs(time.nowMs) + 1;
-    story.expect(isDue || excuses.had('wrong clock'), 'a job waits for its time', `${message.body} is early`);
+  workers.onDelivery = ({ job: { message }, askedMs }) => {
+    const isDue = Date.parse(message.headers[runHeader] ?? '') <= trueWallMs(time.nowMs) + 1 + excuses.clockErrorMs(askedMs);
+    story.expect(isDue, 'a job waits for its time', `${message.body} is early`);
   };
   let current = { body: '', atMs: 0 };
   const schedule = async (): Promise<void> => {

@@ -119,14 +119,15 @@ class Group implements Activity {
     story.expect(askedMs <= this.#pausedMs, 'a paused group delivers nothing', found, body, 'define');
     if (sent?.acknowledged?.id !== id || Number.isFinite(this.#workers.replayedMs)) return;
     story.expect(askedMs <= (this.#cancelledMs.get(body) ?? askedMs), 'a cancelled job is not delivered', found, body);
-    if (excuses.had('wrong clock')) return;
     const dueMs = sent.startedMs + Number(sent.headers?.['grapevine-delay-ms'] ?? 0);
-    story.expect(time.nowMs >= dueMs - 1, 'a job waits for its time', found, body);
+    story.expect(time.nowMs >= dueMs - 2 - excuses.clockErrorMs(sent.startedMs), 'a job waits for its time', found, body);
     const { heldBy, endedMs } = sent.acknowledged;
     if (key === null || 2 * heldBy <= nodes.length) return;
+    // Messages are ordered "by the clocks of the nodes that accepted them".
+    const laterMs = endedMs + excuses.clockErrorMs();
     const later = this.#workers.deliveries.find(
       ({ job, gotMs }) =>
-        gotMs < askedMs && job.message.key === key && (this.#ledger.of(job.message.body)?.startedMs ?? 0) > endedMs,
+        gotMs < askedMs && job.message.key === key && (this.#ledger.of(job.message.body)?.startedMs ?? 0) > laterMs,
     )?.job.message.body;
     story.expect(later === undefined, 'the jobs of a key run in order', `${found} after ${later}`, body, `${later}`);
   }
