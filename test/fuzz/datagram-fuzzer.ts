@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
 import { CleartextSealer } from '@grapevine/cluster-node/replication/wire/cleartext.ts';
-import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
+import { attestedMsIn, decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
 import { Reassembly } from '@grapevine/cluster-node/replication/wire/fragments.ts';
 import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
 import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
@@ -78,7 +78,11 @@ export class DatagramFuzzer {
     const message = decodedOr(() => decodeMessage(opened.plaintext));
     this.#count(message?.type ?? 'undecodable');
     if (message === undefined) return;
-    assert.deepEqual(encodeMessage(message, opened.plaintext[0]), opened.plaintext, 'two encodings of one message');
+    assert.deepEqual(
+      encodeMessage(message, opened.plaintext[0], attestedMsIn(opened.plaintext)),
+      opened.plaintext,
+      'two encodings of one message',
+    );
     this.#follow(message);
   }
 

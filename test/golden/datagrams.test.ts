@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { CleartextOpener, CleartextSealer } from '@grapevine/cluster-node/replication/wire/cleartext.ts';
-import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
+import { attestedMsIn, decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
 import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
 import { everyOrigin, type NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
@@ -122,11 +122,21 @@ for (const [name, message] of Object.entries(messages)) {
   });
 }
 
-test('in version 4, a nudge and a push end with the recognized slots', () => {
+test('in version 4, a nudge and a push have the recognized slots, and all end with the attested time', () => {
   for (const [name, message] of Object.entries(messages)) {
     const isEndorsing = message.type === 'nudge' || message.type === 'push';
-    const encoded = encodeMessage(isEndorsing ? { ...message, recognizedSlots: 0x8000_0000_0000_0102n } : message, 4);
-    assert.equal(toHex(encoded), `04${golden.messages[name].slice(2)}${isEndorsing ? '8000000000000102' : ''}`, name);
+    const encoded = encodeMessage(
+      isEndorsing ? { ...message, recognizedSlots: 0x8000_0000_0000_0102n } : message,
+      4,
+      bootEpoch,
+    );
+    assert.equal(
+      toHex(encoded),
+      `04${golden.messages[name].slice(2)}${isEndorsing ? '8000000000000102' : ''}018bcfe56800`,
+      name,
+    );
+    assert.equal(attestedMsIn(encoded), bootEpoch);
+    assert.equal(attestedMsIn(encodeMessage(message, 3, bootEpoch)), 0);
   }
 });
 

@@ -48,4 +48,5 @@ export const publishErrors: readonly ErrorCode[] = [
   'DISK_FAILED',
   'OUTCOME_UNKNOWN',
   'QUEUE_FULL',
+  'WRONG_DATE',
 ];

@@ -30,6 +30,7 @@ import type { Admission, AdmittedDraft } from '../publishing/admission.ts';
 import { ErasureWriter } from '../publishing/erasure-writer.ts';
 import { namesJobAuthor, withoutFalseAuthor } from '../publishing/job-author.ts';
 import type { Publication, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
+import { requireRightDates } from '../publishing/require-right-dates.ts';
 import type { ClockWindow } from '../replication/core/commits/clock-window.ts';
 import type { Replica } from '../replication/core/replica.ts';
 import { type OwnReport, reportMembers, reportMembership } from '../replication/membership-report.ts';
@@ -124,7 +125,7 @@ export class ClusterNode {
 
   /**
    * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
-   * body over the limit, `SCHEMA_MISMATCH`, and `UNAVAILABLE` if the node does not accept writes.
+   * body over the limit, `SCHEMA_MISMATCH`, `WRONG_DATE`, and `UNAVAILABLE` if the node does not accept writes.
    */
   async publish(author: string, request: Publication): Promise<PublishOutcome> {
     this.#requireWritable();
@@ -136,7 +137,11 @@ export class ClusterNode {
       : request.messages;
     // This wait comes last, because the cluster's first schema can arrive during the others.
     if (this.schemas.loading !== undefined) await this.schemas.loading;
-    return await this.driver.publisher.publish(author, { ...request, messages }, admission);
+    const outcome = await this.driver.publisher.publish(author, { ...request, messages }, admission);
+    // After a pause of this machine, the reports of the copies can be the first sign that its clock is behind.
+    const earliestMs = this.fitness.members?.clocks.own.earliestDateMs;
+    if (earliestMs !== undefined) requireRightDates(outcome, earliestMs);
+    return outcome;
   }
 
   /** Applies the rules of `publish` to a new message that is written later, with `append`. Throws like `publish`. */

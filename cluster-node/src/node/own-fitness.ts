@@ -20,8 +20,11 @@ export class OwnFitness implements FitnessFacts {
   /** These two are set once they exist, unless nodes do not call each other. */
   members: Members | undefined;
   comparison: Comparison | undefined;
-  /** `compared`: this node has asked the other members, which may have changed its fitness. */
-  readonly events = new EventEmitter<{ compared: [] }>();
+  /**
+   * `compared`: this node has heard from the other members, which may have changed its fitness. `clocksDiffer`: it
+   * should ask them for their times.
+   */
+  readonly events = new EventEmitter<{ compared: []; clocksDiffer: [] }>();
   readonly #driver: ReplicaDriver;
   readonly #parts: Pick<ReplicaDriverParts, 'disk' | 'reserve' | 'clock'>;
   #fullUntilMs = Number.NEGATIVE_INFINITY;

@@ -1,9 +1,11 @@
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Task } from '../background/scheduler.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { httpUrl } from '../replication/membership-report.ts';
 import { PeerClient } from '../replication/peers/peer-client.ts';
+import { maxDifferenceMs } from '../storage/lifecycle/members/agreed-clock.ts';
 import { erasingSettingsOf } from '../storage/lifecycle/members/erasing-settings.ts';
 import { Members } from '../storage/lifecycle/members/members.ts';
 import type { NodeNetwork } from './join-network.ts';
@@ -24,12 +26,12 @@ const gatherMs = 20;
 export function createMembers(
   { config, clock }: Startup,
   { store }: NodeData,
-  { access }: NodeNetwork,
+  network: NodeNetwork,
   node: ClusterNode,
   stopping: AbortSignal,
 ): Members {
   const { gossip } = config.node;
-  return new Members({
+  const members = new Members({
     settings: erasingSettingsOf(config),
     isInsecure: gossip.insecure,
     forgetAfterMs: gossip.forgetAfterMs,
@@ -43,8 +45,34 @@ export function createMembers(
       const member = node.replica.membership.reachable().find((one) => one.name === name);
       if (member === undefined) return undefined;
       const limit = new TransferLimit(clock, requestMs);
-      return new PeerClient({ name, http: httpUrl(member) }, access, stopping, limit);
+      return new PeerClient({ name, http: httpUrl(member) }, network.access, stopping, limit);
     },
+  });
+  // In insecure mode, anyone could send a time.
+  if (!gossip.insecure) listenForTimes(members, network, node);
+  return members;
+}
+
+/**
+ * A datagram can prove that this node's clock is wrong. An entry or a signed request shows only that some clock is, so
+ * the node asks the members, and goes on meanwhile.
+ */
+function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwork, node: ClusterNode): void {
+  const { driver, fitness, replica } = node;
+  transport.exchangeTimes({
+    attestedMs: () => clocks.attestedMs,
+    hear(sender, attestedMs) {
+      const member = replica.membership.byOrigin(sender);
+      if (member !== undefined && clocks.hear(member.name, attestedMs)) fitness.events.emit('compared');
+    },
+  });
+  const hint = (): void => {
+    if (clocks.hint()) fitness.events.emit('clocksDiffer');
+  };
+  verifier.onOtherTime = hint;
+  driver.events.on('committed', (segments) => {
+    const latestMs = clocks.own.rightMs + maxDifferenceMs;
+    if (segments.some(({ segment }) => hlcMs(segment.head.hlc) > latestMs)) hint();
   });
 }
 
@@ -58,6 +86,9 @@ export function askingMembers(members: Members, { driver, fitness }: ClusterNode
       fitness.events.emit('compared');
       return Math.max(gatherMs, Math.min(everyMs, members.nextRollCallInMs));
     },
-    hurryWith: (hurry) => driver.events.on('membersChanged', () => hurry(gatherMs)),
+    hurryWith(hurry) {
+      driver.events.on('membersChanged', () => hurry(gatherMs));
+      fitness.events.on('clocksDiffer', () => hurry(0));
+    },
   };
 }

@@ -185,6 +185,13 @@ export const catalogue = {
       'Retry with the same idempotency key, which stores the message once. It may be delivered meanwhile. If the error persists, check that `acks` nodes are running and reach each other.',
     retryable: true,
   },
+  WRONG_DATE: {
+    status: 409,
+    title: 'The message was stored with a date that is too early',
+    remedy:
+      'It may be delivered, but can expire early or lose against an older message of its key. If that matters, publish it again with a new idempotency key. Operators: correct the clock of the node.',
+    retryable: false,
+  },
   KEY_CHANGED: {
     status: 409,
     title: 'The newest message of the key is not the expected one',

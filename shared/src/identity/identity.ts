@@ -100,6 +100,8 @@ const macBytes = 32;
 export class IdentityVerifier {
   /** Headers rejected so far because of differences between servers. */
   readonly refusals: Record<Distrust, number> = { clock: 0, key: 0 };
+  /** Called for each authentic header that is rejected for its time. */
+  onOtherTime: (() => void) | undefined;
   readonly #keys: IdentityKeys;
   readonly #audience: Audience;
   readonly #clock: Clock;
@@ -162,6 +164,7 @@ export class IdentityVerifier {
 
   #distrust(cause: Distrust, reason: string): GrapevineError {
     this.refusals[cause]++;
+    if (cause === 'clock') this.onOtherTime?.();
     const code = this.#audience === 'bff' ? 'INTERNAL_AUTH_FAILED' : 'UNAUTHENTICATED';
     return new GrapevineError(code, `This server cannot trust the one that called it: ${reason}.`);
   }

@@ -27,8 +27,8 @@ export const badMemberMutants: readonly Mutant[] = [
   ),
   mutant(
     'trusts what it has erased by an unconfirmed clock',
-    'lifecycle/members/members.ts',
-    ['await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock)', 'void 0'],
+    'lifecycle/members/early-expiry.ts',
+    ['await store.maintain(noteUnconfirmedClock)', 'void 0'],
     scenarios,
   ),
   mutant(

@@ -28,6 +28,8 @@ const nodeErrors: ReadonlySet<ErrorCode> = new Set([
   'UPSTREAM_FAILED',
   'UPSTREAM_TIMEOUT',
 ]);
+/** Errors of a publish whose messages are stored. */
+const afterStoring: ReadonlySet<ErrorCode> = new Set(['TOO_FEW_COPIES', 'WRONG_DATE']);
 /** Errors of an owner that has stopped, was renamed or is cut off. `NOT_FOUND`: no node has its name any more. */
 const ownerIsGone: ReadonlySet<ErrorCode> = new Set([
   'UNAVAILABLE',
@@ -96,7 +98,7 @@ export function afterUnknownOutcome(error: GrapevineError): GrapevineError {
 
 /** Whether the messages of a publish may be stored after `error`. */
 export function mayBeStored(error: GrapevineError): boolean {
-  return error instanceof AfterUnknownOutcome || nodeErrors.has(error.code) || error.code === 'TOO_FEW_COPIES';
+  return error instanceof AfterUnknownOutcome || nodeErrors.has(error.code) || afterStoring.has(error.code);
 }
 
 /** Returns the name of the owner, if another node than the one that was asked owns the group. */

@@ -1,6 +1,6 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { unlessMalformed } from '../../log/unless-malformed.ts';
-import { decodeMessage, encodeMessage } from '../wire/codec.ts';
+import { attestedMsIn, decodeMessage, encodeMessage } from '../wire/codec.ts';
 import type { DatagramOpener, DatagramSealer, Refusal } from '../wire/datagram.ts';
 import { maxPayload } from '../wire/limits.ts';
 import type { Address, NodeMessage } from '../wire/messages.ts';
@@ -15,6 +15,13 @@ export type MessageListener = (message: NodeMessage, sender: string, from: Addre
 
 /** Called for messages with a protocol version that this node does not support. */
 export type ForeignVersionListener = (version: number, sender: string) => void;
+
+/** Supplies and receives the attested times of datagrams, in milliseconds since 1970. 0 stands for none. */
+export interface TimeExchange {
+  attestedMs(): number;
+  /** Called before the listener gets the message. */
+  hear(sender: string, attestedMs: number): void;
+}
 
 export interface SealedOptions {
   readonly transport: Transport;
@@ -46,6 +53,7 @@ export class SealedTransport {
   readonly #opener: DatagramOpener;
   readonly #maxPayload: number;
   readonly #recentRequests: { readonly requestId: number; readonly datagram: Uint8Array }[] = [];
+  #times: TimeExchange | undefined;
   #onForeignVersion: ForeignVersionListener = () => {};
   #onOwnRequest: (requestId: number) => void = () => {};
 
@@ -66,7 +74,7 @@ export class SealedTransport {
    * `RangeError` or `DecodeError` if the message exceeds any other limit of the protocol.
    */
   send(to: Address, message: NodeMessage, version?: number): void {
-    const plaintext = encodeMessage(message, version);
+    const plaintext = encodeMessage(message, version, this.#times?.attestedMs());
     if (plaintext.length > this.#maxPayload) {
       increment(this.counts.oversized, message.type);
       return;
@@ -101,6 +109,7 @@ export class SealedTransport {
         return;
       }
       increment(this.counts.received, message.type);
+      this.#times?.hear(opened.sender, attestedMsIn(opened.plaintext));
       listener(message, opened.sender, from);
     });
   }
@@ -113,6 +122,11 @@ export class SealedTransport {
   /** Sets the listener for requests for news that this node has sent to itself, replacing the previous one. */
   onOwnRequest(listener: (requestId: number) => void): void {
     this.#onOwnRequest = listener;
+  }
+
+  /** Until this is called, datagrams attest no time. */
+  exchangeTimes(times: TimeExchange): void {
+    this.#times = times;
   }
 
   close(): Promise<void> {

@@ -250,9 +250,10 @@ function patched(message: NodeMessage, at: number, ...bytes: number[]): Uint8Arr
   return encoded;
 }
 
-const vectorAt = pullRequestBytes - 4;
-const piecesAt = pullResponseBytes - 3;
-const headsAt = nudgeBytes - 8;
+const timeBytes = 6;
+const vectorAt = pullRequestBytes - timeBytes - 4;
+const piecesAt = pullResponseBytes - timeBytes - 3;
+const headsAt = nudgeBytes - timeBytes - 8;
 const twoHeads = encodeMessage(nudge);
 const onePartial: PullRequest = { ...emptyRequest, partials: [partial] };
 const partialAt = vectorAt + 3;
@@ -290,7 +291,10 @@ const invalid: Record<string, [expected: RegExp, bytes: Uint8Array]> = {
   'a host with a slash': [/host/, patched(oneMember, memberAt + 43, 0x2f)],
   'a port of zero': [/port/, patched(oneMember, memberAt + 52, 0, 0)],
   'unknown flags of a member': [/flags of a member/, patched(oneMember, memberAt + memberBytes(member) - 1, 4)],
-  'members out of order': [/ascending/, patched(request, encodeMessage(request).length - memberBytes(member), 6, 0x61)],
+  'members out of order': [
+    /ascending/,
+    patched(request, encodeMessage(request).length - timeBytes - memberBytes(member), 6, 0x61),
+  ],
   'an index that is not below the count': [/index below/, patched(emptyResponse, 6, 0, 2)],
   'a flag that is neither 0 nor 1': [/0 or 1/, patched(emptyResponse, 10, 2)],
   'a vector in a later datagram': [/datagram 0 only/, patched(response, 6, 0, 1)],

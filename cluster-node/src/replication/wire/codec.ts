@@ -27,7 +27,7 @@ import {
   type PullResponse,
   type Push,
 } from './messages.ts';
-import { endorsingVersion, speaks, spokenVersions } from './version.ts';
+import { attestingVersion, endorsingVersion, speaks, spokenVersions } from './version.ts';
 
 const pullRequestType = 1;
 const pullResponseType = 2;
@@ -36,17 +36,22 @@ const membersRequestType = 4;
 const membersResponseType = 5;
 const pushType = 6;
 const rootBytes = 32;
+const timeBytes = 6;
 
 const writer = new ByteWriter(maxPayload(maxDatagramBytes), 2_048);
 
 /**
  * Encodes a message: version u8, type u8 (1 pull request, 2 pull response, 3 nudge, 4 members request, 5 members
- * response, 6 push), then the body of that type.
+ * response, 6 push), the body of that type, and since version 4 the attested time u48.
  *
  * Throws `DecodeError` or `RangeError` if the message is invalid or does not fit into a datagram. That is a
  * defect of the caller.
  */
-export function encodeMessage(message: NodeMessage, version: number = spokenVersions.highest): Uint8Array {
+export function encodeMessage(
+  message: NodeMessage,
+  version: number = spokenVersions.highest,
+  attestedMs = 0,
+): Uint8Array {
   writer.reset();
   writer.u8(version);
   switch (message.type) {
@@ -69,6 +74,7 @@ export function encodeMessage(message: NodeMessage, version: number = spokenVers
       writePush(message, version);
       break;
   }
+  if (version >= attestingVersion) writer.u48(attestedMs);
   return writer.finish();
 }
 
@@ -84,8 +90,14 @@ export function decodeMessage(bytes: Uint8Array): NodeMessage {
     throw new DecodeError(`Expected message version ${lowest} to ${highest}, found ${version}.`);
   }
   const message = readBody(reader, reader.u8(), version);
+  if (version >= attestingVersion) reader.u48();
   reader.end();
   return message;
+}
+
+/** Returns the attested time in bytes that `decodeMessage` accepts, in milliseconds since 1970; 0 if there is none. */
+export function attestedMsIn(bytes: Uint8Array): number {
+  return (bytes[0] ?? 0) >= attestingVersion ? new ByteReader(bytes.subarray(-timeBytes)).u48() : 0;
 }
 
 function readBody(reader: ByteReader, type: number, version: number): NodeMessage {

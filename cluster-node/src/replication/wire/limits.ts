@@ -15,7 +15,7 @@ export const sealedOverheadBytes = 49;
 export const maxSegmentBytes = maxEntryBytes + 1_024;
 
 /**
- * A little less than the 480 bytes that fit into the smallest datagrams that the configuration allows, of 576 bytes.
+ * A little less than the 474 bytes that fit into the smallest datagrams that the configuration allows, of 576 bytes.
  * Smaller fragments would only make bitmaps larger and reassembly slower.
  */
 export const minFragmentBytes = 448;
@@ -36,19 +36,19 @@ export const maxPieces = 512;
 export const originSizeBytes = 22;
 
 /** A pull request without its vector, partials and members. */
-export const pullRequestBytes = 78;
+export const pullRequestBytes = 84;
 
 /** One datagram of a pull response without its vector, pieces and members. */
-export const pullResponseBytes = 16;
+export const pullResponseBytes = 22;
 
 /** A nudge without its heads. */
-export const nudgeBytes = 12;
+export const nudgeBytes = 18;
 
 /** A push without its heads and segments. */
-export const pushBytes = 15;
+export const pushBytes = 21;
 
 /** A members response without its members. */
-export const membersResponseBytes = 23;
+export const membersResponseBytes = 29;
 
 /** Member records in one datagram. Their count is one byte. */
 export const maxMemberRecords = 255;

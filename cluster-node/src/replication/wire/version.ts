@@ -13,6 +13,9 @@ export const spokenVersions: VersionRange = { lowest: 3, highest: 4 };
 /** From this version on, a node endorses entries in its nudges, and understands preliminary votes. */
 export const endorsingVersion = 4;
 
+/** From this version on, each message ends with the time that its sender attests. */
+export const attestingVersion = 4;
+
 /**
  * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a
  * turn, and logs a warning about a version that it does not support.

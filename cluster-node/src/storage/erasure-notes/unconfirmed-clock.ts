@@ -2,7 +2,7 @@
  * Notes that this node erases by a clock that no other member has confirmed:
  *
  * ```
- * "pruning unconfirmed clock"     no member has told its time since
+ * "pruning unconfirmed clock"     no member has shown the same time since
  * ```
  *
  * Its holes are doubted only once a member is back. Until then, no node could vouch for them, and the only voter of two
@@ -24,7 +24,7 @@ export function noteUnconfirmedClock(batch: Batch): void {
   batch.put('meta', key, new Uint8Array(0));
 }
 
-/** Call this when a member has told its time. */
+/** Call this when a member has shown the same time. */
 export function endUnconfirmedClock(batch: Batch): void {
   doubtedHoles.addAll(batch);
   batch.delete('meta', key);

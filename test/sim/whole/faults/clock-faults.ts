@@ -1,4 +1,6 @@
 /** All clocks of a host stop, step or change their rate, for its node and for the BFF on it. */
+import { maxForwardMs } from '@grapevine/shared/log/hlc.ts';
+import { trueWallMs } from '../../node-clock.ts';
 import { clocksOf } from '../machine/host-clocks.ts';
 import type { Disturbance } from '../machine/links.ts';
 import { cutOff } from './disturb.ts';
@@ -8,6 +10,8 @@ import type { Fault, Occurrence } from './fault.ts';
 const noticedMs = 32_000;
 /** After a pause, a node hears from the others within this many milliseconds. */
 const hearingMs = 1_000;
+/** More than a clock gains by drifting, in milliseconds. */
+const longestWaitMs = 1_200_000;
 
 /** Only the monotonic clocks miss this time. */
 export const suspension: Fault = {
@@ -39,15 +43,19 @@ export const pausedHost: Fault = clockFault(async (occurrence) => {
 export const wrongClock: Fault = { ...clockFault(stepFar), isReported: true };
 
 async function stepFar(occurrence: Occurrence): Promise<void> {
-  const { world, node } = occurrence;
+  const { world, node, isAlone } = occurrence;
+  const isSeen = world.random.float() < 0.7;
+  const isCutOff = !isSeen || world.random.float() < 0.3;
+  // The run has to outlast the dates of a sole voter that nobody contradicts.
+  const isFollowed = isSoleVoter(occurrence) && (isCutOff || !isAlone || world.nodes.length === 1);
+  const aheadSeconds = isFollowed ? [45, 120] : [45, 1_800, 1_800, 400 * 86_400];
   const step = (): number => {
-    const aheadMs = 1_000 * world.pick([-86_400, -120, -45, 45, 1_800, 1_800, 400 * 86_400]);
+    const aheadMs = 1_000 * world.pick([-86_400, -120, -45, ...aheadSeconds]);
     setClock(occurrence, aheadMs);
     return aheadMs;
   };
-  const isSeen = world.random.float() < 0.7;
   if (isSeen) await stayWrong(occurrence, step());
-  if (isSeen && world.random.float() < 0.7) return;
+  if (!isCutOff) return;
   using _harm = world.excuses.begin('unnoticed clock');
   await cutOff(occurrence, `the clock of ${node.name} is ahead by ${step() / 1_000} s, and it is cut off`);
 }
@@ -63,8 +71,7 @@ export const driftingClock: Fault = clockFault(async (occurrence) => {
   const clocks = clocksOf(node, world.time);
   const rate = world.pick([0.1, 0.5, 0.95, 1.05, 2, 4]);
   // "Of two clocks that drift apart, that of the voter counts."
-  const prevails = world.nodes.length === 2 && node.config.node.queues.voters.includes(node.name);
-  using _harm = world.excuses.begin(prevails ? 'unnoticed clock' : 'inexact clock');
+  using _harm = world.excuses.begin(isSoleVoter(occurrence) ? 'unnoticed clock' : 'inexact clock');
   clocks.setRate(rate);
   await last(`the clocks of ${node.name} run at ${rate} times their rate`);
   clocks.setRate(1);
@@ -82,8 +89,19 @@ function clockFault(occur: Fault['occur']): Fault {
       using _unnoticed = isAlone && world.nodes.length > 1 ? undefined : world.excuses.begin('unnoticed clock');
       await occur(occurrence);
       setClock(occurrence, 0);
+      if (isSoleVoter(occurrence)) await outlastDates(occurrence);
     },
   };
+}
+
+function isSoleVoter({ node }: Occurrence): boolean {
+  return String(node.config.node.queues.voters) === node.name;
+}
+
+/** While the only voter dates its entries over a minute ahead, "conditional publishes can fail". */
+async function outlastDates({ world, node }: Occurrence): Promise<void> {
+  const aheadMs = (node.running?.node.replica.lastDateMs ?? 0) - trueWallMs(world.time.nowMs);
+  await world.time.sleep(Math.max(0, Math.min(aheadMs - maxForwardMs, longestWaitMs)));
 }
 
 /** Stops the host, and returns for how long. A hypervisor may keep the datagrams of that time, or drop them. */

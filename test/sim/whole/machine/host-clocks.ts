@@ -23,7 +23,7 @@ export class HostClocks {
     this.#time = time;
   }
 
-  /** By how much these clocks have run ahead of the simulated time, in milliseconds; negative if they have lost time. */
+  /** By how much these clocks have run ahead of the simulated time, in milliseconds; negative if they are behind. */
   get gainedMs(): number {
     return this.#gainedBeforeMs + (this.#time.nowMs - this.#changedMs) * (this.#rate - 1);
   }

@@ -2,7 +2,16 @@ import type { NodeHost } from '../machine/node-host.ts';
 import type { Time } from '../machine/time.ts';
 
 /** The faults after which the manual promises less. */
-export type Harm = 'lost disk' | 'damage' | 'damaged message' | 'wrong rule' | 'wrong clock' | 'inexact clock' | 'unnoticed clock' | 'cut off' | 'fork';
+export type Harm =
+  | 'lost disk'
+  | 'damage'
+  | 'damaged message'
+  | 'wrong rule'
+  | 'wrong clock'
+  | 'inexact clock'
+  | 'unnoticed clock'
+  | 'cut off'
+  | 'fork';
 
 /** For this long, a BFF may still report that the nodes did not accept it, in milliseconds. */
 const rememberedMs = 10_000;
@@ -80,6 +89,7 @@ export class Excuses {
 
   /** `sinceMs` is when the call began. */
   allowsError(code: string, sinceMs: number): boolean {
+    if (code === 'WRONG_DATE') return this.had('wrong clock', sinceMs);
     if (code === 'INTERNAL_AUTH_FAILED') return this.had('wrong clock', sinceMs - rememberedMs);
     return (code === 'DATA_DAMAGED' || code === 'QUARANTINED') && this.had('damage');
   }

@@ -51,6 +51,12 @@ export class AgreedClock implements Clock {
     return this.#offsets.size > 0;
   }
 
+  /** Whether any other member shows about the time of this machine. */
+  get agreesWithAny(): boolean {
+    const ownOffsetMs = this.#own.wallMs() - this.monotonicMs();
+    return this.#sorted.some((offsetMs) => Math.abs(offsetMs - ownOffsetMs) <= maxDifferenceMs);
+  }
+
   /** Whether this clock, this machine's and those of most members show about the same time. */
   get isInStep(): boolean {
     const ownMs = this.#own.wallMs();

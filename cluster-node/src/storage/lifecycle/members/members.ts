@@ -2,16 +2,10 @@ import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agre
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
-import { uncheckAllHoles } from '../../erasure-notes/unchecked-holes.ts';
-import {
-  endUnconfirmedClock,
-  hasUnconfirmedClock,
-  noteUnconfirmedClock,
-} from '../../erasure-notes/unconfirmed-clock.ts';
-import { AgreedClock } from './agreed-clock.ts';
+import type { AgreedClock } from './agreed-clock.ts';
 import { CatchingUp } from './catching-up.ts';
 import { FirstResponses } from './first-responses.ts';
-import { OwnClock } from './own-clock.ts';
+import { MemberClocks } from './member-clocks.ts';
 import { type PeerStatus, RollCall, type RollCallParts } from './roll-call.ts';
 import { Roster } from './roster.ts';
 import { otherVotersAmong } from './settings.ts';
@@ -34,8 +28,6 @@ export interface MembersParts
 const rollCallMs = 10_000;
 /** While a member gossips but does not respond, as in its first moments, roll calls come sooner. */
 const retryMs = { firstMs: 100, maxMs: rollCallMs };
-/** If the agreed time goes back by more milliseconds, it was wrong before. Small steps come from rounded times. */
-const maxStepBackMs = 30_000;
 
 /**
  * What this node knows about the other members before it destroys or decides anything: who they are, their time and
@@ -43,6 +35,7 @@ const maxStepBackMs = 30_000;
  */
 export class Members {
   readonly roster: Roster;
+  readonly clocks: MemberClocks;
   readonly clock: AgreedClock;
   readonly settings: SharedSettings;
   /** This node's `PruningState.rules`. */
@@ -50,7 +43,6 @@ export class Members {
   readonly voters: readonly string[];
   readonly peerNamed: RollCallParts['peerNamed'];
   readonly #parts: MembersParts;
-  readonly #ownClock: OwnClock;
   readonly #first = new FirstResponses();
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
@@ -63,23 +55,19 @@ export class Members {
   #processes = '';
   /** From the last roll call. */
   #statuses: readonly PeerStatus[] = [];
-  /** From this monotonic time on, this node follows its own clock if no member has told its time. */
-  readonly #stopWaitingMs: number;
-  #hasStoppedWaiting = false;
-  #lastTimeMs = 0;
 
   constructor(parts: MembersParts) {
-    const { replica, clock } = parts;
+    const { replica } = parts;
     this.#parts = parts;
     this.peerNamed = parts.peerNamed;
     this.voters = parts.settings.voters;
-    this.#ownClock = new OwnClock(clock);
     this.settings = new SharedSettings(parts, () => this.isAlone);
     this.rulesDigest = this.settings.rulesDigest;
     this.#catchingUp = new CatchingUp(parts, this.#first);
     this.roster = new Roster({ ...parts, membership: replica.membership });
-    this.clock = new AgreedClock(clock, () => this.#hasStoppedWaiting || (replica.hasJoined && this.isAlone));
-    this.#stopWaitingMs = clock.monotonicMs() + parts.forgetAfterMs;
+    const isAlone = (): boolean => replica.hasJoined && this.isAlone;
+    this.clocks = new MemberClocks({ ...parts, self: replica.membership.self.name, voters: this.voters, isAlone });
+    this.clock = this.clocks.agreed;
     this.#rollCall = this.newRollCall();
   }
 
@@ -90,11 +78,11 @@ export class Members {
   /** Whether this node's clock has yet to be compared with those of the reachable members. */
   get isComparingClock(): boolean {
     this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
-    return !this.#hasAsked || (this.#ownClock.hasJumped && this.#reachable().length > 0);
+    return !this.#hasAsked || (this.clocks.own.hasJumped && this.#reachable().length > 0);
   }
 
   get clockWrongByMs(): number | undefined {
-    return this.#ownClock.wrongByMs;
+    return this.clocks.own.wrongByMs;
   }
 
   /** Whether this node knows nothing of the other members yet, but is about to. */
@@ -113,7 +101,7 @@ export class Members {
 
   /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to doubt the holes. */
   get isAboutToDoubt(): boolean {
-    return this.clock.hasHeardOthers && hasUnconfirmedClock(this.#parts.store.flushed);
+    return this.clocks.earlyExpiry.isAboutToDoubt(this.clock);
   }
 
   /** The members whose lists of voters conflict with this node's; see `otherVotersAmong`. */
@@ -140,14 +128,10 @@ export class Members {
 
   /** Keeps the roster, the agreed clock and `differences` up to date. */
   async watch(): Promise<void> {
-    const { replica, store } = this.#parts;
+    const { replica } = this.#parts;
     const { clock } = this;
     const processes = String(replica.membership.reachable().map(({ name, bootEpoch }) => `${name} ${bootEpoch}`));
-    const cannotWait =
-      !clock.hasHeardOthers ||
-      !this.settings.hasFoundMajority ||
-      this.#ownClock.hasJumped ||
-      this.clockWrongByMs !== undefined;
+    const cannotWait = this.clocks.needsRollCall || !this.settings.hasFoundMajority;
     if (processes !== this.#processes) this.#retries = 0;
     if (processes !== this.#processes || cannotWait || this.nextRollCallInMs <= 0) {
       await this.#takeRoll();
@@ -155,15 +139,7 @@ export class Members {
     }
     await this.settings.save(clock.wallMs());
     await this.roster.save();
-    // Retention must not rest for ever on a node that stays cut off, so the node falls back on its own clock. It may
-    // then erase too early. If the agreed time goes back, it may have done so already. Both call for a check of holes.
-    const nowMs = clock.wallMs();
-    const stopsWaiting = nowMs === 0 && clock.monotonicMs() >= this.#stopWaitingMs;
-    const goesBack = nowMs > 0 && nowMs < this.#lastTimeMs - maxStepBackMs;
-    if (stopsWaiting || goesBack) await store.maintain(goesBack ? uncheckAllHoles : noteUnconfirmedClock);
-    if (this.isAboutToDoubt) await store.maintain(endUnconfirmedClock);
-    this.#hasStoppedWaiting ||= stopsWaiting;
-    if (nowMs > 0) this.#lastTimeMs = nowMs;
+    await this.clocks.earlyExpiry.review(clock);
   }
 
   /** Whether a member has responded to the last roll call of `watch`. */
@@ -204,12 +180,11 @@ export class Members {
     const { clock } = this;
     const [reachable, askedMs] = [this.#reachable(), clock.monotonicMs()];
     const { hasJoined } = this.#parts.replica;
+    const compareClocks = this.clocks.beginComparison();
     const statuses = await this.#rollCall.take();
     this.#statuses = statuses;
     this.#first.note(statuses, reachable, askedMs, clock.monotonicMs());
-    this.#ownClock.compare(
-      statuses.flatMap(({ name, hasToldTime }) => (hasToldTime ? (clock.aheadOf(name) ?? []) : [])),
-    );
+    compareClocks(statuses);
     this.settings.note(statuses, hasJoined);
     const isMissing = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
     this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);

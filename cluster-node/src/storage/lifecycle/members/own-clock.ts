@@ -4,8 +4,8 @@ import { isMajority } from './verdicts.ts';
 
 /**
  * Says whether the other members contradict this machine's clock. If as many clocks contradict it as agree, as with two
- * nodes, its history decides: a clock that was confirmed stays right, and one that has jumped is wrong. Without a
- * history, the clock that is behind counts as wrong, because only its node's messages would expire early.
+ * nodes, its history decides: a clock that was confirmed stays right, and one that has jumped or stood still is wrong.
+ * Without a history, the clock that is behind counts as wrong, because only its node's messages would expire early.
  */
 export class OwnClock {
   /** By how much this clock is ahead, in milliseconds; negative if it is behind. Undefined unless it is wrong. */
@@ -26,8 +26,36 @@ export class OwnClock {
     return Math.abs(this.#currentOffsetMs() - this.#offsetMs) > maxDifferenceMs;
   }
 
-  /** `aheadMs`: by how much this clock is ahead of that of each member that has just told its time. */
-  compare(aheadMs: readonly number[]): void {
+  /** Whether other members have agreed with this clock, and it has neither jumped nor been outvoted since. */
+  get isConfirmed(): boolean {
+    return this.#history === 'confirmed' && !this.hasJumped;
+  }
+
+  /** The time of this clock, or that of the other members if it is wrong. */
+  get rightMs(): number {
+    return this.#clock.wallMs() - (this.wrongByMs ?? 0);
+  }
+
+  /** The earliest date that the other members would not contradict. Undefined unless this clock is behind theirs. */
+  get earliestDateMs(): number | undefined {
+    return (this.wrongByMs ?? 0) < 0 ? this.rightMs - maxDifferenceMs : undefined;
+  }
+
+  /** Notes a time that at least half of all clocks have reached. Returns whether this clock has now become wrong. */
+  hear(attestedMs: number): boolean {
+    const aheadMs = this.#clock.wallMs() - attestedMs;
+    if (aheadMs >= -maxDifferenceMs || this.wrongByMs !== undefined) return false;
+    this.wrongByMs = aheadMs;
+    this.#history = 'suspect';
+    this.#isOutvoted = true;
+    return true;
+  }
+
+  /**
+   * `aheadMs`: by how much this clock is ahead of that of each member that has just told its time. `givesWay`: whether
+   * it loses a tie whatever its history.
+   */
+  compare(aheadMs: readonly number[], givesWay = false): void {
     const { hasJumped } = this;
     this.#offsetMs = this.#currentOffsetMs();
     // Being cut off does not make a wrong clock right.
@@ -40,7 +68,7 @@ export class OwnClock {
     this.#isOutvoted = isMajority(against.length, clocks);
     if (hasJumped || this.#isOutvoted) this.#history = 'suspect';
     if (aheadMs.length > 0 && !isTie && !this.#isOutvoted) this.#history = 'confirmed';
-    const losesTie = this.#history === 'suspect' || (this.#history === 'none' && against === behind);
+    const losesTie = givesWay || this.#history === 'suspect' || (this.#history === 'none' && against === behind);
     this.wrongByMs = this.#isOutvoted || (isTie && losesTie) ? against[0] : undefined;
   }
 

@@ -13,7 +13,8 @@ export const cronJobs: StartActivity = (world, ledger) => {
   const { story, time, excuses } = world;
   const workers = new Workers(world, ledger, topic);
   workers.onDelivery = ({ job: { message }, askedMs }) => {
-    const isDue = Date.parse(message.headers[runHeader] ?? '') <= trueWallMs(time.nowMs) + 1 + excuses.clockErrorMs(askedMs);
+    const isDue =
+      Date.parse(message.headers[runHeader] ?? '') <= trueWallMs(time.nowMs) + 1 + excuses.clockErrorMs(askedMs);
     story.expect(isDue, 'a job waits for its time', `${message.body} is early`);
   };
   let current = { body: '', atMs: 0 };

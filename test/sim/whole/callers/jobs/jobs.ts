@@ -120,7 +120,12 @@ class Group implements Activity {
     if (sent?.acknowledged?.id !== id || Number.isFinite(this.#workers.replayedMs)) return;
     story.expect(askedMs <= (this.#cancelledMs.get(body) ?? askedMs), 'a cancelled job is not delivered', found, body);
     const dueMs = sent.startedMs + Number(sent.headers?.['grapevine-delay-ms'] ?? 0);
-    story.expect(time.nowMs >= dueMs - 2 - excuses.clockErrorMs(sent.startedMs), 'a job waits for its time', found, body);
+    story.expect(
+      time.nowMs >= dueMs - 2 - excuses.clockErrorMs(sent.startedMs),
+      'a job waits for its time',
+      found,
+      body,
+    );
     const { heldBy, endedMs } = sent.acknowledged;
     if (key === null || 2 * heldBy <= nodes.length) return;
     // Messages are ordered "by the clocks of the nodes that accepted them".
