@@ -20,7 +20,8 @@ export function drawPlan(seed: number, given: Given = {}): Plan {
   const setting = { ...drawSetting(random), ...given };
   const names = given.faults ?? (Object.keys(allFaults) as FaultName[]);
   const possible = names.filter((name) => allFaults[name].fits?.(setting) ?? true);
-  const faults = some(random, possible, 1 + random.below(4));
+  const weighted = possible.flatMap((name) => Array<FaultName>(allFaults[name].weight ?? 1).fill(name));
+  const faults = some(random, weighted, 1 + random.below(4));
   const allowed = (given.callers ?? callerNames).filter((name) =>
     faults.every((fault) => allFaults[fault].onlyWith?.includes(name) ?? true),
   );

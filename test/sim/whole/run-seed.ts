@@ -3,11 +3,13 @@ import { mock } from 'node:test';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import type { Activity } from './callers/activity.ts';
 import { allCallers } from './callers/all-callers.ts';
-import { causeFaults, expectOwners } from './faults/cause-faults.ts';
+import { allFaults } from './faults/all-faults.ts';
+import { causeFaults } from './faults/cause-faults.ts';
 import { LateAttempts } from './faults/late-attempts.ts';
 import { followAdvice } from './faults/operator.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { Ledger } from './model/ledger.ts';
+import { demandProgress, expectOwners } from './model/progress.ts';
 import { statusOf } from './model/status.ts';
 import { checkTopic, checkUnread, overdueMessage } from './model/whole-topics.ts';
 import { drawPlan, type Plan } from './plan.ts';
@@ -20,6 +22,7 @@ const healingMs = 150_000;
 /** Runs real nodes with callers and faults that the seed chooses. The story says which promises were broken. */
 export async function runSeed(seed: number, plan = drawPlan(seed)): Promise<Story> {
   const world = new World(seed, plan);
+  world.watchesPorts = plan.faults.includes('troubledPort');
   const { story, time } = world;
   const onCrash = (error: unknown): void => story.crashed('some process', error);
   process.on('unhandledRejection', onCrash).on('uncaughtException', onCrash);
@@ -43,6 +46,8 @@ async function play(world: World, plan: Plan, late: LateAttempts): Promise<void>
   if (!(await comesToRest(world, []))) return;
   const ledger = new Ledger(world);
   const activities = plan.callers.map((name) => allCallers[name](world, ledger));
+  const mayDecide = plan.faults.every((name) => allFaults[name].onlyWith?.includes('keys') ?? true);
+  if (mayDecide) activities.push({ run: () => demandProgress(world) });
   const running = Promise.all(activities.map((activity) => activity.run()));
   await Promise.race([causeFaults(world, plan), running]);
   story.note('fault', 'all faults have ended');
@@ -58,7 +63,7 @@ async function play(world: World, plan: Plan, late: LateAttempts): Promise<void>
   if (!(await comesToRest(world, activities))) return;
   for (const topic of ledger.topics) await checkTopic(world, ledger, topic);
   await checkUnread(world);
-  await expectOwners(world, 'all faults have ended');
+  await expectOwners(world);
   for (const activity of activities) await activity.check?.();
 }
 

@@ -22,6 +22,8 @@ export interface Setting {
   readonly hasArchive: boolean;
   /** The usual time from one host to another, in milliseconds. */
   readonly latencyMs: number;
+  /** If it is short, a fault can last until the others have forgotten its node. Default: that of the option. */
+  readonly forgetAfterMs?: number;
 }
 
 export function drawSetting(random: Random): Setting {
@@ -32,6 +34,7 @@ export function drawSetting(random: Random): Setting {
     prunes: isOn(),
     hasArchive: isOn(),
     latencyMs: [0.2, 0.2, 3, 30][random.below(4)] ?? 0.2,
+    ...(random.float() < 0.4 && { forgetAfterMs: 10_000 }),
   };
 }
 
@@ -55,7 +58,7 @@ export function configOf(name: string, setting: Setting): Config {
       name,
       seeds: names.filter((other) => other !== name).map((other) => `${other}:7201`),
       queues: { voters: names.slice(0, names.length < 3 ? 1 : 3), leaseMs: 5_000 },
-      gossip: { catchUpBytes: 16 * 1024 },
+      gossip: { catchUpBytes: 16 * 1024, forgetAfterMs: setting.forgetAfterMs },
       scrub: { passMs: 20_000, pauseMs: 10_000 },
       retention: setting.hasRetention ? retention : [],
       ...(setting.prunes && { pruneAfterSeconds: 30 }),

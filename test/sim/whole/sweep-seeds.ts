@@ -14,7 +14,7 @@ export interface SeedSweep {
 }
 
 /** Node keeps the parsers of open HTTP connections, and with them about 6 MB of each run, until their thread ends. */
-const seedsPerThread = 200;
+const seedsPerThread = 60;
 
 /** Runs seeds on threads, because a run takes over the event loop and the reports of crashes. */
 export async function sweepSeeds({ seeds, given = {}, jobs, signal, onOutcome }: SeedSweep): Promise<WholeOutcome[]> {

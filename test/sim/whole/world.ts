@@ -6,6 +6,7 @@ import { startBff } from './machine/bff-host.ts';
 import { NodeHost } from './machine/node-host.ts';
 import { Surroundings } from './machine/surroundings.ts';
 import { Excuses } from './model/excuses.ts';
+import { Health } from './model/health.ts';
 import { configOf, nodeNames, type Setting } from './setting.ts';
 
 /** The errors by which the APIs say that a call has no certain outcome yet, and may be repeated. */
@@ -27,7 +28,10 @@ export class World extends Surroundings {
    */
   readonly suspect: NodeHost;
   readonly excuses: Excuses;
-  /** One shares the clock and the network of the suspect. */
+  readonly health: Health;
+  /** A BFF on a host of its own. */
+  readonly edge: ClusterClient;
+  /** That one, and one that shares the clock and the network of the suspect. */
   readonly bffs: readonly ClusterClient[];
   /** No fault of the network reaches this one. */
   readonly operator: ClusterClient;
@@ -44,7 +48,9 @@ export class World extends Surroundings {
     this.#lastNumber = setting.nodes;
     this.suspect = this.pick(this.nodes.length === 2 ? this.nodes.slice(1) : this.nodes);
     this.excuses = new Excuses(this.time, this.suspect, this.nodes);
-    this.bffs = [{ name: 'edge', clockAheadMs: 0 }, this.suspect].map((host) => this.#startBff(host));
+    this.health = new Health(this.time, this.nodes);
+    this.edge = this.#startBff({ name: 'edge', clockAheadMs: 0 });
+    this.bffs = [this.edge, this.#startBff(this.suspect)];
     this.operator = this.#startBff({ name: 'operator', clockAheadMs: 0 });
   }
 

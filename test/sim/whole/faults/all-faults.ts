@@ -2,9 +2,11 @@ import * as clockFaults from './clock-faults.ts';
 import * as damageFaults from './damage-faults.ts';
 import * as diskFaults from './disk-faults.ts';
 import type { Fault } from './fault.ts';
+import * as linkFaults from './link-faults.ts';
 import * as memberFaults from './member-faults.ts';
 import * as networkFaults from './network-faults.ts';
 import * as optionFaults from './option-faults.ts';
+import * as portFaults from './port-faults.ts';
 import * as processFaults from './process-faults.ts';
 
 const faults = {
@@ -12,6 +14,8 @@ const faults = {
   ...networkFaults,
   ...processFaults,
   ...memberFaults,
+  ...linkFaults,
+  ...portFaults,
   ...clockFaults,
   ...optionFaults,
   ...damageFaults,

@@ -21,7 +21,7 @@ export const fullDisk: Fault = {
 
 export const slowDisk: Fault = {
   async occur({ world, node: { name, disk }, last }) {
-    disk.flushMs = world.pick([100, 1_000, 8_000]);
+    disk.flushMs = world.pick([100, 1_000, 3_000, 8_000]);
     await last(`the disk of ${name} takes ${disk.flushMs} ms for a flush`);
     disk.flushMs = 1;
   },
@@ -51,6 +51,7 @@ export const replacement: Fault = {
     if (excuses.had('damaged message') || excuses.had('wrong rule')) return;
     if (!(await becomes(world, () => haveCopied(nodes, sizesOf())))) return;
     story.note('fault', `${node.name} is replaced by a node with an empty disk`);
+    using _affliction = world.health.afflict([node.name]);
     const sizes = new Map(sizesOf());
     node.kill();
     node.disk = Object.assign(new Disk(random), { flushMs: world.pick([1, 300]) });

@@ -16,6 +16,8 @@ export interface Occurrence {
 export interface Fault {
   /** Whether it can occur in this cluster, and the manual promises that it does no harm there. Default: in all. */
   fits?(setting: Setting): boolean;
+  /** How many times as often as others it is drawn, because it stands for many faults. Default: 1. */
+  readonly weight?: number;
   /** The callers to whom that is promised. Default: all. */
   readonly onlyWith?: readonly CallerName[];
   /** Whether it befalls only `World.suspect`. Such faults never overlap. */

@@ -3,13 +3,14 @@ import type { Fault } from './fault.ts';
 
 /** Cuts one or two hosts off, in one or both directions, for one or both protocols. */
 export const partition: Fault = {
-  occur(occurrence) {
+  async occur(occurrence) {
     const { world, node } = occurrence;
     const others = [node.name, node.name, 'edge', world.pick(world.nodes).name];
     const side = new Set([node.name, world.pick(others)]);
     const lost = world.pick(['all packets', 'all packets', 'udp', 'tcp'] as const);
     const direction = world.pick(['to and from', 'to and from', 'to', 'from'] as const);
-    return disturb(occurrence, `${lost} ${direction} ${[...side].join(' and ')}: lost`, (from, to, protocol) => {
+    using _affliction = world.health.afflict([...side]);
+    await disturb(occurrence, `${lost} ${direction} ${[...side].join(' and ')}: lost`, (from, to, protocol) => {
       const isAcross = side.has(from) !== side.has(to) && (lost === 'all packets' || lost === protocol);
       const isLost = isAcross && direction !== (side.has(from) ? 'to' : 'from');
       return isLost ? Number.POSITIVE_INFINITY : 0;
@@ -20,7 +21,8 @@ export const partition: Fault = {
 /** Some packets are lost, some come twice, and some so late that their requests have been repeated. */
 export const badNetwork: Fault = {
   async occur(occurrence) {
-    const { random, datagrams } = occurrence.world;
+    const { random, datagrams, health } = occurrence.world;
+    using _affliction = health.afflict();
     datagrams.isRepeated = () => random.float() < 0.05;
     await disturb(occurrence, 'the network loses, repeats and delays packets', () => {
       const chance = random.float();
@@ -33,9 +35,10 @@ export const badNetwork: Fault = {
 
 /** Requests and responses are held up for seconds, as in a congested proxy, while gossip passes. */
 export const lateRequests: Fault = {
-  occur(occurrence) {
-    const { random } = occurrence.world;
-    return disturb(occurrence, 'some requests and responses are late', (_from, _to, protocol) =>
+  async occur(occurrence) {
+    const { random, health } = occurrence.world;
+    using _affliction = health.afflict();
+    await disturb(occurrence, 'some requests and responses are late', (_from, _to, protocol) =>
       protocol === 'tcp' && random.float() < 0.2 ? 5_000 * random.float() : 0,
     );
   },

@@ -19,6 +19,7 @@ export const restart: Fault = {
 
 export const powerCut: Fault = {
   async occur({ world, last }) {
+    using _affliction = world.health.afflict();
     for (const node of world.nodes) node.kill();
     await last('all nodes are killed');
     await Promise.all(

@@ -59,22 +59,44 @@ export class Connections {
   #line(from: string, to: string, deliver: (packet: Packet) => void): (packet: Packet) => void {
     const waiting: Packet[] = [];
     const transmit = (waitedMs: number): void => {
-      const bytes = waiting.reduce((sum, packet) => sum + packet.length, 0);
+      const windowBytes = this.#links.windowBytes(from, to);
+      const bytes = Math.min(
+        windowBytes,
+        waiting.reduce((sum, packet) => sum + packet.length, 0),
+      );
       const delayMs = this.#links.delayMs(from, to, 'tcp', bytes);
-      if (Number.isFinite(delayMs)) this.#time.after(delayMs, arrive);
+      if (Number.isFinite(delayMs))
+        this.#time.after(delayMs, () => arrive(Number.isFinite(windowBytes) ? bytes : windowBytes));
       else if (waitedMs < giveUpMs) {
         const pauseMs = waitedMs + firstRetransmissionMs;
         this.#time.after(pauseMs, () => transmit(waitedMs + pauseMs));
       }
     };
-    const arrive = (): void => {
-      for (const packet of waiting.splice(0)) {
+    const arrive = (maxBytes: number): void => {
+      const arrived = takeBytes(waiting, maxBytes);
+      if (waiting.length > 0) transmit(0);
+      for (const packet of arrived) {
         this.#trace.note(this.#time.nowMs, from, to, packet.length);
         deliver(packet);
       }
     };
     return (packet) => waiting.push(packet) === 1 && transmit(0);
   }
+}
+
+/** Removes packets from the front until they have `maxBytes`, and splits the last one if need be. */
+function takeBytes(waiting: Packet[], maxBytes: number): Packet[] {
+  const taken: Packet[] = [];
+  let leftBytes = maxBytes;
+  for (let packet = waiting[0]; packet !== undefined && leftBytes > 0; packet = waiting[0]) {
+    if (typeof packet === 'string' || packet.length <= leftBytes) taken.push(...waiting.splice(0, 1));
+    else {
+      taken.push(packet.subarray(0, leftBytes));
+      waiting[0] = packet.subarray(leftBytes);
+    }
+    leftBytes -= packet.length;
+  }
+  return taken;
 }
 
 /** One end of a connection, with what Node's HTTP needs of a socket. */

@@ -8,12 +8,20 @@ export type Disturbance = (from: string, to: string, protocol: Protocol, bytes: 
 /** The network between the hosts. */
 export class Links {
   readonly disturbances = new Set<Disturbance>();
+  /** The hosts whose links have little bandwidth. */
+  readonly narrowHosts = new Set<string>();
   /** The least time from one host to another, in milliseconds. */
   latencyMs = 0.2;
   readonly #random: Random;
 
   constructor(random: Random) {
     this.#random = random;
+  }
+
+  /** How many bytes a connection sends before it waits for them to arrive. */
+  windowBytes(from: string, to: string): number {
+    const isNarrow = from !== to && from !== 'operator' && (this.narrowHosts.has(from) || this.narrowHosts.has(to));
+    return isNarrow ? 4_096 : Number.POSITIVE_INFINITY;
   }
 
   delayMs(from: string, to: string, protocol: Protocol, bytes: number): number {

@@ -11,12 +11,16 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Registry } from 'prom-client';
 import { clusterKeys } from '../../cluster-keys.ts';
 import { Disk } from './disk.ts';
+import { FaultyPorts } from './faulty-ports.ts';
 import { fetchFrom, serveOn } from './http.ts';
 import { type Host, SimProcess } from './sim-process.ts';
 import { identityKeys, type Surroundings } from './surroundings.ts';
 
 /** Time after which a supervisor kills a node that does not stop, in milliseconds. */
 const stopMs = 9_000;
+
+/** The message of the errors of a port that a fault lets fail. */
+export const injectedFailure = 'the port has failed';
 
 /** A machine that runs the real node, with all its ports in memory. */
 export class NodeHost implements Host {
@@ -33,6 +37,7 @@ export class NodeHost implements Host {
   running: AssembledNode | undefined;
   /** The logs that it has written. */
   readonly origins = new Set<string>();
+  readonly faultyPorts = new FaultyPorts();
   readonly #world: Surroundings;
 
   constructor(config: Config, world: Surroundings) {
@@ -61,9 +66,9 @@ export class NodeHost implements Host {
     };
     run().catch((error: unknown) => {
       // A new database cannot be created on a full disk, so that start fails.
-      if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL')
-        return this.#world.story.crashed(this.name, error);
-      this.#world.story.note('warning', `${this.name} cannot start: ${error.message}`);
+      const isDiskFull = error instanceof GrapevineError && error.code === 'DISK_FULL';
+      if (!isDiskFull && !String(error).includes(injectedFailure)) return this.#world.story.crashed(this.name, error);
+      this.#world.story.note('warning', `${this.name} cannot start: ${error}`);
       process.setTimer(() => {
         this.kill();
         this.start();
@@ -118,7 +123,9 @@ export class NodeHost implements Host {
   #portsOf(process: SimProcess): NodePorts {
     const { random, archive, story } = this.#world;
     const { disk, config } = this;
-    return {
+    const watched = <Port extends object>(port: Port, prefix = ''): Port =>
+      this.#world.watchesPorts ? this.faultyPorts.wrap(port, process, prefix) : port;
+    const ports = watched<Omit<NodePorts, 'openStore'>>({
       clock: process,
       lastingClock: process.lasting,
       random: new SeededRandom(random.below(2 ** 32)),
@@ -126,10 +133,14 @@ export class NodeHost implements Host {
       folder: disk.folder(process),
       logger: story.loggerOf(this.name),
       metrics: new Registry(),
-      openStore: (observer) => nodeStoreOn(disk.open(process, observer), process),
       finishLeftWork: async () => {},
       openArchive: async () => (config.archive.servers.length > 0 ? archive.connect(process) : undefined),
       openNetwork: async () => this.#networkOf(process, config),
+    });
+    // The store is the node's own code. Its port is the database below it.
+    return {
+      ...ports,
+      openStore: (observer) => nodeStoreOn(watched(disk.open(process, observer), 'database.'), process),
     };
   }
 

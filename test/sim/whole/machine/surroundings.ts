@@ -23,6 +23,8 @@ export class Surroundings {
   readonly datagrams: Datagrams;
   readonly connections: Connections;
   readonly archive: ArchiveServer;
+  /** Whether nodes get `FaultyPorts`, which cost CPU time. */
+  watchesPorts = false;
 
   readonly #verified = new Map<string, boolean>();
 

@@ -1,0 +1,47 @@
+import type { NodeHost } from '../machine/node-host.ts';
+import type { Time } from '../machine/time.ts';
+
+interface Affliction {
+  readonly hosts: readonly string[];
+  endMs: number;
+}
+
+/** Time that a host gets to recover after its fault has ended, in milliseconds. */
+const recoveryMs = 10_000;
+
+/** Which hosts the faults have left alone. It does not ask the nodes whether they feel fit. */
+export class Health {
+  readonly #time: Time;
+  readonly #nodes: readonly NodeHost[];
+  readonly #afflictions: Affliction[] = [];
+
+  constructor(time: Time, nodes: readonly NodeHost[]) {
+    this.#time = time;
+    this.#nodes = nodes;
+  }
+
+  /** A fault befalls these hosts, by default all nodes, until the result is disposed. */
+  afflict(hosts = this.#nodes.map(({ name }) => name)): Disposable {
+    const affliction = { hosts, endMs: Number.POSITIVE_INFINITY };
+    this.#afflictions.push(affliction);
+    return {
+      [Symbol.dispose]: () => {
+        affliction.endMs = this.#time.nowMs;
+      },
+    };
+  }
+
+  isHealthy(host: string): boolean {
+    return !this.#afflictions.some(({ hosts, endMs }) => hosts.includes(host) && this.#time.nowMs < endMs + recoveryMs);
+  }
+
+  /** Whether most voters are healthy. One that has lost its disk is not, until it has copied from the others. */
+  get hasMajority(): boolean {
+    const healthy = this.#nodes.filter(({ name, running }) => {
+      const driver = running?.queues?.driver;
+      return this.isHealthy(name) && driver !== undefined && !(driver.hasStarted && driver.queues.isRecovering);
+    });
+    const voters = healthy[0]?.config.node.queues.voters ?? [];
+    return 2 * healthy.filter(({ name }) => voters.includes(name)).length > voters.length;
+  }
+}
