@@ -134,6 +134,16 @@ export class Queues {
     return this.#confirmations.isWaiting;
   }
 
+  /** See `Confirmations`. */
+  get heldByMajority(): number {
+    return this.#confirmations.heldByMajority;
+  }
+
+  /** See `Ownership`. */
+  get stalledSinceMs(): number {
+    return this.#ownership.stalledSinceMs;
+  }
+
   /** Whether this node can deliver messages of a group at this moment. */
   mayDeliver(group: string, nowMs: number): boolean {
     return this.#ownership.mayDeliver(slotOf(group), nowMs);
@@ -253,6 +263,7 @@ export class Queues {
     const { applied, groups } = this.known;
     const { origin } = this.#options;
     for (const { origin, size } of sizes) applied.set(origin, size);
+    this.#confirmations.held(this.#options.name, applied.get(origin) ?? 0);
     this.known.apply(records);
     for (const { record, origin: writer } of records) {
       if (writer !== origin && (record.kind === 'change' || record.kind === 'define' || record.kind === 'replay'))

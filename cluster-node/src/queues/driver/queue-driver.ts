@@ -22,10 +22,12 @@ import { erasedBy } from '../../storage/views/erasure/requested-erasures.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { OwnerRequest, QueueEffect, QueueEvent } from '../core/events.ts';
 import type { MessageReader } from '../core/message.ts';
+import { Progress } from '../core/ownership/progress.ts';
 import { everySlot, preferredOwner } from '../core/ownership/slots.ts';
 import type { VoteResponse } from '../core/ownership/voter.ts';
 import type { StoredPlan } from '../core/plans/plan.ts';
 import { planIn } from '../core/plans/plan-bytes.ts';
+import { refusalDrafts } from '../core/plans/refusals.ts';
 import { Queues, type QueuesPorts } from '../core/queues.ts';
 import { decodeRecord, encodeRecord } from '../core/records/record-bytes.ts';
 import type { PlacedRecord } from '../core/records/records.ts';
@@ -134,6 +136,7 @@ export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }> & 
 /** Connects the core of the work queues to the node: its log, its peers and its clock. */
 export class QueueDriver {
   readonly counts = new QueueCounts();
+  readonly progress = new Progress();
   readonly clock: Clock;
   readonly jobChanges: JobChanges;
   readonly voters: Voters;
@@ -268,13 +271,15 @@ export class QueueDriver {
   /** Call this after every step of the node. It costs next to nothing while no records wait for voters. */
   review(): void {
     if (this.#stop.signal.aborted) return;
-    if (this.#queues?.isConfirming === true) this.#noteHolders();
+    if (this.#queues?.isConfirming === true || this.progress.isTiming) this.#noteHolders();
     const nowMs = this.clock.monotonicMs();
     if (this.#queues === undefined) {
       if (this.#loading === undefined && nowMs >= this.#loadAtMs && this.#parts.node.hasJoined()) void this.#start();
       return;
     }
+    if (this.progress.isTiming) this.progress.held(this.#queues.heldByMajority, nowMs);
     if (nowMs < this.#reviewAtMs) return;
+    this.#reviewProgress(nowMs);
     this.#reviewFitness();
     const { name } = this.#parts.options;
     const available = this.voters.available().filter((voter) => !this.#isLeaving || voter !== name);
@@ -347,7 +352,7 @@ export class QueueDriver {
     this.#vote = undefined;
     this.#step({ type: 'vote-request', from: '', request });
     const vote = this.#vote as VoteResponse | undefined;
-    if (vote !== undefined) return { ...vote, ...this.voters.assessment() };
+    if (vote !== undefined) return { ...vote, ...this.voters.assessment(), waitMs: this.progress.waitMs };
     throw new GrapevineError('UNAVAILABLE', 'This node does not vote yet, because it is starting.', {
       retryAfterSeconds: 1,
     });
@@ -422,6 +427,29 @@ export class QueueDriver {
 
   get #rank(): Rank {
     return rankOf(this.#unfitness);
+  }
+
+  #reviewProgress(nowMs: number): void {
+    const { node, options, usualMs } = this.#parts;
+    const othersMs = this.voters.waitsOfOthers(this.#available);
+    this.progress.review(this.queues.stalledSinceMs, othersMs, nowMs);
+    const takesPart = this.#available.includes(options.name) && this.#rank !== 'unfit';
+    if (!takesPart || !this.progress.needsProbe(othersMs, nowMs)) return;
+    // An empty list of refusals says nothing, and all releases erase it. A probe that fails is simply repeated.
+    this.#timed(() => node.append(refusalDrafts([], usualMs(), options.name), 'new')).catch(() => {});
+  }
+
+  /** Lets `progress` time a write if it wants to. */
+  #timed(append: () => Promise<number>): Promise<number> {
+    const timed = this.progress.begin(this.clock.monotonicMs());
+    const appended = append();
+    if (timed === undefined) return appended;
+    const written = (size: number): void => {
+      timed.size = size;
+      this.review();
+    };
+    appended.then(written, () => this.progress.failed(this.clock.monotonicMs()));
+    return appended;
   }
 
   #reviewFitness(): void {
@@ -509,7 +537,7 @@ export class QueueDriver {
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
     const failures = effect.type === 'write' ? newFailuresIn(effect, this.queues) : [];
-    this.#append(effect).then(
+    this.#timed(() => this.#append(effect)).then(
       (size) => {
         if (effect.type === 'write') this.counts.noteWritten(failures.length, effect.deadLetters.length);
         for (const failure of failures) this.onFailure?.(failure);

@@ -22,6 +22,8 @@ export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
   /** Set if the voter takes part, but is not fit. */
   readonly rank?: Exclude<Rank, 'fit'> | undefined;
+  /** See `Progress`. Release 0.6.0 does not tell it. */
+  readonly waitMs?: number | undefined;
   /** Those of the `addedSettings` of groups that its release follows. */
   readonly knownSettings?: readonly string[];
 }
@@ -74,6 +76,8 @@ export class Voters {
   readonly #recovering = new Set<string>();
   /** Voters whose last response said that they are not fit. */
   readonly #ranks = new Map<string, Rank>();
+  /** The `waitMs` in each voter's last response, unless a request has failed since. */
+  readonly #waitsMs = new Map<string, number | undefined>();
   readonly #doubts: VoterDoubts;
   /** When the process of a voter was last asked. */
   readonly #asked = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
@@ -124,6 +128,11 @@ export class Voters {
     const { name, rank } = this.#parts;
     const byRank = Map.groupBy(available, (voter) => (voter === name ? rank() : (this.#ranks.get(voter) ?? 'fit')));
     return byRank.get('fit') ?? byRank.get('last-resort') ?? [];
+  }
+
+  /** Returns how long the other fit ones of the `available` voters have lately waited for a majority. */
+  waitsOfOthers(available: readonly string[]): number[] {
+    return available.filter((voter) => !this.#ranks.has(voter)).flatMap((voter) => this.#waitsMs.get(voter) ?? []);
   }
 
   /** Asks all running voters now what they have. A voter whose work queues are off counts with an empty vector. */
@@ -248,6 +257,7 @@ export class Voters {
       () => {
         ended();
         this.#asked.delete(name);
+        this.#waitsMs.delete(name);
         this.#doubts.failed(name, clock.monotonicMs());
       },
     );
@@ -256,6 +266,7 @@ export class Voters {
   #responded({ name, bootEpoch }: MemberDigest, vote: Vote): void {
     const { doubts, rank } = vote;
     this.#capable.set(name, bootEpoch);
+    this.#waitsMs.set(name, vote.waitMs);
     // A voter of release 0.6.0 that has a rank also names itself, although it takes part.
     this.#doubts.responded(name, rank === undefined ? doubts : doubts.filter((doubted) => doubted !== name));
     if (rank === undefined) this.#ranks.delete(name);

@@ -12,7 +12,8 @@ export type UnfitReason =
   | 'old-data'
   | 'disk-trouble'
   | 'disk-reserve'
-  | 'dates-ahead';
+  | 'dates-ahead'
+  | 'slow';
 
 export const unfitnessSchema = z.object({
   /** An `UnfitReason`. Later releases can add others. */

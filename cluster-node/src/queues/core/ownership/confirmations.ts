@@ -72,6 +72,11 @@ export class Confirmations {
     return this.#pending.size > 0;
   }
 
+  /** How many entries of this node's log a majority of the voters has. */
+  get heldByMajority(): number {
+    return [...this.#held.values()].sort((a, b) => b - a)[this.#majority - 1] ?? 0;
+  }
+
   /** Whether records of this slot may still be confirmed. */
   isConfirming(slot: number, nowMs: number): boolean {
     return this.#pending
@@ -110,7 +115,7 @@ export class Confirmations {
   review(mayConfirm: (slot: number) => boolean, now: Now): void {
     this.askAtMs = Number.POSITIVE_INFINITY;
     if (this.#pending.size === 0) return;
-    const held = [...this.#held.values()].sort((a, b) => b - a)[this.#majority - 1] ?? 0;
+    const held = this.heldByMajority;
     for (const [writeId, pending] of this.#pending) {
       const { size, slot } = pending;
       if (size > held) return;

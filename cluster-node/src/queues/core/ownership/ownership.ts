@@ -48,8 +48,9 @@ type TenureState = 'writing' | 'claiming' | 'waiting' | 'sampling' | 'active' | 
 /** This process's claim to a slot, and what came of it. */
 interface Tenure {
   readonly claim: Claim;
-  readonly claimedMs: number;
   state: TenureState;
+  /** When it began to write the claim, or to sample. */
+  waitingSinceMs: number;
   /** For each voter, when this node sent the last request to which it agreed. The agreement lasts from then. */
   readonly agreedMs: Map<string, number>;
   /** When a majority had agreed for the first time. */
@@ -162,6 +163,13 @@ export class Ownership {
     return isStarted && nowMs < tenure.rightUntilMs;
   }
 
+  /** Since when a slot of this node has been of no use for lack of votes or data. It is in the future if none is. */
+  get stalledSinceMs(): number {
+    const sinceMs = ({ state, waitingSinceMs, rightUntilMs }: Tenure): number =>
+      state === 'writing' || state === 'claiming' || state === 'sampling' ? waitingSinceMs : rightUntilMs;
+    return this.mayDecide ? Math.min(...this.#tenures.values().map(sinceMs)) : Number.POSITIVE_INFINITY;
+  }
+
   /**
    * This node needs an owner for the slot. Slots that nobody has used have none, so that clusters without queues
    * neither write claims nor ask for votes.
@@ -269,7 +277,7 @@ export class Ownership {
     } else if (state === 'writing' && board.isHighest(claim)) {
       tenure.state = 'claiming';
       this.askNow(nowMs);
-    } else if (state === 'writing' && nowMs >= tenure.claimedMs + this.#options.voteMs) {
+    } else if (state === 'writing' && nowMs >= tenure.waitingSinceMs + this.#options.voteMs) {
       // The disk has refused the claim, or is slow. The tenure is kept until `#claim` can make the same claim again, so
       // that whichever of the two copies is written first counts.
       if (nowMs >= this.#claimableMs(claim.slot)) this.#tenures.delete(claim.slot);
@@ -282,6 +290,7 @@ export class Ownership {
       const isFree = claim.epoch === 1 || board.releaseTo(claim) !== undefined;
       if (!isFree && nowMs < (tenure.majorityMs ?? nowMs) + this.#waitMs) return;
       tenure.state = 'sampling';
+      tenure.waitingSinceMs = nowMs;
       this.askNow(nowMs);
     } else if (state === 'sampling' && this.mayDecide && this.#hasMajorityOfData(tenure)) {
       tenure.state = 'active';
@@ -329,7 +338,7 @@ export class Ownership {
       this.#vainClaims.set(slot, vainClaims + 1);
       this.#tenures.set(slot, {
         claim,
-        claimedMs: nowMs,
+        waitingSinceMs: nowMs,
         state: 'writing',
         agreedMs: new Map(),
         majorityMs: undefined,

@@ -141,7 +141,7 @@ export class Rounds {
     this.#plannedAtMs = now.monotonicMs;
     this.#renewedAtMs = undefined;
     const window = now.monotonicMs < this.#opensAtMs ? closedWindow : planWindow([this.#floor, floor], usualMs());
-    const drafts = [...refusalDrafts(refused, usualMs(), name), draft];
+    const drafts = refused.length === 0 ? [draft] : [...refusalDrafts(refused, usualMs(), name), draft];
     this.#append(drafts, kind, window, (then) => this.#publish(then));
   }
 

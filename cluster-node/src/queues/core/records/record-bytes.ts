@@ -343,6 +343,7 @@ function partsOf(record: QueueRecord): QueueRecord[] {
     case 'replay':
       return rangeParts(record.places).map((places) => ({ ...record, places }));
     case 'refusals':
+      if (record.refused.length === 0) return [record];
       return chunksOf(record.refused).map((refused) => ({ ...record, refused }));
     default:
       return [record];

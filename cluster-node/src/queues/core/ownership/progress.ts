@@ -1,0 +1,131 @@
+/**
+ * A wait for the other voters is late after this many milliseconds. A conditional publish needs up to five of them
+ * within 8 s, and on a busy machine each takes some tenths of a second at worst.
+ */
+const lateMs = 1_000;
+/** A voter hands over once all its waits have been late for this long, in milliseconds. A takeover takes as long. */
+const patienceMs = 3_000;
+/** It does so only if another voter is this many times as fast. Where all are slow, moving slots helps nobody. */
+const fasterBy = 4;
+/** A wait says something about a voter for this many milliseconds after its end. */
+const recentMs = 3_000;
+/** Time between two timed writes, in milliseconds. Timing all of them would add to the cost of each job. */
+const timingMs = 100;
+/** Time without a timed write after which a voter writes a probe, if its speed is in question, in milliseconds. */
+const probeMs = 2_000;
+/**
+ * A slow voter takes its slots back after this many milliseconds without a late wait. The time doubles with each
+ * relapse, because small probes can be quick where real work is not.
+ */
+const firstProbationMs = 10_000;
+const maxProbationMs = 80_000;
+/** Handing over again within this many milliseconds after a probation is a relapse. */
+const relapseMs = 300_000;
+
+/** One write of this node, on its way to the disks of a majority. */
+export interface TimedWrite {
+  readonly startedMs: number;
+  /** The size of this node's log that includes it; infinite until it is flushed. */
+  size: number;
+}
+
+/**
+ * Judges whether a voter is too slow to own slots. It looks only at how long the voter waits for a majority, so the
+ * cause makes no difference: its disk, its CPU or its link. Times are monotonic.
+ */
+export class Progress {
+  #isSlow = false;
+  #timed: TimedWrite | undefined;
+  #timingEndedMs = Number.NEGATIVE_INFINITY;
+  /** The waits of the last `recentMs`. There is at most one for each `timingMs`, and one for each review. */
+  #recent: { readonly waitedMs: number; readonly atMs: number }[] = [];
+  /** Since when every wait has been late. */
+  #lateSinceMs: number | undefined;
+  /** Since when no wait has been late. */
+  #promptSinceMs: number | undefined;
+  #probationMs = firstProbationMs;
+  #recoveredMs = Number.NEGATIVE_INFINITY;
+
+  get isSlow(): boolean {
+    return this.#isSlow;
+  }
+
+  get isTiming(): boolean {
+    return this.#timed !== undefined;
+  }
+
+  /** The longest recent wait in milliseconds, which this voter tells the others. Undefined if it had none. */
+  get waitMs(): number | undefined {
+    return this.#recent.length === 0 ? undefined : Math.max(...this.#recent.map(({ waitedMs }) => waitedMs));
+  }
+
+  /** Call this for each write. If it is timed, the caller has to set its size, or to call `failed`. */
+  begin(nowMs: number): TimedWrite | undefined {
+    if (this.#timed !== undefined || nowMs < this.#timingEndedMs + timingMs) return undefined;
+    this.#timed = { startedMs: nowMs, size: Number.POSITIVE_INFINITY };
+    return this.#timed;
+  }
+
+  /** The timed write was refused. That says nothing about speed. */
+  failed(nowMs: number): void {
+    this.#endTiming(nowMs);
+  }
+
+  /** A majority of the voters has this many entries of this node's log. */
+  held(size: number, nowMs: number): void {
+    if (this.#timed === undefined || size < this.#timed.size) return;
+    this.#noteWait(this.#timed.startedMs, nowMs);
+    this.#endTiming(nowMs);
+  }
+
+  /**
+   * `stalledSinceMs`: since when some claim of this node has waited for the other voters; infinite if none does.
+   * `othersMs`: the `waitMs` of the other voters that are fit.
+   */
+  review(stalledSinceMs: number, othersMs: readonly number[], nowMs: number): void {
+    this.#recent = this.#recent.filter(({ atMs }) => nowMs < atMs + recentMs);
+    const waitingSinceMs = Math.min(stalledSinceMs, this.#timed?.startedMs ?? nowMs);
+    if (nowMs - waitingSinceMs >= lateMs) {
+      this.#noteWait(waitingSinceMs, nowMs);
+      if (!this.#isSlow && this.#isOutpaced(othersMs, nowMs)) this.#handOver(nowMs);
+    } else if (this.#isSlow && nowMs >= (this.#promptSinceMs ?? nowMs) + this.#probationMs) {
+      this.#isSlow = false;
+      this.#recoveredMs = nowMs;
+    }
+  }
+
+  /** Whether this voter has to write something only to time it: for its own sake, or for a late one to compare. */
+  needsProbe(othersMs: readonly number[], nowMs: number): boolean {
+    if (this.#timed !== undefined || nowMs < this.#timingEndedMs + probeMs) return false;
+    return this.#isSlow || othersMs.some((ms) => ms >= lateMs);
+  }
+
+  #noteWait(startedMs: number, nowMs: number): void {
+    const waitedMs = nowMs - startedMs;
+    // Two late waits with a long rest between them are no lasting state.
+    if (waitedMs < lateMs || this.#recent.length === 0) this.#lateSinceMs = undefined;
+    this.#recent.push({ waitedMs, atMs: nowMs });
+    if (waitedMs < lateMs) {
+      this.#promptSinceMs ??= nowMs;
+    } else {
+      this.#lateSinceMs ??= startedMs;
+      this.#promptSinceMs = undefined;
+    }
+  }
+
+  #isOutpaced(othersMs: readonly number[], nowMs: number): boolean {
+    const hasLasted = nowMs >= (this.#lateSinceMs ?? nowMs) + patienceMs;
+    return hasLasted && othersMs.some((ms) => ms < lateMs && ms * fasterBy <= (this.waitMs ?? 0));
+  }
+
+  #handOver(nowMs: number): void {
+    const isRelapse = nowMs < this.#recoveredMs + relapseMs;
+    this.#probationMs = isRelapse ? Math.min(2 * this.#probationMs, maxProbationMs) : firstProbationMs;
+    this.#isSlow = true;
+  }
+
+  #endTiming(nowMs: number): void {
+    this.#timed = undefined;
+    this.#timingEndedMs = nowMs;
+  }
+}
