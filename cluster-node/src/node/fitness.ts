@@ -38,6 +38,8 @@ export interface FitnessFacts {
   readonly isAtReserve: boolean;
   /** By how much its next entry would be dated later than other nodes follow, in milliseconds. */
   readonly datesAheadMs: number;
+  /** Undefined if it has no work queues. */
+  readonly progress: { readonly isSlow: boolean } | undefined;
 }
 
 const ifAbsent = 'start the members that are down, or remove them with `grapevine forget`';
@@ -52,7 +54,8 @@ export function whyUnfit(duty: 'accept' | 'own', facts: FitnessFacts): Unfitness
     dataFault(facts.comparison) ??
     diskFault(facts) ??
     settingsFault(facts.members) ??
-    writingFault(facts)
+    writingFault(facts) ??
+    lackOfProgress(facts)
   );
 }
 
@@ -112,6 +115,13 @@ function writingFault({ isAtReserve, datesAheadMs }: FitnessFacts): Unfitness | 
   if (datesAheadMs <= 0) return undefined;
   const found = 'This node dates its entries in the future, because its clock was ahead.';
   return lastResort('dates-ahead', found, `wait for ${roughly(datesAheadMs / 1_000)}, until its clock has caught up`);
+}
+
+/** This covers every cause that makes an owner wait, so none of them needs a reason of its own. */
+function lackOfProgress({ progress }: FitnessFacts): Unfitness | undefined {
+  if (progress?.isSlow !== true) return undefined;
+  const found = 'This node takes much longer than other voters to exchange entries with a majority.';
+  return lastResort('slow', found, 'check its disk, its CPU load and its network');
 }
 
 function unfit(reason: UnfitReason, found: string, remedy: string | null = null): Unfitness {

@@ -20,6 +20,7 @@ export class OwnFitness implements FitnessFacts {
   /** These two are set once they exist, unless nodes do not call each other. */
   members: Members | undefined;
   comparison: Comparison | undefined;
+  progress: FitnessFacts['progress'];
   /**
    * `compared`: this node has heard from the other members, which may have changed its fitness. `clocksDiffer`: it
    * should ask them for their times.

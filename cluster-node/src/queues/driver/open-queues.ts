@@ -121,6 +121,7 @@ export function openQueues({
     random: parts.random,
     logger: parts.logger,
   });
+  node.fitness.progress = driver.progress;
   node.replica.recognizedSlots = (origin) => (driver.hasStarted ? driver.queues.recognizedSlots(origin) : 0n);
   const work = new Expiry(driver, views);
   const checked = new CheckedWork({

@@ -271,13 +271,12 @@ export class QueueDriver {
   /** Call this after every step of the node. It costs next to nothing while no records wait for voters. */
   review(): void {
     if (this.#stop.signal.aborted) return;
-    if (this.#queues?.isConfirming === true || this.progress.isTiming) this.#noteHolders();
+    if (this.#queues?.isConfirming === true || this.progress.isWaiting) this.#noteHolders();
     const nowMs = this.clock.monotonicMs();
     if (this.#queues === undefined) {
       if (this.#loading === undefined && nowMs >= this.#loadAtMs && this.#parts.node.hasJoined()) void this.#start();
       return;
     }
-    if (this.progress.isTiming) this.progress.held(this.#queues.heldByMajority, nowMs);
     if (nowMs < this.#reviewAtMs) return;
     this.#reviewProgress(nowMs);
     this.#reviewFitness();
@@ -436,20 +435,19 @@ export class QueueDriver {
     const takesPart = this.#available.includes(options.name) && this.#rank !== 'unfit';
     if (!takesPart || !this.progress.needsProbe(othersMs, nowMs)) return;
     // An empty list of refusals says nothing, and all releases erase it. A probe that fails is simply repeated.
-    this.#timed(() => node.append(refusalDrafts([], usualMs(), options.name), 'new')).catch(() => {});
+    this.#time(node.append(refusalDrafts([], usualMs(), options.name), 'new'));
   }
 
-  /** Lets `progress` time a write if it wants to. */
-  #timed(append: () => Promise<number>): Promise<number> {
-    const timed = this.progress.begin(this.clock.monotonicMs());
-    const appended = append();
-    if (timed === undefined) return appended;
-    const written = (size: number): void => {
-      timed.size = size;
-      this.review();
-    };
-    appended.then(written, () => this.progress.failed(this.clock.monotonicMs()));
-    return appended;
+  /** Tells `progress` of a write that has just begun. */
+  #time(appended: Promise<number>): void {
+    const write = this.progress.begin(this.clock.monotonicMs());
+    appended.then(
+      (size) => {
+        write.size = size;
+        this.progress.held(this.queues.heldByMajority, this.clock.monotonicMs());
+      },
+      () => this.progress.failed(write, this.clock.monotonicMs()),
+    );
   }
 
   #reviewFitness(): void {
@@ -497,6 +495,7 @@ export class QueueDriver {
     this.#reviewClock(now);
     const wasRecovering = queues.isRecovering;
     for (const effect of queues.step(event, now)) this.#carryOut(effect, failure);
+    if (this.progress.isWaiting) this.progress.held(queues.heldByMajority, now.monotonicMs);
     if (wasRecovering && !queues.isRecovering) this.#noteRecovery();
     this.#scheduleWake(queues.wakeAtMs);
   }
@@ -537,7 +536,9 @@ export class QueueDriver {
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
     const failures = effect.type === 'write' ? newFailuresIn(effect, this.queues) : [];
-    this.#timed(() => this.#append(effect)).then(
+    const appended = this.#append(effect);
+    this.#time(appended);
+    appended.then(
       (size) => {
         if (effect.type === 'write') this.counts.noteWritten(failures.length, effect.deadLetters.length);
         for (const failure of failures) this.onFailure?.(failure);

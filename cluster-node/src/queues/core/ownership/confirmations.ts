@@ -45,6 +45,7 @@ export class Confirmations {
   readonly #majority: number;
   /** How many entries of this node's log each voter has. */
   readonly #held: Map<string, number>;
+  #heldByMajority = 0;
   /** The latest endorsement of each voter. */
   readonly #endorsements = new Map<string, Endorsement>();
   /** By write, in the order of the log. */
@@ -74,7 +75,7 @@ export class Confirmations {
 
   /** How many entries of this node's log a majority of the voters has. */
   get heldByMajority(): number {
-    return [...this.#held.values()].sort((a, b) => b - a)[this.#majority - 1] ?? 0;
+    return this.#heldByMajority;
   }
 
   /** Whether records of this slot may still be confirmed. */
@@ -97,7 +98,9 @@ export class Confirmations {
   /** A node has this many entries of this node's log. */
   held(name: string, size: number): void {
     const before = this.#held.get(name);
-    if (before !== undefined && size > before) this.#held.set(name, size);
+    if (before === undefined || size <= before) return;
+    this.#held.set(name, size);
+    this.#heldByMajority = [...this.#held.values()].sort((a, b) => b - a)[this.#majority - 1] ?? 0;
   }
 
   endorsed(name: string, endorsement: Endorsement): void {
@@ -115,10 +118,9 @@ export class Confirmations {
   review(mayConfirm: (slot: number) => boolean, now: Now): void {
     this.askAtMs = Number.POSITIVE_INFINITY;
     if (this.#pending.size === 0) return;
-    const held = this.heldByMajority;
     for (const [writeId, pending] of this.#pending) {
       const { size, slot } = pending;
-      if (size > held) return;
+      if (size > this.#heldByMajority) return;
       if (!this.#isEndorsed(pending)) {
         pending.unendorsedSinceMs ??= now.monotonicMs;
         if (!pending.isAskedFor) this.askAtMs = Math.min(this.askAtMs, pending.unendorsedSinceMs + askAfterMs);

@@ -110,10 +110,10 @@ export class Ownership {
   #owners: readonly string[] = [];
   readonly #lag: VoterLag;
   /**
-   * Whether this node lacks much of what a majority has. A claim would then stop the owner long before this node could
-   * start.
+   * Since when this node has lacked much of what a majority has; infinite if it does not. A claim would then stop the
+   * owner long before this node could start.
    */
-  #isBehind = false;
+  #behindSinceMs = Number.POSITIVE_INFINITY;
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
   /** The requests of the last `voteMs`, by id. A response to an older one would give no right. */
@@ -163,11 +163,12 @@ export class Ownership {
     return isStarted && nowMs < tenure.rightUntilMs;
   }
 
-  /** Since when a slot of this node has been of no use for lack of votes or data. It is in the future if none is. */
+  /** Since when this node has lacked votes or entries that its slots need. It is in the future if it lacks none. */
   get stalledSinceMs(): number {
     const sinceMs = ({ state, waitingSinceMs, rightUntilMs }: Tenure): number =>
       state === 'writing' || state === 'claiming' || state === 'sampling' ? waitingSinceMs : rightUntilMs;
-    return this.mayDecide ? Math.min(...this.#tenures.values().map(sinceMs)) : Number.POSITIVE_INFINITY;
+    if (!this.mayDecide) return Number.POSITIVE_INFINITY;
+    return Math.min(this.#behindSinceMs, ...this.#tenures.values().map(sinceMs));
   }
 
   /**
@@ -204,7 +205,8 @@ export class Ownership {
   advance(nowMs: number): OwnershipEffect[] {
     this.#ports.voter.review();
     const level = this.#available.filter((voter) => !this.#lag.isBehind(voter));
-    this.#isBehind = this.#hasQuorum && level.length < majorityOf(this.#options.voters.length);
+    const isBehind = this.#hasQuorum && level.length < majorityOf(this.#options.voters.length);
+    this.#behindSinceMs = isBehind ? Math.min(this.#behindSinceMs, nowMs) : Number.POSITIVE_INFINITY;
     do {
       for (const tenure of this.#tenures.values()) this.#review(tenure, nowMs);
       this.#claim(nowMs);
@@ -243,6 +245,10 @@ export class Ownership {
   /** The earliest time of the next claim to a slot. */
   #claimableMs(slot: number): number {
     return Math.max(this.#nextClaimMs.get(slot) ?? 0, this.#yieldedUntilMs.get(slot) ?? 0);
+  }
+
+  get #isBehind(): boolean {
+    return Number.isFinite(this.#behindSinceMs);
   }
 
   get #isAsking(): boolean {

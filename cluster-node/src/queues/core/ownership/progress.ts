@@ -9,9 +9,7 @@ const patienceMs = 3_000;
 const fasterBy = 4;
 /** A wait says something about a voter for this many milliseconds after its end. */
 const recentMs = 3_000;
-/** Time between two timed writes, in milliseconds. Timing all of them would add to the cost of each job. */
-const timingMs = 100;
-/** Time without a timed write after which a voter writes a probe, if its speed is in question, in milliseconds. */
+/** Time without a write after which a voter writes a probe, if its speed is in question, in milliseconds. */
 const probeMs = 2_000;
 /**
  * A slow voter takes its slots back after this many milliseconds without a late wait. The time doubles with each
@@ -22,8 +20,8 @@ const maxProbationMs = 80_000;
 /** Handing over again within this many milliseconds after a probation is a relapse. */
 const relapseMs = 300_000;
 
-/** One write of this node, on its way to the disks of a majority. */
-export interface TimedWrite {
+/** A write of this node, on its way to the disks of a majority. */
+export interface OpenWrite {
   readonly startedMs: number;
   /** The size of this node's log that includes it; infinite until it is flushed. */
   size: number;
@@ -35,10 +33,11 @@ export interface TimedWrite {
  */
 export class Progress {
   #isSlow = false;
-  #timed: TimedWrite | undefined;
-  #timingEndedMs = Number.NEGATIVE_INFINITY;
-  /** The waits of the last `recentMs`. There is at most one for each `timingMs`, and one for each review. */
-  #recent: { readonly waitedMs: number; readonly atMs: number }[] = [];
+  /** In the order of the log. Their callers wait for them, which limits their number. */
+  readonly #writes = new Set<OpenWrite>();
+  #lastWriteEndedMs = Number.NEGATIVE_INFINITY;
+  /** The longest wait that was seen in each of the recent seconds. */
+  readonly #longestBySecond = new Map<number, number>();
   /** Since when every wait has been late. */
   #lateSinceMs: number | undefined;
   /** Since when no wait has been late. */
@@ -50,41 +49,46 @@ export class Progress {
     return this.#isSlow;
   }
 
-  get isTiming(): boolean {
-    return this.#timed !== undefined;
+  get isWaiting(): boolean {
+    return this.#writes.size > 0;
   }
 
   /** The longest recent wait in milliseconds, which this voter tells the others. Undefined if it had none. */
   get waitMs(): number | undefined {
-    return this.#recent.length === 0 ? undefined : Math.max(...this.#recent.map(({ waitedMs }) => waitedMs));
+    return this.#longestBySecond.size === 0 ? undefined : Math.max(...this.#longestBySecond.values());
   }
 
-  /** Call this for each write. If it is timed, the caller has to set its size, or to call `failed`. */
-  begin(nowMs: number): TimedWrite | undefined {
-    if (this.#timed !== undefined || nowMs < this.#timingEndedMs + timingMs) return undefined;
-    this.#timed = { startedMs: nowMs, size: Number.POSITIVE_INFINITY };
-    return this.#timed;
+  /** The caller has to set the size of the result, or to call `failed`. */
+  begin(nowMs: number): OpenWrite {
+    const write = { startedMs: nowMs, size: Number.POSITIVE_INFINITY };
+    this.#writes.add(write);
+    return write;
   }
 
-  /** The timed write was refused. That says nothing about speed. */
-  failed(nowMs: number): void {
-    this.#endTiming(nowMs);
+  /** A write that is refused says nothing about speed. */
+  failed(write: OpenWrite, nowMs: number): void {
+    this.#end(write, nowMs);
   }
 
   /** A majority of the voters has this many entries of this node's log. */
   held(size: number, nowMs: number): void {
-    if (this.#timed === undefined || size < this.#timed.size) return;
-    this.#noteWait(this.#timed.startedMs, nowMs);
-    this.#endTiming(nowMs);
+    const [oldest] = this.#writes;
+    if (oldest === undefined || oldest.size > size) return;
+    // Later writes that end with it were only lucky.
+    this.#noteWait(oldest.startedMs, nowMs);
+    for (const write of this.#writes) if (write.size <= size) this.#end(write, nowMs);
   }
 
   /**
-   * `stalledSinceMs`: since when some claim of this node has waited for the other voters; infinite if none does.
+   * `stalledSinceMs`: since when this node has waited for votes or entries; in the future if it does not.
    * `othersMs`: the `waitMs` of the other voters that are fit.
    */
   review(stalledSinceMs: number, othersMs: readonly number[], nowMs: number): void {
-    this.#recent = this.#recent.filter(({ atMs }) => nowMs < atMs + recentMs);
-    const waitingSinceMs = Math.min(stalledSinceMs, this.#timed?.startedMs ?? nowMs);
+    for (const second of this.#longestBySecond.keys()) {
+      if (second < secondOf(nowMs - recentMs)) this.#longestBySecond.delete(second);
+    }
+    const [oldest] = this.#writes;
+    const waitingSinceMs = Math.min(stalledSinceMs, oldest?.startedMs ?? nowMs);
     if (nowMs - waitingSinceMs >= lateMs) {
       this.#noteWait(waitingSinceMs, nowMs);
       if (!this.#isSlow && this.#isOutpaced(othersMs, nowMs)) this.#handOver(nowMs);
@@ -96,15 +100,16 @@ export class Progress {
 
   /** Whether this voter has to write something only to time it: for its own sake, or for a late one to compare. */
   needsProbe(othersMs: readonly number[], nowMs: number): boolean {
-    if (this.#timed !== undefined || nowMs < this.#timingEndedMs + probeMs) return false;
+    if (this.isWaiting || nowMs < this.#lastWriteEndedMs + probeMs) return false;
     return this.#isSlow || othersMs.some((ms) => ms >= lateMs);
   }
 
   #noteWait(startedMs: number, nowMs: number): void {
     const waitedMs = nowMs - startedMs;
     // Two late waits with a long rest between them are no lasting state.
-    if (waitedMs < lateMs || this.#recent.length === 0) this.#lateSinceMs = undefined;
-    this.#recent.push({ waitedMs, atMs: nowMs });
+    if (waitedMs < lateMs || this.#longestBySecond.size === 0) this.#lateSinceMs = undefined;
+    const second = secondOf(nowMs);
+    this.#longestBySecond.set(second, Math.max(waitedMs, this.#longestBySecond.get(second) ?? 0));
     if (waitedMs < lateMs) {
       this.#promptSinceMs ??= nowMs;
     } else {
@@ -124,8 +129,12 @@ export class Progress {
     this.#isSlow = true;
   }
 
-  #endTiming(nowMs: number): void {
-    this.#timed = undefined;
-    this.#timingEndedMs = nowMs;
+  #end(write: OpenWrite, nowMs: number): void {
+    this.#writes.delete(write);
+    this.#lastWriteEndedMs = nowMs;
   }
+}
+
+function secondOf(ms: number): number {
+  return Math.floor(ms / 1_000);
 }

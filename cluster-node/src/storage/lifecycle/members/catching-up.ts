@@ -4,17 +4,23 @@ import type { Replica } from '../../../replication/core/replica.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Views } from '../../views/views.ts';
 import type { FirstResponses } from './first-responses.ts';
+import { isMajority } from './verdicts.ts';
 
 export interface CatchingUpParts {
+  readonly settings: { readonly voters: readonly string[] };
   readonly store: Pick<LogStore, 'flushed'>;
   readonly views: Pick<Views, 'vector' | 'expand'>;
   readonly replica: Pick<Replica, 'membership' | 'lackingOf'>;
 }
 
-/** Follows whether this node has copied what the other members had when it started. */
+/**
+ * Follows whether this node has copied what a majority had when it started. After that, no member makes it unfit by
+ * having more, such as one that returns with a backlog.
+ */
 export class CatchingUp {
   readonly #parts: CatchingUpParts;
   readonly #first: FirstResponses;
+  #hasCaughtUp = false;
   /**
    * Whether gossip shows that this node lacks entries. Only the first such period counts, because under load a node
    * keeps lacking the newest entries for a moment.
@@ -26,21 +32,33 @@ export class CatchingUp {
     this.#first = first;
   }
 
-  /** The reachable members that had entries at their first response which this node still lacks. */
-  get ahead(): string[] {
+  /**
+   * Returns the reachable members that had entries at their first response which this node still lacks, until it has
+   * caught up. `members` are the names of all others.
+   */
+  review(members: readonly string[]): string[] {
+    if (this.#hasCaughtUp) return [];
     if (!this.#first.hasAny) return this.#aheadByGossip();
-    const ahead = this.#first.aheadOf(() => this.#ownVector());
-    return ahead.length === 0
-      ? []
-      : this.#parts.replica.membership
-          .reachable()
-          .map(({ name }) => name)
-          .filter((name) => ahead.includes(name));
+    const { replica, settings } = this.#parts;
+    const owed = this.#first.aheadOf(() => this.#ownVector());
+    const ahead = replica.membership.reachable().flatMap(({ name }) => (owed.includes(name) ? name : []));
+    // A sole voter is its own majority. If it has lost its disk, any member may have the only copy of a decision.
+    this.#hasCaughtUp =
+      settings.voters.length > 1
+        ? this.#isLevelWithMostOf(settings.voters)
+        : ahead.length === 0 && this.#isLevelWithMostOf([replica.membership.self.name, ...members]);
+    return this.#hasCaughtUp ? [] : ahead;
+  }
+
+  #isLevelWithMostOf(names: readonly string[]): boolean {
+    const { self } = this.#parts.replica.membership;
+    const level = names.filter((name) => name === self.name || this.#first.hasCopied(name));
+    return isMajority(level.length, names.length);
   }
 
   /**
-   * Replaces `ahead` until a member has responded. Requests can fail while gossip works: behind a firewall, with a
-   * wrong clock, or to a member that starts slowly.
+   * Takes the place of the first responses until there is one. Requests can fail while gossip works: behind a
+   * firewall, with a wrong clock, or to a member that starts slowly.
    */
   #aheadByGossip(): string[] {
     if (this.#lagByGossip === 'over') return [];

@@ -34,6 +34,11 @@ export class FirstResponses {
     }
   }
 
+  /** Whether this node had all of a member's first response at the last `aheadOf`. */
+  hasCopied(name: string): boolean {
+    return this.#copied.has(name);
+  }
+
   isAwaited(name: string): boolean {
     return this.#askedMs.get(name) !== Number.NEGATIVE_INFINITY;
   }

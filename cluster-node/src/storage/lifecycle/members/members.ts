@@ -110,7 +110,7 @@ export class Members {
   }
 
   get ahead(): string[] {
-    return this.#catchingUp.ahead;
+    return this.#catchingUp.review(this.roster.names);
   }
 
   /** Time until the next roll call is due, in milliseconds. */
