@@ -122,6 +122,7 @@ export function openQueues({
     logger: parts.logger,
   });
   node.fitness.progress = driver.progress;
+  node.replica.isSlow = () => driver.progress.isSlow;
   node.replica.recognizedSlots = (origin) => (driver.hasStarted ? driver.queues.recognizedSlots(origin) : 0n);
   const work = new Expiry(driver, views);
   const checked = new CheckedWork({

@@ -65,6 +65,8 @@ export class Replica {
   readonly flushed: FlushedLog;
   /** The work queues replace this; see `Nudge.recognizedSlots`. */
   recognizedSlots: (origin: string) => bigint = () => 0n;
+  /** Whether the work queues find this node too slow. Callers should then use others, as during a catch-up. */
+  isSlow = (): boolean => false;
   readonly #log: LogReader;
   readonly #erasures: ErasureGuard;
   readonly #tips: LogTips;
@@ -126,7 +128,7 @@ export class Replica {
       // While the disk fails, received segments would be lost and have to be sent again.
       refusing: (nowMs) => this.#catchUp.isBringing(nowMs) || this.#isPaused,
       recognizedSlots: (origin) => this.recognizedSlots(origin),
-      catchingUp: () => this.#catchUp.busy,
+      catchingUp: () => this.#catchUp.busy || this.isSlow(),
       // Without encryption, anyone could make this node send requests to any address by claiming to be a member there.
       catchUp: (peer, sizes, nowMs) => !options.seedsOnly && this.#catchUp.begin(peer, sizes, signer.origin, nowMs),
     });

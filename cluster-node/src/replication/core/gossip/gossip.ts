@@ -71,7 +71,7 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly refusing: (nowMs: number) => boolean;
   /** Returns the slots whose owner is the node with this origin, for `Nudge.recognizedSlots`. */
   readonly recognizedSlots: (origin: string) => bigint;
-  /** Whether a stream is open. */
+  /** Whether a stream is open, or this node does not keep up for another reason. */
   readonly catchingUp: () => boolean;
   /** Reports that a peer has as many entries as this node, but different ones. */
   readonly contradicted: (peer: string) => void;
