@@ -97,9 +97,10 @@ export class Ownership {
   readonly #tenures = new Map<number, Tenure>();
   readonly #nextClaimMs = new Map<number, number>();
   /**
-   * Slots that this node has released to another node, with the time until which it does not claim them back. The other
-   * node may just have started. A new claim would void the release, and the next owner would have to wait as after a
-   * crash.
+   * Slots that this node has given up, with the time until which it does not claim them back. After a release, the
+   * other node may just have started. A new claim would void the release, and the next owner would have to wait as
+   * after a crash. After a stall, the takeover has to end first. Otherwise a node that keeps stalling would interrupt
+   * each one.
    */
   readonly #yieldedUntilMs = new Map<number, number>();
   /** While false, this node claims nothing, and neither starts nor delivers. It still votes, and releases its slots. */
@@ -142,7 +143,7 @@ export class Ownership {
   useNodes(available: readonly string[], owners = available): void {
     const { name, voters } = this.#options;
     const votes = voters.filter((voter) => available.includes(voter));
-    if (owners.join() !== this.#owners.join()) this.#yieldedUntilMs.clear();
+    if (this.#owners.some((owner) => !owners.includes(owner))) this.#yieldedUntilMs.clear();
     this.#owners = owners;
     this.#available = votes;
     this.#hasQuorum = votes.length >= majorityOf(voters.length) && available.includes(name);
@@ -326,7 +327,10 @@ export class Ownership {
       return;
     }
     this.#tenures.delete(slot);
-    if (hasRight) this.#yieldedUntilMs.set(slot, nowMs + this.#options.voteMs);
+    const { voteMs } = this.#options;
+    const hasStalled = nowMs >= Math.max(tenure.rightUntilMs, tenure.waitingSinceMs + voteMs);
+    if (hasRight) this.#yieldedUntilMs.set(slot, nowMs + voteMs);
+    else if (hasStalled) this.#yieldedUntilMs.set(slot, nowMs + this.#waitMs + voteMs);
     if (wasActive) this.#effects.push({ type: 'stop', slot, releaseTo: hasRight ? to : undefined });
   }
 
