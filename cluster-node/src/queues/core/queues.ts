@@ -229,6 +229,7 @@ export class Queues {
         return true;
       case 'nodes':
         this.#ownership.useNodes(event.available, event.owners);
+        this.#confirmations.keepEndorsementsOf(event.available);
         if (event.available.length < majorityOf(this.#options.voters.length)) this.#endWaits(now);
         return true;
       case 'fitness':

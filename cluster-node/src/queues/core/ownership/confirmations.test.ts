@@ -32,6 +32,17 @@ describe('a record that has to be confirmed', () => {
     assert.equal(confirmations.isConfirming(1, 0), false);
   });
 
+  it('no longer counts the endorsement of a voter that is gone, and may have lost its disk', () => {
+    const { confirmations, review } = waiting();
+    confirmations.written(1, 10);
+    confirmations.endorsed('node-2', { size: 10, slots: bitOf(1) });
+    confirmations.keepEndorsementsOf(['node-1', 'node-3']);
+    confirmations.endorsed('node-3', { size: 10, slots: bitOf(1) });
+    assert.deepEqual(review(), []);
+    confirmations.endorsed('node-2', { size: 10, slots: bitOf(1) });
+    assert.deepEqual(review(), ['held']);
+  });
+
   it('waits while another node may own the slot, and is lost once one does', () => {
     const { confirmations, review } = waiting();
     for (const voter of ['node-1', 'node-2', 'node-3']) confirmations.endorsed(voter, { size: 10, slots: bitOf(1) });

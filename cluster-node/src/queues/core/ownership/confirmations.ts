@@ -111,6 +111,11 @@ export class Confirmations {
     else if (endorsement.size > size && endorsement.slots !== 0n) this.#endorsements.set(name, endorsement);
   }
 
+  /** The other voters have to endorse again, because one that was gone may be back with an empty disk. */
+  keepEndorsementsOf(available: readonly string[]): void {
+    for (const name of this.#endorsements.keys()) if (!available.includes(name)) this.#endorsements.delete(name);
+  }
+
   /**
    * Completes what enough voters have endorsed. `mayConfirm`: whether they have agreed to this owner lately. Otherwise
    * it could hand out a lease that a later owner has already seen end.
