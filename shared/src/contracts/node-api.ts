@@ -222,7 +222,7 @@ const memberSchema = z.object({
   rival: originSchema.optional(),
   /** Total number of messages that this member last reported; 0 if it has not reported any. */
   messages: sizeSchema,
-  /** Whether the member is far behind, so that clients should read from other nodes. */
+  /** Whether the member is far behind or a slow voter, so that clients should use other nodes. */
   catchingUp: z.boolean().optional(),
   /**
    * Null if no catch-up is running. Like the following fields, it is present only in the responding node's own record.

@@ -137,3 +137,17 @@ test('a voter claims a slot once it has what a majority has, or what is left of 
     true,
   );
 });
+
+test('an owner that was replaced while it stalled lets the takeover end before it claims the slot back', () => {
+  const { ownership, takeOver, nextClaim, win, claimsWithin, now } = openOwnership();
+  nextClaim();
+  win();
+  claimsWithin(5_000, () => []);
+  takeOver();
+  assert.equal(
+    claimsWithin(2 * voteMs - 500, () => []),
+    false,
+  );
+  ownership.useNodes(['node-1', 'node-3']);
+  assert.partialDeepStrictEqual(ownership.advance(now()), [{ type: 'claim' }], 'unless the other one is gone');
+});
