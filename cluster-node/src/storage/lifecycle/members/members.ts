@@ -106,7 +106,7 @@ export class Members {
 
   /** The members whose lists of voters conflict with this node's; see `otherVotersAmong`. */
   get otherVoters(): string[] {
-    return otherVotersAmong(this.voters, this.#statuses);
+    return this.settings.prevail ? [] : otherVotersAmong(this.voters, this.#statuses);
   }
 
   get ahead(): string[] {

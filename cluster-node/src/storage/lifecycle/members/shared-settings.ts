@@ -74,6 +74,14 @@ export class SharedSettings {
     return this.#statuses.length > 0 && this.#areShared;
   }
 
+  /**
+   * Whether all members respond, and this node's settings are still the shared ones. In a tie, as between two nodes,
+   * that tells the side that has not changed.
+   */
+  get prevail(): boolean {
+    return this.mayErase && this.#statuses.every(({ otherSettings }) => otherSettings !== undefined);
+  }
+
   /** A sentence that says why this node erases nothing by rule. Undefined if it erases, or has yet to ask. */
   get pause(): string | undefined {
     if (this.#areShared || this.#statuses.length === 0 || this.#isAlone()) return undefined;
