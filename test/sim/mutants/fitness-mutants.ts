@@ -13,16 +13,22 @@ function mutant(name: string, needs: WholeCatch['needs'], ...patches: Patch[]): 
   return { name, patches, caughtBy: { simulation: 'whole', needs } };
 }
 
-const ownsWithHoles = [fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasDoubtedHoles', 'false')];
+const scenarios = { test: 'test/sim/whole/queue-scenarios.long.test.ts' };
+const ownsWhilePaused = fitness('facts?.erasingPause', 'undefined');
 
 /** Faults that lie where two parts of a node meet. The simulation of whole nodes has to find them. */
 export const fitnessMutants: readonly Mutant[] = [
   mutant(
-    'decides conditions with other rules or unchecked holes',
-    [['wrongRule'], ['keys', 'locks']],
-    ...ownsWithHoles,
+    'erases by settings that most members lack',
+    [['wrongOption']],
+    patch('start/erasing-by-rule.ts', 'members.settings.mayErase', 'true'),
   ),
-  mutant('delivers jobs with other rules or unchecked holes', [['wrongRule'], ['newQueues']], ...ownsWithHoles),
+  { name: 'keeps its slots while it erases nothing', patches: [ownsWhilePaused], caughtBy: scenarios },
+  {
+    name: 'decides with other rules or unchecked holes',
+    patches: [ownsWhilePaused, fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasDoubtedHoles', 'false')],
+    caughtBy: scenarios,
+  },
   mutant(
     'accepts messages with a clock that the others contradict',
     [['wrongClock']],

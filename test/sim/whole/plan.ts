@@ -25,7 +25,8 @@ export function drawPlan(seed: number, given: Given = {}): Plan {
   const allowed = (given.callers ?? callerNames).filter((name) =>
     faults.every((fault) => allFaults[fault].onlyWith?.includes(name) ?? true),
   );
-  const callers = some(random, allowed, 2 + random.below(3));
+  const needed = allowed.filter((name) => faults.some((fault) => allFaults[fault].alwaysWith === name));
+  const callers = [...new Set([...some(random, allowed, 2 + random.below(3)), ...needed])];
   const isOneAtATime = faults.some((name) => allFaults[name].isAlone) || random.float() < 0.5;
   return { ...setting, callers, faults, isOneAtATime };
 }

@@ -7,6 +7,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import { becomes, haveCopied } from './faults/waiting.ts';
 import { SimProcess } from './machine/sim-process.ts';
+import { statusOf } from './model/status.ts';
 import { readAll } from './model/whole-topics.ts';
 import { service, World } from './world.ts';
 
@@ -345,3 +346,66 @@ scenario('an owner whose clock steps ahead starts no delayed job', {}, async (st
   });
   assert.equal(deliveries.length, 0);
 });
+
+/** So many topics that each voter owns some. */
+const topicsBelow = (prefix) => Array.from({ length: 12 }, (_, i) => `${prefix}/${i}`);
+
+const takeKey = ({ operator }, topic, body) =>
+  operator.publishIf(service, { message: { topic, key: 'k', body, idempotencyKey: body + topic }, newest: null });
+
+scenario('wrong settings: a node without voters keeps replaced jobs', { hasRetention: true }, async (steps, world) => {
+  const [node] = world.nodes;
+  const topic = 'state/jobs';
+  await steps.until('it is defined', () => steps.call('defineGroup', { group: topic }));
+  await steps.publish(
+    ['old', 'new'].map((body) => ({ topic, key: 'k', body })),
+    3,
+  );
+  await node.restartWith({ queues: { ...node.config.node.queues, voters: [] } });
+  await world.time.sleep(30_000);
+  assert.equal((await readAll(world, node.name, 'readPage', topic)).length, 2);
+  assert.match((await statusOf(world)).problems.join('\n'), /^node-1 .* erases nothing by rule, .* in voters$/m);
+});
+
+scenario(
+  'wrong settings: keys expire although one voter erases nothing',
+  { hasRetention: true },
+  async (steps, world) => {
+    for (const topic of topicsBelow('short')) await steps.until('it is taken', () => takeKey(world, topic, 'Ada'));
+    await world.nodes[0].restartWith({ pruneAfterSeconds: 3_600 });
+    await world.time.sleep(30_000);
+    for (const topic of topicsBelow('short')) await takeKey(world, topic, 'Bob');
+  },
+);
+
+scenario(
+  'wrong settings: a voter that has erased by them gives away no key, and skips no job',
+  {},
+  async (steps, world) => {
+    const [node] = world.nodes;
+    for (const topic of topicsBelow('log')) await steps.until('it is taken', () => takeKey(world, topic, 'Ada'));
+    await node.restartWith({ retention: [{ topics: '*', maxAgeSeconds: 1 }] });
+    await steps.start(node);
+    // Release 0.6.0 erases without a majority.
+    Object.defineProperty(node.running.node.fitness.members.settings, 'mayErase', { value: true });
+    await world.time.sleep(15_000);
+    for (const topic of topicsBelow('log')) {
+      assert.deepEqual(await readAll(world, node.name, 'readPage', topic), []);
+      await assert.rejects(takeKey(world, topic, 'Bob'), { code: 'KEY_CHANGED' });
+      assert.deepEqual(bodiesOf((await steps.call('lease', { group: topic, count: 1, waitMs: 5_000 })).jobs), ['Ada']);
+    }
+  },
+);
+
+scenario(
+  'wrong settings: of two nodes, the voters of the other do not stop the only voter',
+  pair,
+  async (steps, world) => {
+    const [, other] = world.nodes;
+    await steps.until('it is taken', () => takeKey(world, 'log/before', 'Ada'));
+    await other.restartWith({ queues: { ...other.config.node.queues, voters: [other.name] } });
+    await world.time.sleep(10_000);
+    for (const topic of topicsBelow('log')) await takeKey(world, topic, 'Ada');
+    assert.equal(other.running.node.fitness.whyUnfit('own').reason, 'other-voters');
+  },
+);

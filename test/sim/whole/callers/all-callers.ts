@@ -3,6 +3,7 @@ import { firstScreens } from './first-screens.ts';
 import { history } from './history.ts';
 import { cronJobs } from './jobs/cron-jobs.ts';
 import { jobs } from './jobs/jobs.ts';
+import { keyedJobs } from './jobs/keyed-jobs.ts';
 import { newQueues } from './jobs/new-queues.ts';
 import { keys } from './keys.ts';
 import { locks } from './locks.ts';
@@ -22,6 +23,7 @@ export const allCallers = {
   locks,
   ownWrites,
   jobs,
+  keyedJobs,
   newQueues,
   cronJobs,
   revocations,

@@ -15,11 +15,11 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
   const occur = async (kind: Fault): Promise<void> => {
     const isForAny = kind.isForSuspect !== true || (kind.isForSoleVoter === true && world.nodes.length === 2);
     const node = isForAny ? world.pick(world.nodes) : world.suspect;
-    const last = async (what: string): Promise<void> => {
+    const last = async (what: string, isReported = kind.isReported): Promise<void> => {
       const ms = drawDurationMs(world);
       story.note('fault', what);
       await time.sleep(ms);
-      if (kind.isReported === true && ms > reportedAfterMs && isOneAtATime) {
+      if (isReported === true && ms > reportedAfterMs && isOneAtATime) {
         await expectReport(world, node.name, what);
       }
       await world.stir();

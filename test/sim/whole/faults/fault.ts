@@ -9,8 +9,8 @@ export interface Occurrence {
   readonly node: NodeHost;
   /** Whether no other fault can overlap it. */
   readonly isAlone: boolean;
-  /** Tells the story what has begun, and resolves when it should end. */
-  last(what: string): Promise<void>;
+  /** Tells the story what has begun, and resolves when it should end. `isReported` overrides that of its kind. */
+  last(what: string, isReported?: boolean): Promise<void>;
 }
 
 export interface Fault {
@@ -20,6 +20,8 @@ export interface Fault {
   readonly weight?: number;
   /** The callers to whom that is promised. Default: all. */
   readonly onlyWith?: readonly CallerName[];
+  /** A caller that takes part whenever it may, because only that one can notice some harm. */
+  readonly alwaysWith?: CallerName;
   /** Whether it befalls only `World.suspect`. Such faults never overlap. */
   readonly isForSuspect?: boolean;
   /** Whether such a fault also befalls the voter of two nodes, which is never the suspect. */

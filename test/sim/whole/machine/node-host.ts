@@ -65,9 +65,10 @@ export class NodeHost implements Host {
       this.start();
     };
     run().catch((error: unknown) => {
-      // A new database cannot be created on a full disk, so that start fails.
-      const isDiskFull = error instanceof GrapevineError && error.code === 'DISK_FULL';
-      if (!isDiskFull && !String(error).includes(injectedFailure)) return this.#world.story.crashed(this.name, error);
+      // A new database cannot be created on a full disk, and a folder serves only the node with its name.
+      const refusals = this.config.node.name === this.name ? ['DISK_FULL'] : ['DISK_FULL', 'DATA_DIR_FOREIGN'];
+      const isRefused = error instanceof GrapevineError && refusals.includes(error.code);
+      if (!isRefused && !String(error).includes(injectedFailure)) return this.#world.story.crashed(this.name, error);
       this.#world.story.note('warning', `${this.name} cannot start: ${error}`);
       process.setTimer(() => {
         this.kill();

@@ -6,7 +6,7 @@ export type Harm =
   | 'lost disk'
   | 'damage'
   | 'damaged message'
-  | 'wrong rule'
+  | `wrong option ${string}`
   | 'wrong clock'
   | 'inexact clock'
   | 'unnoticed clock'
@@ -65,11 +65,11 @@ export class Excuses {
     return this.#spans.some((span) => span.harm === harm && span.endMs >= sinceMs);
   }
 
-  /** A lost disk or a wrong rule costs "the messages that no other node had yet", and a fork one of its histories. */
+  /** A lost disk costs "the messages that no other node had yet", and a fork one of its histories. */
   mayBeLost({ startedMs, heldBy, origin, seq = Number.POSITIVE_INFINITY }: Written): boolean {
     if (this.had('fork', startedMs) && (origin === undefined || this.#suspect.origins.has(origin))) return true;
     if (heldBy > 1 || (origin !== undefined && !this.#suspect.origins.has(origin))) return false;
-    if (!this.had('lost disk', startedMs) && !this.had('wrong rule', startedMs)) return false;
+    if (!this.had('lost disk', startedMs)) return false;
     return !this.#nodes.some((node) => node !== this.#suspect && node.disk.hasCopied(origin ?? '', seq));
   }
 
@@ -82,15 +82,17 @@ export class Excuses {
     return this.had('inexact clock', sinceMs) ? toleratedMs : 0;
   }
 
-  /** With different rules, "the nodes show different messages", until the node has fetched them again. */
+  /** The branches of a fork have different messages, and can displace those of other logs. */
   get readsMayLack(): boolean {
-    return this.had('wrong rule') || this.had('fork');
+    return this.had('fork');
   }
 
   /** `sinceMs` is when the call began. */
   allowsError(code: string, sinceMs: number): boolean {
     if (code === 'WRONG_DATE') return this.had('wrong clock', sinceMs);
     if (code === 'INTERNAL_AUTH_FAILED') return this.had('wrong clock', sinceMs - rememberedMs);
+    // A node applies its own limits.
+    if (code === 'PAYLOAD_TOO_LARGE') return this.had('wrong option node.maxBodyBytes', sinceMs);
     return (code === 'DATA_DAMAGED' || code === 'QUARANTINED') && this.had('damage');
   }
 }
