@@ -44,6 +44,7 @@ export async function assembleNode(config: Config, ports: NodePorts): Promise<As
   const node = startReplication(startup, data, network, stopping.signal);
   const ended = endWhenRetired(startup, node);
   const members = createMembers(startup, data, network, node, stopping.signal);
+  data.store.views.clock = members.clock;
   const comparison = createComparison(startup, data, node, members);
   if (!config.node.gossip.insecure) {
     node.fitness.members = members;

@@ -6,6 +6,7 @@ import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import { becomes, haveCopied } from './faults/waiting.ts';
+import { startBff } from './machine/bff-host.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { statusOf } from './model/status.ts';
 import { readAll } from './model/whole-topics.ts';
@@ -409,3 +410,17 @@ scenario(
     assert.equal(other.running.node.fitness.whyUnfit('own').reason, 'other-voters');
   },
 );
+
+scenario('a node whose clock is ahead while it is cut off keeps an erased key spent', {}, async (_steps, world) => {
+  const { nodes, operator, links, time } = world;
+  const messages = [{ topic: 'orders', body: 'paid', idempotencyKey: 'once' }];
+  const { results } = await operator.publish(service, { messages, acks: 3 });
+  await operator.erase(service, { ids: [results[0].id], acks: 3 });
+  links.disturbances.add((...ends) =>
+    ends.includes('node-3') && ends.some((end) => /node-[12]/.test(end)) ? Infinity : 0,
+  );
+  nodes[2].clockAheadMs = 1_800_000;
+  await time.sleep(20_000);
+  const late = await startBff(nodes[2], ['node-3'], world).callAt(service, 'node-3', 'publish', { messages });
+  assert.equal(late.results[0].duplicate, true);
+});

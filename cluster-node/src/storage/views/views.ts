@@ -88,7 +88,8 @@ export class Views {
   readonly #erasures: RequestedErasures;
   readonly #closedLogs: ClosedLogs;
   readonly #heads: StoredHeads;
-  readonly #clock: Clock;
+  /** Ends spent idempotency keys. A running node sets one that is never ahead of most members. */
+  clock: Clock;
   readonly #topicListeners = new Set<(changed: readonly Topic[]) => void>();
 
   constructor(
@@ -106,7 +107,7 @@ export class Views {
     this.#erasures = erasures;
     this.#closedLogs = closedLogs;
     this.#heads = heads;
-    this.#clock = clock;
+    this.clock = clock;
   }
 
   /** Number of flushed entries per origin. Like all vectors here, it names closed logs together: see `ClosedLogs`. */
@@ -313,7 +314,7 @@ export class Views {
     const keyHash = hashOfKey(author, key);
     const places = this.#indexes.keys.find(this.#reader, keyHash);
     if (places.length === 0) return undefined;
-    const nowMs = this.#clock.wallMs();
+    const nowMs = this.clock.wallMs();
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     const stored = owner && this.#storedAt(owner.entry);
     if (stored !== undefined && !this.#erasures.has(stored.id))
