@@ -19,7 +19,10 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
       const ms = drawDurationMs(world);
       story.note('fault', what);
       await time.sleep(ms);
-      if (isReported === true && ms > reportedAfterMs && isOneAtATime) {
+      // Only the plan of hosts, which is not simulated, names a node that is forgotten and is no voter.
+      const isForgotten =
+        ms > node.config.node.gossip.forgetAfterMs && !node.config.node.queues.voters.includes(node.name);
+      if (isReported === true && ms > reportedAfterMs && isOneAtATime && !isForgotten) {
         await expectReport(world, node.name, what);
       }
       await world.stir();

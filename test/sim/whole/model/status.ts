@@ -1,4 +1,5 @@
 import { consistencyReport } from '@grapevine/bff-core/cluster-client/operators/consistency-report.ts';
+import { missingVoters } from '@grapevine/shared/health/lost-nodes.ts';
 import { nodeProblems } from '@grapevine/shared/health/node-problems.ts';
 import { voterProblems } from '@grapevine/shared/health/voter-problems.ts';
 import { trueWallMs } from '../../node-clock.ts';
@@ -15,8 +16,14 @@ export async function statusOf(world: World): Promise<{ readonly problems: strin
   const nodes = report.nodes.map((node) => ({
     ...node,
     damage: null,
+    // A forecast from the uploads of a fault is right, and lasts for hours too.
+    disk: node.disk?.daysUntilFull === 0 ? node.disk : null,
     ...(lasts(node.unfitness?.reason) && { unfitness: null }),
   }));
-  const problems = [...nodeProblems(nodes, trueWallMs(world.time.nowMs)), ...voterProblems(nodes)];
+  const problems = [
+    ...nodeProblems(nodes, trueWallMs(world.time.nowMs)),
+    ...voterProblems(nodes),
+    ...missingVoters(nodes, []),
+  ];
   return { problems: problems.map(({ sentence }) => sentence), verdict: report.verdict };
 }

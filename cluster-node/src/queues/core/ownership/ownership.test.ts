@@ -144,10 +144,8 @@ test('an owner that was replaced while it stalled lets the takeover end before i
   win();
   claimsWithin(5_000, () => []);
   takeOver();
-  assert.equal(
-    claimsWithin(2 * voteMs - 500, () => []),
-    false,
-  );
+  assert.deepEqual(ownership.advance(now()), [{ type: 'stop', slot, releaseTo: undefined }]);
+  assert.equal(ownership.wakeAtMs - now(), 4_100);
   ownership.useNodes(['node-1', 'node-3']);
   assert.partialDeepStrictEqual(ownership.advance(now()), [{ type: 'claim' }], 'unless the other one is gone');
 });
