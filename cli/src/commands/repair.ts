@@ -48,8 +48,8 @@ export function addRepair(program: Command, context: Context, setExitCode: SetEx
     .addHelpText(
       'after',
       `
-Shows the planned repairs and asks for confirmation. The command checks logs, their trees and the structure of the
-indexes; nodes check their topics and the entries of the indexes themselves all the time.
+Shows the planned repairs and asks for confirmation. The command checks logs, their trees and every record of the
+indexes. Nodes also do that by themselves, about once an hour.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
 that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/operate/forks.md.
 Needs a token with the scope cluster:admin.

@@ -11,6 +11,7 @@ import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type PeerAccess, PeerClient } from '../replication/peers/peer-client.ts';
 import { peerSegments } from '../replication/peers/peer-segments.ts';
+import type { ParityCheck } from '../storage/store/parity/parity-database.ts';
 import type { Startup } from './startup.ts';
 
 /**
@@ -25,6 +26,7 @@ export function createIntegrity(
   node: ClusterNode,
   access: PeerAccess,
   stopping: AbortSignal,
+  parity: ParityCheck,
 ): Integrity {
   const { scrub } = config.node;
   const common = { store: node.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
@@ -43,6 +45,7 @@ export function createIntegrity(
   const scrubber = new Scrubber({
     ...common,
     checks: { hash: nodeTreeHash, verifier: heads },
+    parity,
     repairer,
     options: scrub,
     commits: () => node.replica.counts.commits,
@@ -81,6 +84,7 @@ export function createIntegrity(
   const repairs = new Repairs({
     ...common,
     node: node.name,
+    parity,
     repairer,
     forks: () => forks.list(),
     adopt: (request, stop) => new AdoptRun(adoption, request, stop),

@@ -36,7 +36,7 @@ export function startReplication(
     bodies: data.bodies,
     schemas: store.schemas,
     revocations: store.revocations,
-    integrity: (self) => createIntegrity(startup, self, access, stopping),
+    integrity: (self) => createIntegrity(startup, self, access, stopping, store.parity),
     disk: data.disk,
     reserve: data.reserve,
     transport,

@@ -9,6 +9,7 @@ import type { WrittenSpace } from './store/journal/unapplied-writes.ts';
 import type { KeyValueStore } from './store/key-value.ts';
 import type { LmdbKeyValue } from './store/lmdb/lmdb-key-value.ts';
 import type { LogStore } from './store/log-store.ts';
+import type { ParityCheck } from './store/parity/parity-database.ts';
 import type { ErasedVersions } from './views/erasure/erased-versions.ts';
 import type { RequestedErasures } from './views/erasure/requested-erasures.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
@@ -22,6 +23,7 @@ export interface NodeStore {
   readonly erasures: RequestedErasures;
   readonly erasedVersions: ErasedVersions;
   readonly database: OpenDatabase['database'];
+  readonly parity: ParityCheck;
   readonly space: WrittenSpace;
   readonly wipe: JournaledKeyValue['wipe'];
   readonly pack: JournaledKeyValue['pack'];
@@ -38,12 +40,14 @@ export interface OpenDatabase {
   readonly data: KeyValueStore & Pick<JournaledKeyValue, 'space' | 'wipe' | 'pack'>;
   /** Tells what takes the space. */
   readonly database: Pick<LmdbKeyValue, 'usedBytes' | 'reusableBytes' | 'sizes'>;
+  /** Checks the records below `data`. */
+  readonly parity: ParityCheck;
   /** Called after `data` is closed. */
   release(): void;
 }
 
 /** Repairs and converts what a database has, and reads its logs. Throws like `openNodeStore`. */
-export async function nodeStoreOn({ data, database, release }: OpenDatabase, clock: Clock): Promise<NodeStore> {
+export async function nodeStoreOn({ data, database, parity, release }: OpenDatabase, clock: Clock): Promise<NodeStore> {
   const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
   const recovered = await recoverLogs(data, checks, clock.wallMs());
   await buildMissingStates(data);
@@ -55,6 +59,7 @@ export async function nodeStoreOn({ data, database, release }: OpenDatabase, clo
     erasures: store.erasures,
     erasedVersions: store.erasedVersions,
     database,
+    parity,
     space: data.space,
     // A crash of release 0.2.0 may have left a copy of a text in `unsignedPlace`, so that is wiped too.
     wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),

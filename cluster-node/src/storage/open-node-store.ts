@@ -7,6 +7,7 @@ import { type NodeStore, nodeStoreOn } from './node-store.ts';
 import { isSystemError, orUnusable, unusable } from './store/disk/disk-trouble.ts';
 import { JournaledKeyValue } from './store/journal/journaled-key-value.ts';
 import { LmdbKeyValue } from './store/lmdb/lmdb-key-value.ts';
+import { ParityDatabase } from './store/parity/parity-database.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
 
@@ -22,10 +23,11 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
   const lock = lockFolder(dataDir);
   try {
     const database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: false });
+    const parity = new ParityDatabase(database);
     // Check this first: nothing may be written to data with another layout.
-    checkSchema(database);
-    const data = await JournaledKeyValue.open(database, dataDir, observer);
-    return await nodeStoreOn({ data, database, release: () => lock.release() }, systemClock);
+    checkSchema(parity);
+    const data = await JournaledKeyValue.open(parity, dataDir, observer);
+    return await nodeStoreOn({ data, database, parity, release: () => lock.release() }, systemClock);
   } catch (error) {
     lock.release();
     throw isSystemError(error) ? unusable(`use the data folder ${dataDir}`, error) : error;

@@ -5,14 +5,17 @@ import { readHeads } from '../../storage/store/head-record.ts';
 import { indexNumbers } from '../../storage/store/indexes/indexes.ts';
 import { isManifestSound } from '../../storage/store/indexes/repair-manifest.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
+import type { ParityCheck } from '../../storage/store/parity/parity-database.ts';
 import { isQuarantined } from '../../storage/store/quarantine.ts';
 import type { LogChecks } from '../../storage/store/stored-log.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';
+import { scrubParity } from './parity-scrub.ts';
 import type { RepairTask } from './repair-task.ts';
 import { nodesIn, type Repairer } from './repairer.ts';
 
 export interface RepairParts {
   readonly store: Pick<LogStore, 'flushed'>;
+  readonly parity: ParityCheck;
   readonly checks: LogChecks;
   readonly repairer: Repairer;
   /** Every fork that this node remembers. */
@@ -64,7 +67,8 @@ export class RepairRun implements RepairTask {
   async run(): Promise<void> {
     const { store, repairer } = this.#parts;
     // The indexes come first, because the repair of a segment needs them.
-    this.indexes = this.#request.dryRun
+    this.indexes = await this.#checkParity();
+    this.indexes += this.#request.dryRun
       ? indexNumbers.filter((index) => !isManifestSound(store.flushed, index)).length
       : await repairer.repairManifests();
     const logs = this.#logs.filter(({ fork }) => fork === undefined);
@@ -82,6 +86,16 @@ export class RepairRun implements RepairTask {
     const order = ['forked', 'damaged', 'mended', 'unfinished', 'sound'];
     const origins = this.#logs.map((log) => this.#reportOf(log));
     return origins.sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+  }
+
+  /** Returns the number of damaged stripes. */
+  async #checkParity(): Promise<number> {
+    const steps = scrubParity(this.#parts.parity, this.#request.dryRun);
+    for (; !this.#stop.aborted; await nextTurn()) {
+      const step = await steps.next();
+      if (step.done === true) return step.value;
+    }
+    return 0;
   }
 
   async #repair(log: Progress): Promise<void> {

@@ -4,6 +4,7 @@ import type { CopySource } from '../../log/segment-copies.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
+import { noParity } from '../../storage/store/parity/no-parity.fixture.ts';
 import { Repairer } from './repairer.ts';
 import { Repairs, type RepairsParts } from './repairs.ts';
 import { Scrubber, type ScrubberParts } from './scrubber.ts';
@@ -45,7 +46,7 @@ function scrubbing(store: LogStore, source: CopySource) {
   const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
   const logger = createLogger({ name: 'test', level: 'silent' });
   const repairer = new Repairer({ store, checks, source, clock: systemClock, logger });
-  return { store, checks, repairer, clock: systemClock, logger };
+  return { store, parity: noParity, checks, repairer, clock: systemClock, logger };
 }
 
 /** Serves the stored segments of one peer. */

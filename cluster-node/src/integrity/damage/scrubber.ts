@@ -10,10 +10,12 @@ import { indexNumbers } from '../../storage/store/indexes/indexes.ts';
 import { isManifestReadable } from '../../storage/store/indexes/repair-manifest.ts';
 import { seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
+import type { ParityCheck } from '../../storage/store/parity/parity-database.ts';
 import { isQuarantined } from '../../storage/store/quarantine.ts';
 import { isMisplaced, type LogChecks } from '../../storage/store/stored-log.ts';
 import { scrubIndexes } from './index-scrub.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';
+import { scrubParity } from './parity-scrub.ts';
 import type { Repairer } from './repairer.ts';
 import { readScrubPosition, writeScrubPosition } from './scrub-position.ts';
 import { scrubStates } from './state-scrub.ts';
@@ -30,6 +32,7 @@ export interface ScrubOptions {
 
 export interface ScrubberParts {
   readonly store: LogStore;
+  readonly parity: ParityCheck;
   readonly checks: LogChecks;
   readonly repairer: Repairer;
   readonly options: ScrubOptions;
@@ -106,7 +109,9 @@ export class Scrubber implements Task {
 
   /** Lasts until `stop`, because a pass keeps its own pace and handles reports during its pauses. */
   async step(stop: AbortSignal): Promise<undefined> {
-    this.#parts.repairer.count();
+    const { parity, repairer } = this.#parts;
+    repairer.count();
+    parity.onDamage((stripe) => repairer.countRepairedViews(1, { stripe }));
     stop.addEventListener('abort', () => {
       this.#isStopped = true;
       this.#wake.resolve();
@@ -142,6 +147,7 @@ export class Scrubber implements Task {
     while (!this.#isStopped) {
       try {
         const { store, repairer } = this.#parts;
+        await this.#runPaced(scrubParity(this.#parts.parity), pageCost);
         if ((await this.#runPaced(scrubIndexes(store, repairer), pageCost)) === true) this.#looksUpAll = true;
         // An index record that is found missing during a pass makes the next pass look up everything.
         const looksUpAll = this.#looksUpAll;

@@ -11,6 +11,7 @@ import { checkSchema } from '../../storage/store/schema.ts';
 import { type LogChecks, originsIn } from '../../storage/store/stored-log.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkLog, type OriginReport } from './check-log.ts';
+import { checkParity } from './check-parity.ts';
 import { ViewsCheck } from './check-views.ts';
 import { Problems } from './problems.ts';
 
@@ -43,6 +44,7 @@ export async function fsck(dataDir: string, archive?: Archive): Promise<FsckRepo
     checkSchema(data);
     origins.push(...checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems));
     unsigned = problems.attempt('Last commit', () => readUnsigned(data).length) ?? 0;
+    checkParity(database, problems);
     const report = (error: unknown): void => problems.addError('Archive', error);
     return archive && checkArchive(data, archive, nodeTreeHash, problems).catch(report);
   });

@@ -10,6 +10,7 @@ import { isOriginal, originDatabaseFile, readOriginDatabase } from '../../storag
 import { flushPath, renameDurably } from '../../storage/store/disk/durable-file.ts';
 import { readJournaled } from '../../storage/store/journal/journaled-key-value.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb/lmdb-key-value.ts';
+import { CheckedReader } from '../../storage/store/parity/checked-reader.ts';
 import { checkSchema } from '../../storage/store/schema.ts';
 import { type RebuildOptions, rebuild } from './rebuild.ts';
 
@@ -71,7 +72,7 @@ async function fill(folder: string, dataDir: string, onProgress: RebuildOptions[
   opened.defer(() => source.close());
   const target = LmdbKeyValue.open(folder, { readOnly: false });
   opened.defer(() => target.close());
-  const data = readJournaled(source, dataDir);
+  const data = readJournaled(new CheckedReader(source), dataDir);
   checkSchema(data);
   const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
   await rebuild(data, target, { checks, nowMs: systemClock.wallMs(), onProgress });

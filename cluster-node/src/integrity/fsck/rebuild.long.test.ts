@@ -25,7 +25,7 @@ import { databaseFolder } from '../../storage/data-folder/database-identity.ts';
 import { Eraser } from '../../storage/lifecycle/retention/eraser.ts';
 import { openNodeStore } from '../../storage/open-node-store.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
-import { positionChange, readPosition, withNewSalt } from '../../storage/store/journal/journal-position.ts';
+import { positionChanges, readPosition, withNewSalt } from '../../storage/store/journal/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import { dataFile, LmdbKeyValue } from '../../storage/store/lmdb/lmdb-key-value.ts';
@@ -324,7 +324,7 @@ describe('a rebuild of a data folder', () => {
     cpSync(folder, copy, { recursive: true });
     const database = LmdbKeyValue.open(databaseFolder(copy), { readOnly: false });
     const position = readPosition(database) ?? assert.fail();
-    await database.write([positionChange(withNewSalt(position))]);
+    await database.write(positionChanges(withNewSalt(position)));
     await database.close();
     rmSync(join(copy, 'journal-0'));
     const before = databaseIn(copy);

@@ -42,7 +42,7 @@ export class Batch implements KeyValueReader {
 
   *range(table: Table, range: KeyRange): Generator<KeyValue> {
     const order = range.reverse === true ? -1 : 1;
-    const changed = this.#changedIn(table, range);
+    const changed = this.changedIn(table, range);
     let next = 0;
     for (const pair of this.#base.range(table, range)) {
       let replaced = false;
@@ -79,7 +79,7 @@ export class Batch implements KeyValueReader {
   }
 
   /** The changes inside `range`, in its order. */
-  #changedIn(table: Table, range: KeyRange): Change[] {
+  changedIn(table: Table, range: KeyRange): Change[] {
     const inside = this.#changes.get(table)?.between(range.from, range.to) ?? [];
     return range.reverse === true ? inside.reverse() : inside;
   }

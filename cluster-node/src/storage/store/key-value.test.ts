@@ -12,6 +12,7 @@ import type { Change, KeyRange, KeyValueReader, KeyValueStore } from './key-valu
 import { everything } from './keys.ts';
 import { LmdbKeyValue } from './lmdb/lmdb-key-value.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';
+import { ParityDatabase } from './parity/parity-database.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-kv-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -26,6 +27,7 @@ function newFolder(): string {
 const stores: Record<string, () => Promise<KeyValueStore>> = {
   memory: async () => new MemoryKeyValue(),
   LMDB: async () => LmdbKeyValue.open(newFolder(), { readOnly: false }),
+  'LMDB with parity': async () => new ParityDatabase(LmdbKeyValue.open(newFolder(), { readOnly: false })),
   'LMDB behind a journal': async () => {
     const path = newFolder();
     return JournaledKeyValue.open(LmdbKeyValue.open(path, { readOnly: false }), path);

@@ -12,6 +12,7 @@ export const tables = [
   'quarantine',
   'forks',
   'retention',
+  'parity',
 ] as const;
 
 export type Table = (typeof tables)[number];
@@ -23,6 +24,8 @@ export interface KeyRange {
   readonly to: Uint8Array;
   /** Returns the highest key first. */
   readonly reverse?: boolean;
+  /** How many pairs the caller will probably read. It affects only the speed. */
+  readonly expected?: number;
 }
 
 export type KeyValue = readonly [key: Uint8Array, value: Uint8Array];
@@ -81,4 +84,18 @@ export interface Database extends KeyValueStore {
    * transaction, which changes no content. Throws `DISK_FULL` outside of it.
    */
   pack(table: Table, range: KeyRange, inTurn: (write: () => Promise<void>) => Promise<void>): Promise<void>;
+}
+
+export interface ScannedReader extends KeyValueReader {
+  /** All records of a table as they lie in the file, even if damage has put keys out of order. Read them at once. */
+  scan(table: Table): Iterable<KeyValue>;
+}
+
+/** A database that returns whatever its file has. */
+export interface RawDatabase extends Database, ScannedReader {
+  /**
+   * Writes a table anew in one transaction, with the records of `scan` that `keeps` accepts. No write may be under way.
+   * Rejects with `DISK_FULL` if there is no room for a second copy of them.
+   */
+  rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void>;
 }

@@ -14,11 +14,12 @@
  * quarantine origin 16 · firstSeq u48                → see quarantine.ts
  * forks     origin 16 · seq u48 · ids                → see forks/fork-log.ts
  * retention                                          → see lifecycle/retention/progress.ts
+ * parity    table u8 · key                           → see parity/stripe.ts
  * ```
  */
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { ByteReader, ByteWriter, compareBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { topicName } from '@grapevine/shared/log/topic-syntax.ts';
-import type { KeyRange } from './key-value.ts';
+import type { KeyRange, KeyValue } from './key-value.ts';
 import type { MetaName } from './meta-names.ts';
 
 /** Greater than every key: no key starts with so many 0xff bytes. */
@@ -36,6 +37,11 @@ const textEncoder = new TextEncoder();
 export function metaKey(name: MetaName): Uint8Array {
   return textEncoder.encode(name);
 }
+
+/** See `journal/journal-position.ts`. */
+export const positionKey = metaKey('journal');
+/** The records with which the database overwrites its free pages; see `lmdb/wipe-pages.ts`. */
+export const allFillers = keysUnder(metaKey('filler '));
 
 export function originKey(origin: string): Uint8Array {
   writer.reset();
@@ -176,4 +182,17 @@ function writePostingPrefix(topic: string, hlc: bigint): void {
 
 export function keysUnder(prefix: Uint8Array): KeyRange {
   return { from: prefix, to: afterPrefix(prefix) };
+}
+
+/** Index of the first pair whose key is not less than `key`. */
+export function lowerBound(pairs: readonly KeyValue[], key: Uint8Array): number {
+  let low = 0;
+  let high = pairs.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const pair = pairs[middle];
+    if (pair !== undefined && compareBytes(pair[0], key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

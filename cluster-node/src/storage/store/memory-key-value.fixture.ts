@@ -1,5 +1,6 @@
 import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
-import type { Change, Database, KeyRange, KeyValue, Table } from './key-value.ts';
+import type { Change, KeyRange, KeyValue, RawDatabase, Table } from './key-value.ts';
+import { lowerBound } from './keys.ts';
 
 interface Pending {
   readonly changes: readonly Change[];
@@ -11,7 +12,7 @@ interface Pending {
  * An ordered store in memory, for the simulator and for tests. The test controls its disk: after `hold`, writes stay
  * unflushed and invisible, and a crash loses them.
  */
-export class MemoryKeyValue implements Database {
+export class MemoryKeyValue implements RawDatabase {
   spareBytes = Number.POSITIVE_INFINITY;
   readonly #tables = new Map<Table, KeyValue[]>();
   #pending: Pending[] = [];
@@ -26,7 +27,20 @@ export class MemoryKeyValue implements Database {
   *range(table: Table, { from, to, reverse = false }: KeyRange): Generator<KeyValue> {
     const pairs = this.#pairs(table);
     const inside = pairs.slice(lowerBound(pairs, from), lowerBound(pairs, to));
-    yield* reverse ? inside.reverse() : inside;
+    for (const pair of reverse ? inside.reverse() : inside) {
+      // A damaged key can lie among those of another range.
+      if (compareBytes(pair[0], from) >= 0 && compareBytes(pair[0], to) < 0) yield pair;
+    }
+  }
+
+  scan(table: Table): Iterable<KeyValue> {
+    return this.#pairs(table);
+  }
+
+  async rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void> {
+    const kept = this.#pairs(table).filter(keeps);
+    this.#tables.delete(table);
+    for (const [key, value] of kept) this.#apply({ table, key, value });
   }
 
   write(changes: Iterable<Change>): Promise<void> {
@@ -52,6 +66,17 @@ export class MemoryKeyValue implements Database {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  /** Replaces a record where it lies, as damage does, even if its key is then out of order. */
+  overwrite(table: Table, key: Uint8Array, damaged: KeyValue | undefined): void {
+    const replace = (pair: KeyValue): KeyValue | undefined => (compareBytes(pair[0], key) === 0 ? damaged : pair);
+    this.#tables.set(
+      table,
+      this.#pairs(table)
+        .map(replace)
+        .filter((pair) => pair !== undefined),
+    );
   }
 
   /** Whether a write waits to be flushed. */
@@ -118,17 +143,4 @@ export class MemoryKeyValue implements Database {
     }
     return pairs;
   }
-}
-
-/** Index of the first pair whose key is not less than `key`. */
-function lowerBound(pairs: readonly KeyValue[], key: Uint8Array): number {
-  let low = 0;
-  let high = pairs.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const pair = pairs[middle];
-    if (pair !== undefined && compareBytes(pair[0], key) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -30,7 +30,7 @@ export class UsageMeter {
     const bytesOf = (...tables: Table[]): number => tables.reduce((sum, table) => sum + (byTable.get(table) ?? 0), 0);
     const messagesBytes = bytesOf('segments');
     const proofsBytes = bytesOf('tiles', 'heads');
-    const indexesBytes = bytesOf('topics', 'postings', 'hidden', 'runs');
+    const indexesBytes = bytesOf('topics', 'postings', 'hidden', 'runs', 'parity');
     const roomBytes = this.#ports.roomBytes() ?? null;
     const growthBytesPerDay = this.#growth.bytesPerDay ?? null;
     return {

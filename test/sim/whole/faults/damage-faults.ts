@@ -1,52 +1,122 @@
 import { decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import type { KeyValue, Table } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import { type KeyValue, type Table, tables } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import { CheckedReader } from '@grapevine/cluster-node/storage/store/parity/checked-reader.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import type { World } from '../world.ts';
 import type { Fault } from './fault.ts';
 import { repair } from './operator.ts';
 
-const everything = { from: new Uint8Array(), to: new Uint8Array(64).fill(0xff) };
+/** Few records matter to a caller at a given moment, so one occurrence damages several, one after the other. */
+const rounds = 3;
 
-/** Flips a bit in a Merkle tree or in the totals of a topic, which a node can compute again. */
-export const damagedIndex: Fault = {
+/** Flips a bit in any record of any table or in any small file, or removes it. */
+export const damagedRecord: Fault = {
+  weight: 2,
   isForSuspect: true,
+  isForSoleVoter: true,
   async occur({ world, node }) {
-    const table = world.pick(['tiles', 'topics'] as const);
-    const all = [...node.disk.database.range(table, everything)];
-    if (all.length > 0) await flipBit(world, node, table, world.pick(all));
-    // That is enough for the scrub.
-    await world.time.sleep(45_000);
+    for (let round = 0; round < rounds; round++) {
+      if (world.random.float() < 0.15) damageSomeFile(world, node);
+      else damageSomeRecord(world, node);
+      restartSome(world, node);
+      await world.time.sleep(4_000);
+      await world.stir();
+      await world.time.sleep(3_000);
+      // That time is enough for the scrub.
+      await (world.random.float() < 0.8 ? repair(world, node) : world.time.sleep(45_000));
+    }
   },
 };
 
-/** Flips a bit in a segment that another node has too. */
+/** Damages a segment that another node has too. */
 export const damage: Fault = {
   fits: ({ nodes }) => nodes >= 2,
   isForSuspect: true,
   async occur({ world, node }) {
-    const { database } = node.disk;
-    const hasCopy = ([, bytes]: readonly [Uint8Array, Uint8Array]): boolean => {
-      try {
-        const { origin, size } = decodeSegment(bytes).head;
-        return world.nodes.some((other) => other !== node && (other.running?.node.head(origin)?.size ?? 0) >= size);
-      } catch {
-        return false;
-      }
-    };
-    const all = [...database.range('segments', everything)];
-    const segment = all[world.random.below(all.length)];
-    if (segment === undefined || !hasCopy(segment)) return;
-    world.excuses.begin('damaged message');
-    await flipBit(world, node, 'segments', segment);
+    const segments = kindsIn(world, node, 'segments').flat();
+    if (segments.length === 0) return;
+    damageRecord(world, node, 'segments', world.pick(segments));
     if (world.random.float() < 0.5) await repair(world, node);
   },
 };
 
-async function flipBit(world: World, { name, disk }: NodeHost, table: Table, [key, bytes]: KeyValue): Promise<void> {
+function damageSomeFile(world: World, node: NodeHost): void {
+  const { files } = node.disk;
+  if (files.size === 0) return;
+  const [name, text] = world.pick([...files]);
+  const isLost = world.random.float() < 0.3;
+  world.story.note(
+    'fault',
+    `on the disk of ${node.name}, the file ${name} ${isLost ? 'is lost' : 'gets a flipped bit'}`,
+  );
+  if (isLost) files.delete(name);
+  else files.set(name, Buffer.from(withFlippedBit(world, Buffer.from(text))).toString());
+  // The manual tells the operator to delete these files if the error of a start names them.
+  node.remedy = (error) => {
+    const named = ['origin.key', 'boot-epoch', 'owner'].find((file) => String(error).includes(`data/${file}`));
+    return named !== undefined && node.disk.files.delete(named);
+  };
+}
+
+function damageSomeRecord(world: World, node: NodeHost): void {
+  // The manual promises a correction only while the neighbours of a record and their parity are sound.
+  if (!isSound(node)) return;
+  const kinds = tables.flatMap((table) => kindsIn(world, node, table).map((records) => ({ table, records })));
+  // Half of the draws favour the kinds with many records, which are those that the callers use.
+  const byRecord = kinds.flatMap((kind) => kind.records.map(() => kind));
+  const { table, records } = world.pick(world.pick([kinds, byRecord]));
+  damageRecord(world, node, table, world.pick(records));
+}
+
+function isSound({ disk }: NodeHost): boolean {
+  const reader = new CheckedReader(disk.database);
+  return reader.hasStripes && reader.checkAll(true).every((matches) => matches);
+}
+
+/** The records that may be damaged, by kind. A key begins with a name or a byte that tells its kind. */
+function kindsIn(world: World, node: NodeHost, table: Table): KeyValue[][] {
+  const records = [...node.disk.database.scan(table)].filter(
+    ([, value]) => table !== 'segments' || hasCopy(world, node, value),
+  );
+  const kindOf = ([key]: KeyValue) => /^[a-z]+( [a-z]{2})?|^./s.exec(Buffer.from(key).toString('latin1'))?.[0];
+  return [...Map.groupBy(records, kindOf).values()];
+}
+
+/** The only sound copy of a message cannot be repaired, so only the suspect's segments are damaged. */
+function hasCopy({ nodes, suspect }: World, node: NodeHost, segment: Uint8Array): boolean {
+  if (node !== suspect) return false;
+  try {
+    const { origin, size } = decodeSegment(segment).head;
+    return nodes.some((other) => other !== node && (other.running?.node.head(origin)?.size ?? 0) >= size);
+  } catch {
+    return false;
+  }
+}
+
+function damageRecord(world: World, { name, disk }: NodeHost, table: Table, [key, value]: KeyValue): void {
   world.excuses.begin('damage');
-  const value = Uint8Array.from(bytes);
-  const at = world.random.below(value.length);
-  value[at] = (value[at] ?? 0) ^ (1 << world.random.below(8));
-  world.story.note('fault', `a bit flips on the disk of ${name}, in byte ${at} of ${table}/${key.toHex()}`);
-  await disk.database.write([{ table, key, value }]);
+  if (table === 'segments') world.excuses.begin('damaged message');
+  const flippedKey = withFlippedBit(world, key);
+  const [how, damaged] = world.pick<[string, KeyValue | undefined]>([
+    ['is lost', undefined],
+    [`gets the key ${flippedKey.toHex()}`, [flippedKey, value]],
+    ['gets a flipped bit in its value', [key, withFlippedBit(world, value)]],
+  ]);
+  world.story.note('fault', `on the disk of ${name}, ${table}/${key.toHex()} ${how}`);
+  disk.database.overwrite(table, key, damaged);
+}
+
+function withFlippedBit({ random }: World, bytes: Uint8Array): Uint8Array {
+  const at = random.below(Math.max(1, bytes.length));
+  return Uint8Array.from(bytes, (byte, i) => (i === at ? byte ^ (1 << random.below(8)) : byte));
+}
+
+/** Caches hide damage until their node restarts, or takes over from another one. */
+function restartSome(world: World, damaged: NodeHost): void {
+  const node = world.pick([null, damaged, damaged, world.pick(world.nodes)]);
+  if (node?.running === undefined) return;
+  world.story.note('fault', `${node.name} is killed, and restarts`);
+  using _affliction = world.health.afflict([node.name]);
+  node.kill();
+  node.start();
 }

@@ -3,8 +3,9 @@ import type { DataFolder } from '@grapevine/cluster-node/storage/data-folder/dat
 import type { OpenDatabase } from '@grapevine/cluster-node/storage/node-store.ts';
 import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/storage/store/disk/disk-room.ts';
 import { sizeOf } from '@grapevine/cluster-node/storage/store/head-record.ts';
-import type { Change, KeyValueStore } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import type { Change, KeyValueStore, RawDatabase } from '@grapevine/cluster-node/storage/store/key-value.ts';
 import { MemoryKeyValue } from '@grapevine/cluster-node/storage/store/memory-key-value.fixture.ts';
+import { ParityDatabase } from '@grapevine/cluster-node/storage/store/parity/parity-database.ts';
 import type { StoreObserver } from '@grapevine/cluster-node/storage/store/store-observer.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
@@ -76,14 +77,16 @@ export class Disk {
 
   /** Like the journal, it flushes all waiting writes together, and refuses them while the disk has no room. */
   open(process: SimProcess, observer: StoreObserver): OpenDatabase {
-    const { database } = this;
+    let isOpen = true;
+    const database = new ParityDatabase(this.#file(() => isOpen));
     const space = { writtenBytes: 0, appliedBytes: 0 };
     const waiting: ({ readonly changes: readonly Change[] } & PromiseWithResolvers<void>)[] = [];
     let trouble: GrapevineError | undefined;
-    const flush = (): void => {
+    const flush = async (): Promise<void> => {
       this.isWriting = false;
-      for (const { changes, resolve } of waiting.splice(0)) {
-        this.#apply(changes);
+      const flushed = waiting.splice(0);
+      await database.write(flushed.flatMap(({ changes }) => changes));
+      for (const { changes, resolve } of flushed) {
         space.appliedBytes += usualSpace(changes);
         observer.ended(usualSpace(changes));
         resolve();
@@ -114,7 +117,8 @@ export class Disk {
     // Some of the writes that were under way have reached the disk.
     process.onKilled(() => {
       this.isWriting = false;
-      for (const { changes } of waiting.splice(0, this.#random.below(waiting.length + 1))) this.#apply(changes);
+      void database.write(waiting.splice(0, this.#random.below(waiting.length + 1)).flatMap(({ changes }) => changes));
+      isOpen = false;
     });
     const disk = this;
     return {
@@ -134,7 +138,26 @@ export class Disk {
         reusableBytes: 0,
         sizes: () => ({ usedBytes: this.usedBytes, reusableBytes: 0, byTable: new Map() }),
       },
+      parity: database,
       release: () => {},
+    };
+  }
+
+  /** The database as one process has opened it. The writes of a killed process never end. */
+  #file(isOpen: () => boolean): RawDatabase {
+    const { database } = this;
+    const never = new Promise<void>(() => {});
+    return {
+      spareBytes: database.spareBytes,
+      get: (table, key) => database.get(table, key),
+      range: (table, range) => database.range(table, range),
+      scan: (table) => database.scan(table),
+      write: async (changes) => (isOpen() ? this.#apply([...changes]) : never),
+      rewrite: (table, keeps) => (isOpen() ? database.rewrite(table, keeps) : never),
+      wipe: () => database.wipe(),
+      pack: () => database.pack(),
+      reopen: () => database.reopen(),
+      close: () => database.close(),
     };
   }
 

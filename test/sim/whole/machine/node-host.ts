@@ -37,6 +37,8 @@ export class NodeHost implements Host {
   running: AssembledNode | undefined;
   /** The logs that it has written. */
   readonly origins = new Set<string>();
+  /** Lets the operator act on the error of a start. Returns whether the manual has a remedy for it. */
+  remedy: ((error: unknown) => boolean) | undefined;
   readonly faultyPorts = new FaultyPorts();
   readonly #world: Surroundings;
 
@@ -68,7 +70,8 @@ export class NodeHost implements Host {
       // A new database cannot be created on a full disk, and a folder serves only the node with its name.
       const refusals = this.config.node.name === this.name ? ['DISK_FULL'] : ['DISK_FULL', 'DATA_DIR_FOREIGN'];
       const isRefused = error instanceof GrapevineError && refusals.includes(error.code);
-      if (!isRefused && !String(error).includes(injectedFailure)) return this.#world.story.crashed(this.name, error);
+      const isExpected = isRefused || String(error).includes(injectedFailure) || this.remedy?.(error) === true;
+      if (!isExpected) return this.#world.story.crashed(this.name, error);
       this.#world.story.note('warning', `${this.name} cannot start: ${error}`);
       process.setTimer(() => {
         this.kill();

@@ -27,7 +27,9 @@ export function spaceFor(length: number): number {
  * position, changes few pages. It gets a smaller overhead, so that it still fits after others have filled the disk.
  */
 export function transactionSpace(changes: readonly Change[]): number {
-  const isBookkeeping = changes.every(({ table, value }) => table === 'meta' && (value?.length ?? 0) < pageBytes / 2);
+  const isBookkeeping = changes.every(
+    ({ table, value }) => table === 'parity' || (table === 'meta' && (value?.length ?? 0) < pageBytes / 2),
+  );
   return usualSpace(changes) + (isBookkeeping ? overheadBytes - marginBytes : overheadBytes);
 }
 

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { readStored } from '../damage.ts';
 import type { Change, KeyValueReader } from '../key-value.ts';
-import { metaKey } from '../keys.ts';
+import { metaKey, positionKey } from '../keys.ts';
 import { idBytes, saltBytes } from './journal-format.ts';
 
 export interface JournalPosition {
@@ -23,7 +23,6 @@ export interface JournalPosition {
 /** A position whose journal is in use. */
 export type OpenPosition = JournalPosition & { readonly salt: Uint8Array };
 
-const key = metaKey('journal');
 const copyKey = metaKey('journal copy');
 
 export function newPosition(): JournalPosition {
@@ -37,7 +36,7 @@ export function withNewSalt(position: JournalPosition): OpenPosition {
 
 /** Returns undefined for an empty database. */
 export function readPosition(database: KeyValueReader): JournalPosition | undefined {
-  const bytes = database.get('meta', key);
+  const bytes = database.get('meta', positionKey);
   if (bytes === undefined) return undefined;
   return readStored('Journal position', () => {
     const reader = new ByteReader(bytes);
@@ -51,7 +50,7 @@ export function readPosition(database: KeyValueReader): JournalPosition | undefi
 
 /** Whether release 0.1.0 wrote to the database last. It does not update the views that were added later. */
 export function isWrittenByOldRelease(database: KeyValueReader): boolean {
-  const [position, copy] = [database.get('meta', key), database.get('meta', copyKey)];
+  const [position, copy] = [database.get('meta', positionKey), database.get('meta', copyKey)];
   return position !== undefined && (copy === undefined || !equalBytes(position, copy));
 }
 
@@ -66,5 +65,5 @@ export function positionChange({ applied, id, salt }: JournalPosition): Change {
   writer.u48(applied);
   writer.bytes(id);
   if (salt !== undefined) writer.bytes(salt);
-  return { table: 'meta', key, value: writer.finish() };
+  return { table: 'meta', key: positionKey, value: writer.finish() };
 }

@@ -1,5 +1,6 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Database as LmdbDatabase, RangeOptions, RootDatabase } from 'lmdb';
 import { z } from 'zod';
@@ -8,10 +9,10 @@ import { diskTrouble } from '../disk/disk-trouble.ts';
 import { diskSpace, requireRoom } from '../disk/file-system-space.ts';
 import {
   type Change,
-  type Database,
   type KeyRange,
   type KeyValue,
   type Place,
+  type RawDatabase,
   type Table,
   tables,
 } from '../key-value.ts';
@@ -35,6 +36,9 @@ export interface DatabaseSizes {
 
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
+/** With an empty start, the cursor begins at the first record without a search. */
+const wholeTable: RangeOptions = { start: new Uint8Array(0) };
+
 /** With less free space, in bytes, the file must not grow without need. It is as much as four full journals. */
 const tightBytes = 32 * 1024 * 1024;
 /** `#commit` adds two empty transactions before larger ones. Smaller ones make the file grow too little for that. */
@@ -45,7 +49,7 @@ const withoutEffect: readonly Change[] = [
 ];
 
 /** One LMDB environment (`data.mdb` and `lock.mdb`) in an existing folder, with one database per table. */
-export class LmdbKeyValue implements Database {
+export class LmdbKeyValue implements RawDatabase {
   spareBytes = Number.POSITIVE_INFINITY;
   readonly #folder: string;
   readonly #options: OpenOptions;
@@ -73,6 +77,7 @@ export class LmdbKeyValue implements Database {
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
+    if (this.#lacks(table)) return undefined;
     const temporary = this.#database(table).getBinaryFast(key);
     return temporary === undefined ? undefined : copyOf(temporary);
   }
@@ -81,17 +86,42 @@ export class LmdbKeyValue implements Database {
    * Reads in chunks, and closes LMDB's cursor before it yields. An open cursor holds a snapshot, whose pages are
    * neither reused nor wiped, so a caller that abandons the iterator must not be able to leave one behind.
    */
-  *range(table: Table, { from, to, reverse = false }: KeyRange): Generator<KeyValue> {
-    let bounds: RangeOptions = reverse
+  *range(table: Table, { from, to, reverse = false, expected = 1 }: KeyRange): Generator<KeyValue> {
+    if (this.#lacks(table)) return;
+    let bounds: Bounds = reverse
       ? { start: to, exclusiveStart: true, end: from, inclusiveEnd: true, reverse }
       : { start: from, end: to };
     // Many callers need only the first pair.
-    for (let limit = 1; ; limit = Math.min(4 * limit, maxChunkPairs)) {
+    for (let limit = expected; ; limit = Math.min(4 * limit, maxChunkPairs)) {
       const { pairs, continueAfter, failure } = readChunk(this.#database(table), bounds, limit);
       yield* pairs;
       if (failure !== undefined) throw failure;
       if (continueAfter === undefined) return;
       bounds = { ...bounds, start: continueAfter, exclusiveStart: true };
+    }
+  }
+
+  *scan(table: Table): Generator<KeyValue> {
+    for (const { key, value } of this.#database(table).getRange(wholeTable)) yield [key, value];
+  }
+
+  async rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void> {
+    const bytes = this.scan(table)
+      .filter(keeps)
+      .reduce((sum, [key, value]) => sum + usualSpace([{ table, key, value }]), 0);
+    await requireRoom(this.#folder, bytes + overheadBytes, () => this.reusableBytes);
+    const database = this.#database(table);
+    const transaction = database.useReadTransaction();
+    try {
+      database.transactionSync(() => {
+        database.clearSync();
+        for (const { key, value } of database.getRange({ ...wholeTable, transaction })) {
+          if (keeps([key, value])) database.putSync(key, value);
+        }
+      });
+    } finally {
+      transaction.done();
+      this.#pageCounts = undefined;
     }
   }
 
@@ -122,7 +152,7 @@ export class LmdbKeyValue implements Database {
   /** Reads only LMDB's counters, so it takes the same time for any amount of data. Throws while it is closed. */
   sizes(): DatabaseSizes {
     const bytesOf = (table: Table): number =>
-      this.#pages.bytes * pagesOf(treeSchema.parse(this.#database(table).getStats()));
+      this.#lacks(table) ? 0 : this.#pages.bytes * pagesOf(treeSchema.parse(this.#database(table).getStats()));
     const byTable = new Map(tables.map((table) => [table, bytesOf(table)]));
     return { usedBytes: this.usedBytes, reusableBytes: this.reusableBytes, byTable };
   }
@@ -252,6 +282,11 @@ export class LmdbKeyValue implements Database {
     throw new GrapevineError('DISK_FAILED', 'The file data.mdb was removed or replaced while it was in use.');
   }
 
+  /** The data of an earlier release lacks a table until it is opened for writing. */
+  #lacks(table: Table): boolean {
+    return this.#options.readOnly && this.#env !== undefined && !this.#databases.has(table);
+  }
+
   #database(table: Table): BinaryDatabase {
     const database = this.#databases.get(table);
     if (database === undefined) throw closed();
@@ -263,6 +298,8 @@ export class LmdbKeyValue implements Database {
 const maxChunkPairs = 256;
 const maxChunkBytes = 64 * 1024;
 
+type Bounds = RangeOptions & { readonly start: Uint8Array };
+
 interface Chunk {
   readonly pairs: readonly KeyValue[];
   /** The last key, if more may follow. */
@@ -271,11 +308,14 @@ interface Chunk {
   readonly failure?: unknown;
 }
 
-function readChunk(database: BinaryDatabase, bounds: RangeOptions, limit: number): Chunk {
+function readChunk(database: BinaryDatabase, bounds: Bounds, limit: number): Chunk {
   const pairs: KeyValue[] = [];
+  const order = bounds.reverse === true ? -1 : 1;
   let bytes = 0;
   try {
     for (const { key, value } of database.getRange(bounds)) {
+      // Only a damaged key can lie before the start. A reader that continued from it would run in circles.
+      if (compareBytes(key, bounds.start) * order < 0) continue;
       pairs.push([key, value]);
       bytes += value.length;
       if (pairs.length === limit || bytes >= maxChunkBytes) return { pairs, continueAfter: key };
@@ -326,7 +366,8 @@ function closed(): GrapevineError {
 }
 
 function databasesOf(env: RootDatabase<Uint8Array, Uint8Array>): ReadonlyMap<Table, BinaryDatabase> {
-  return new Map(tables.map((table) => [table, env.openDB({ ...binary, name: table })]));
+  const all = tables.map((table): [Table, BinaryDatabase] => [table, env.openDB({ ...binary, name: table })]);
+  return new Map(all.filter(([, database]) => database !== undefined));
 }
 
 const treeSchema = z.object({

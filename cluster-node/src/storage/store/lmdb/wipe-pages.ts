@@ -13,7 +13,7 @@
  */
 import { ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change, KeyRange, Place, Table } from '../key-value.ts';
-import { firstKey, keysUnder, lastKey, metaKey, successor } from '../keys.ts';
+import { allFillers, firstKey, lastKey, successor } from '../keys.ts';
 
 export interface PageCounts {
   /** Pages up to the last one in use. */
@@ -62,8 +62,7 @@ const reserve = 16;
 /** The header of a page with a large value. */
 const pageHeaderBytes = 24;
 
-const fillers = metaKey('filler ');
-const allFillers = keysUnder(fillers);
+const fillers = allFillers.from;
 
 /** Rejects with the reason of `stop`. The next call then removes the fillers. */
 export async function wipePages(

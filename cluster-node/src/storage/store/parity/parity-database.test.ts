@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict';
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { test } from 'node:test';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { temporaryFolder } from '../../../../../test/fixtures/temporary-folder.ts';
+import { newPosition, positionChanges } from '../journal/journal-position.ts';
+import { everything, positionKey } from '../keys.ts';
+import { dataFile, LmdbKeyValue } from '../lmdb/lmdb-key-value.ts';
+import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
+import { ParityDatabase } from './parity-database.ts';
+
+const table = 'postings';
+const keyOf = (i) => Buffer.from(`key ${String(i).padStart(5, '0')} of a test`);
+const dump = (pairs) => Array.from(pairs, ([key, value]) => `${key.toHex()} ${value.toHex()}`);
+const damagedStripes = (database, dryRun = false) => [...database.check(dryRun)].filter((isSound) => !isSound).length;
+
+/** A database with `count` records, and a model that gets the same writes but no damage. */
+async function filled(raw, count, seed = 1) {
+  const random = new SeededRandom(seed);
+  const model = new MemoryKeyValue();
+  const database = new ParityDatabase(raw);
+  const write = (changes) => Promise.all([database.write(changes), model.write(changes)]);
+  const put = (i) => ({ table, key: keyOf(i), value: random.bytes(random.below(20)) });
+  await write(Array.from({ length: count }, (_, i) => put(i)));
+  const someChange = () => ({ ...put(random.below(count)), ...(random.float() < 0.3 && { value: undefined }) });
+  const steps = [
+    () => write(Array.from({ length: 20 }, someChange)),
+    () => {
+      for (let i = 0; i <= count; i++) {
+        assert.equal(database.get(table, keyOf(i))?.toHex(), model.get(table, keyOf(i))?.toHex());
+      }
+    },
+    () => {
+      const from = random.below(count);
+      const range = { from: keyOf(from), to: keyOf(from + random.below(count)), reverse: random.float() < 0.5 };
+      assert.deepEqual(dump(database.range(table, range)), dump(model.range(table, range)));
+    },
+  ];
+  const useAndRepair = async () => {
+    for (let i = 0; i < 4; i++) await steps[random.below(steps.length)]();
+    damagedStripes(database);
+    await write([]);
+    assert.deepEqual(dump(raw.scan(table)), dump(model.scan(table)));
+    assert.equal(damagedStripes(database), 0);
+  };
+  return { database, model, random, write, useAndRepair };
+}
+
+test('no flipped bit and no lost record changes a read, and the next write repairs it', async () => {
+  for (let seed = 0; seed < 150; seed++) {
+    const raw = new MemoryKeyValue();
+    const { random, useAndRepair } = await filled(raw, 150, seed);
+    const flip = (bytes) => {
+      const at = random.below(bytes.length || 1);
+      return Uint8Array.from(bytes, (byte, i) => (i === at ? byte ^ (1 << random.below(8)) : byte));
+    };
+    const hit = seed % 4 === 0 ? 'parity' : table;
+    const records = [...raw.scan(hit)];
+    const [key, value] = records[random.below(records.length)];
+    raw.overwrite(hit, key, [undefined, [flip(key), value], [key, flip(value)]][seed % 3]);
+    await useAndRepair();
+  }
+});
+
+test('a key that a flipped bit has put out of order in the file hides none of its neighbours', async () => {
+  await using folder = await temporaryFolder();
+  const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+  const { database, model, random, useAndRepair } = await filled(raw, 400);
+  for (let round = 0; round < 20; round++) {
+    const records = [...model.scan(table)];
+    const [key] = records[round === 0 ? 0 : random.below(records.length)];
+    const offset = random.below(key.length);
+    const flipped = Uint8Array.of(key[offset] ^ (1 << random.below(8)));
+    const bytes = readFileSync(dataFile(folder.path));
+    const file = openSync(dataFile(folder.path), 'r+');
+    for (let at = bytes.indexOf(key); at !== -1; at = bytes.indexOf(key, at + 1)) {
+      writeSync(file, flipped, 0, 1, at + offset);
+    }
+    closeSync(file);
+    assert.notEqual(damagedStripes(database, true), 0);
+    await useAndRepair();
+  }
+  await database.close();
+});
+
+test('two lost neighbours fail their reads and all later writes, with the remedy', async () => {
+  const raw = new MemoryKeyValue();
+  const { database } = await filled(raw, 100);
+  for (const i of [1, 2]) raw.overwrite(table, keyOf(i), undefined);
+  const error = { code: 'DATA_DAMAGED', message: /fsck --rebuild/ };
+  assert.throws(() => database.get(table, keyOf(1)), error);
+  await assert.rejects(database.write([]), error);
+  assert.equal(database.spareBytes, 0);
+  assert.notEqual(database.get(table, keyOf(99)), undefined);
+});
+
+test('stripes go away with their records', async () => {
+  const raw = new MemoryKeyValue();
+  const { write } = await filled(raw, 0);
+  const before = dump(raw.scan('parity'));
+  for (const value of [Uint8Array.of(1), undefined]) {
+    for (let i = 0; i < 300; i++) await write([{ table, key: keyOf(i), value }]);
+  }
+  assert.deepEqual(dump(raw.scan('parity')), before);
+});
+
+test('what an earlier release has written gets new stripes, and is not taken for damage', async () => {
+  const raw = new MemoryKeyValue();
+  const { write } = await filled(raw, 10);
+  await write(positionChanges(newPosition()));
+  const records = Array.from({ length: 17_000 }, (_, i) => ({ table, key: keyOf(i), value: Uint8Array.of(7) }));
+  await raw.write([...records, ...positionChanges(newPosition())]);
+  const database = new ParityDatabase(raw);
+  await database.write([]);
+  assert.equal(damagedStripes(database), 0);
+  raw.overwrite(table, keyOf(16_999), undefined);
+  assert.equal([...database.range(table, everything)].length, 17_000);
+});
+
+test('a damaged position of the journal is corrected at the start, and reported later', async () => {
+  const raw = new MemoryKeyValue();
+  const { write, model } = await filled(raw, 0);
+  await write(positionChanges(newPosition()));
+  raw.overwrite('meta', positionKey, [positionKey, Uint8Array.of(1)]);
+  const database = new ParityDatabase(raw);
+  assert.deepEqual(database.get('meta', positionKey), model.get('meta', positionKey));
+  const places = [];
+  database.onDamage((place) => places.push(place));
+  assert.deepEqual(places, ['meta/00']);
+});
+
+test('reads and writes go on while the disk has no room for a repair', async (t) => {
+  const raw = new MemoryKeyValue();
+  const { database, model, write, useAndRepair } = await filled(raw, 100);
+  const rewrite = t.mock.method(raw, 'rewrite', () => Promise.reject(new GrapevineError('DISK_FULL', 'No room.')));
+  raw.overwrite(table, keyOf(50), [keyOf(999), Uint8Array.of(1)]);
+  for (const i of [50, 51, 52]) await write([{ table, key: keyOf(i), value: undefined }]);
+  assert.notEqual(rewrite.mock.callCount(), 0);
+  assert.deepEqual(dump(database.range(table, everything)), dump(model.scan(table)));
+  rewrite.mock.restore();
+  await useAndRepair();
+});

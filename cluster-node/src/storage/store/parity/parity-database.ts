@@ -1,0 +1,160 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type DataDamage, damaged } from '../damage.ts';
+import type { Change, Database, KeyRange, KeyValue, RawDatabase, Table } from '../key-value.ts';
+import { CheckedReader } from './checked-reader.ts';
+import { completeMark } from './stored-stripes.ts';
+import { type Stripe, stripeKey } from './stripe.ts';
+import { isSearchable, storedRecords } from './striped-records.ts';
+import { buildStripes, updateStripes } from './write-stripes.ts';
+
+/** How the scrub and repairs reach the parity. */
+export interface ParityCheck {
+  /** Checks one stripe at each step, and yields whether it is sound. Throws `DataDamage` if records are lost. */
+  check(dryRun: boolean): Iterable<boolean>;
+  /** Tells `listener` where damage is found, also before this call. The next write repairs it on the disk. */
+  onDamage(listener: (place: string) => void): void;
+}
+
+/** Damaged stripes that wait for their repair. Reads correct any others too, and the scrub finds them again. */
+const maxWaiting = 1_024;
+
+/**
+ * A database that returns what was written to it, or fails. Each transaction also updates the stripes of its records,
+ * and each read is checked against them. If they cannot correct some damage, it refuses all further writes, because
+ * those could rest on the records that are lost. See decision 85.
+ */
+export class ParityDatabase implements Database, ParityCheck {
+  readonly wipe: Database['wipe'];
+  readonly pack: Database['pack'];
+  readonly #database: RawDatabase;
+  readonly #reader: CheckedReader;
+  /** By their names. */
+  readonly #damaged = new Map<string, Stripe>();
+  #isRepairDue: boolean;
+  #loss: DataDamage | undefined;
+  /** What was found before there was a listener. */
+  readonly #untold = new Set<string>();
+  #tell = (place: string): void => void this.#untold.add(place);
+  /** Settles with the newest write; undefined if none is under way. */
+  #written: Promise<void> | undefined;
+
+  /** If the data has no stripes yet, the first write builds them. */
+  constructor(database: RawDatabase) {
+    this.#database = database;
+    this.wipe = (...parts) => database.wipe(...parts);
+    this.pack = (...parts) => database.pack(...parts);
+    this.#reader = new CheckedReader(database, {
+      corrected: (stripe) => this.#noteDamage(stripe),
+      lost: (stripe) => this.#stopWriting(stripe),
+      stripesDamaged: () => {
+        this.#isRepairDue = true;
+        this.#tell('parity');
+      },
+    });
+    this.#isRepairDue = !this.#reader.hasStripes;
+  }
+
+  /** Each change can also change a stripe. After a loss, the journal must accept nothing that this would refuse. */
+  get spareBytes(): number {
+    return this.#loss === undefined ? this.#database.spareBytes / 2 : 0;
+  }
+
+  get(table: Table, key: Uint8Array): Uint8Array | undefined {
+    return this.#reader.get(table, key);
+  }
+
+  range(table: Table, range: KeyRange): Iterable<KeyValue> {
+    return this.#reader.range(table, range);
+  }
+
+  async write(changes: Iterable<Change>): Promise<void> {
+    const all = [...changes];
+    const written = this.#written?.then(() => this.#commit(all)) ?? this.#commit(all);
+    this.#written = written;
+    try {
+      await written;
+    } finally {
+      // After a failure, the writes that were called meanwhile fail too. Later ones may succeed.
+      if (this.#written === written) this.#written = undefined;
+    }
+  }
+
+  check(dryRun: boolean): Iterable<boolean> {
+    this.#isRepairDue ||= this.#damaged.size > 0 || !this.#reader.hasStripes;
+    return this.#reader.checkAll(dryRun);
+  }
+
+  onDamage(listener: (place: string) => void): void {
+    this.#tell = listener;
+    for (const place of this.#untold) listener(place);
+    this.#untold.clear();
+  }
+
+  async reopen(): Promise<void> {
+    await this.#database.reopen();
+    this.#reader.stripes.forget();
+  }
+
+  close(): Promise<void> {
+    return this.#database.close();
+  }
+
+  #noteDamage(stripe: Stripe): void {
+    if (this.#damaged.has(stripe.name) || this.#damaged.size === maxWaiting) return;
+    this.#damaged.set(stripe.name, stripe);
+    this.#isRepairDue = true;
+    this.#tell(stripe.name);
+  }
+
+  #stopWriting({ table }: Stripe): never {
+    this.#loss ??= damaged(
+      `Several records of the table ${table} are damaged. Stop this node, and run \`grapevine fsck --rebuild\`.`,
+    );
+    throw this.#loss;
+  }
+
+  async #commit(changes: readonly Change[]): Promise<void> {
+    if (this.#loss !== undefined) throw this.#loss;
+    if (this.#isRepairDue) await this.#repair();
+    const { old, fresh } = updateStripes(this.#reader, changes);
+    const oldKeys = old.map(({ table, to }) => stripeKey(table, to));
+    // The old stripes may come from memory. One with a damaged key would not be replaced, and stay unnoticed.
+    if (oldKeys.some((key) => this.#database.get('parity', key) === undefined)) this.#reader.distrustStripes();
+    if (!this.#reader.hasStripes)
+      return await this.#database.write([...changes, { ...completeMark, value: undefined }]);
+    const kept = new Set(fresh.map(({ to }) => to));
+    const removed = old
+      .filter(({ to }) => !kept.has(to))
+      .map(({ table, to }): Change => ({ table: 'parity', key: stripeKey(table, to), value: undefined }));
+    const all = [...changes, ...removed, ...fresh.map((stripe) => stripe.encode())];
+    await this.#reader.stripes.replace(old, fresh, () => this.#database.write(all));
+  }
+
+  async #repair(): Promise<void> {
+    try {
+      for (const table of new Set(this.#damaged.values().map(({ table }) => table))) await this.#repairTable(table);
+      if (!this.#reader.hasStripes) {
+        await buildStripes(this.#database);
+        this.#reader.trustStripes();
+      }
+      this.#isRepairDue = this.#damaged.size > 0;
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;
+      // Writes that free space must go on. The next check makes the repair due again.
+      this.#isRepairDue = false;
+    }
+  }
+
+  async #repairTable(table: Table): Promise<void> {
+    // No deletion finds a key that is out of order, nor the outdated records that it has hidden from writes.
+    if (!isSearchable(this.#database, table)) {
+      await this.#database.rewrite(table, ([key, value]) => this.#reader.stripeAt(table, key)?.has(key, value) ?? true);
+    }
+    for (const [name, { from, to }] of [...this.#damaged].filter(([, stripe]) => stripe.table === table)) {
+      const right = Array.from(this.#reader.range(table, { from, to }), ([key, value]) => ({ table, key, value }));
+      const stored = storedRecords(this.#database, table, { from, to });
+      await this.#database.write([...stored.map(([key]) => ({ table, key, value: undefined })), ...right]);
+      this.#damaged.delete(name);
+    }
+  }
+}

@@ -1,0 +1,107 @@
+import { compareBytes, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import type { Change, ScannedReader, Table } from '../key-value.ts';
+import { lastKey, successor } from '../keys.ts';
+import { Stripe, stripeKey } from './stripe.ts';
+
+/** Says that all stripes are there, and in which version. Its key follows theirs. */
+export const completeMark: Change = { table: 'parity', key: Uint8Array.of(0xfe), value: Uint8Array.of(1) };
+
+/** Stripes of one table in memory. They usually take 1.5 KB each, and describe a quarter of a million records. */
+const maxCached = 8_192;
+
+/** Whether a search wants the stripe with a key, or that with the keys just before it. */
+export type Side = 'at' | 'before';
+
+/** Finds the stripes of a database. */
+export class StoredStripes {
+  readonly #database: ScannedReader;
+  /** In the order of their keys. */
+  readonly #cached = new Map<Table, Stripe[]>();
+  #isWriting = false;
+
+  constructor(database: ScannedReader) {
+    this.#database = database;
+  }
+
+  areComplete(): boolean {
+    return this.#database.get('parity', completeMark.key)?.[0] === completeMark.value?.[0];
+  }
+
+  /** Reads all stripes. Beside a damaged one, a write may have missed another, and left its outdated version. */
+  areSound(): boolean {
+    let previous: Uint8Array = new Uint8Array(0);
+    for (const record of this.#database.scan('parity')) {
+      const [key] = record;
+      if (compareBytes(previous, key) >= 0) return false;
+      if (Stripe.decode(record) === undefined && !equalBytes(key, completeMark.key)) return false;
+      previous = key;
+    }
+    return true;
+  }
+
+  /** Like `read`, but from memory if possible. Do not change the result. */
+  find(table: Table, key: Uint8Array, side: Side = 'at'): Stripe | undefined {
+    const cached = this.#cachedOf(table);
+    const known = cached[countBefore(cached, key, side)];
+    if (known !== undefined && isBehind(known.from, key, side)) return known;
+    const stripe = this.read(table, key, side);
+    if (stripe !== undefined && !this.#isWriting) this.#remember(stripe);
+    return stripe;
+  }
+
+  /** Returns undefined if the stripe is damaged or missing. */
+  read(table: Table, key: Uint8Array, side: Side = 'at'): Stripe | undefined {
+    const from = stripeKey(table, side === 'at' ? successor(key) : key);
+    const [record] = this.#database.range('parity', { from, to: lastKey });
+    const stripe = record && Stripe.decode(record);
+    if (stripe?.table !== table) return undefined;
+    return isBehind(stripe.from, key, side) && !isBehind(stripe.to, key, side) ? stripe : undefined;
+  }
+
+  /** Reads can see a write before it resolves, so the stripes that it changes come from the database meanwhile. */
+  async replace(old: readonly Stripe[], fresh: readonly Stripe[], write: () => Promise<void>): Promise<void> {
+    for (const { table, from } of old) {
+      const cached = this.#cachedOf(table);
+      const at = countBefore(cached, from, 'at');
+      if (cached[at]?.covers(from) === true) cached.splice(at, 1);
+    }
+    this.#isWriting = true;
+    try {
+      await write();
+    } finally {
+      this.#isWriting = false;
+    }
+    for (const stripe of fresh) this.#remember(stripe);
+  }
+
+  forget(): void {
+    this.#cached.clear();
+  }
+
+  #remember(stripe: Stripe): void {
+    const cached = this.#cachedOf(stripe.table);
+    if (cached.length === maxCached) cached.length = 0;
+    cached.splice(countBefore(cached, stripe.from, 'at'), 0, stripe);
+  }
+
+  #cachedOf(table: Table): Stripe[] {
+    return this.#cached.get(table) ?? this.#cached.getOrInsert(table, []);
+  }
+}
+
+/** Whether a search has passed this bound of a stripe when it reaches its place. */
+function isBehind(bound: Uint8Array, key: Uint8Array, side: Side): boolean {
+  const order = compareBytes(bound, key);
+  return side === 'at' ? order <= 0 : order < 0;
+}
+
+function countBefore(stripes: readonly Stripe[], key: Uint8Array, side: Side): number {
+  let low = 0;
+  let high = stripes.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBehind(stripes[middle]?.to ?? lastKey, key, side)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

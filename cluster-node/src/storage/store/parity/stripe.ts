@@ -1,0 +1,175 @@
+/**
+ * A *stripe* describes the records in a short range of a table's keys. The stripes of a table cover all its possible
+ * keys, so they also prove that a record is absent. They are stored in the table `parity`:
+ *
+ * ```
+ * table u8 · to  →  checksum u32 · length u16 · from · count u16 · (keySum u32 · recordSum u32) × count · parity
+ * ```
+ *
+ * All sums are CRC-32. The parity is odd: it is the inverted XOR of the records, each as `keyLength u16 · valueLength
+ * u32 · key · value`, without the bytes 0xff at its end. Together with all other records, it yields a missing one.
+ */
+import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { type Change, type KeyValue, type Table, tables } from '../key-value.ts';
+import { lastKey } from '../keys.ts';
+import { sumOf } from './checksum.ts';
+
+/** The two lengths before a record in the parity. */
+const headerBytes = 6;
+/** The parity of no records. */
+const blank = 0xff;
+
+export class Stripe {
+  readonly table: Table;
+  /** Its keys begin with `from`, and end before `to`. */
+  readonly from: Uint8Array;
+  to: Uint8Array;
+  /** The same position in both belongs to one record. They have no order. */
+  readonly #keySums: number[] = [];
+  readonly #recordSums: number[] = [];
+  #parity = new Uint8Array(0);
+
+  constructor(table: Table, from: Uint8Array, to: Uint8Array, records: readonly KeyValue[] = []) {
+    this.table = table;
+    this.from = from;
+    this.to = to;
+    for (const [key, value] of records) this.add(key, value);
+  }
+
+  /** Returns undefined if the record is damaged. */
+  static decode([key, value]: KeyValue): Stripe | undefined {
+    const table = tables[key[0] ?? -1];
+    const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
+    if (table === undefined || bytes.length < 4) return undefined;
+    if (bytes.readInt32BE(0) !== sumOf(bytes.subarray(4), sumOf(key))) return undefined;
+    const fromEnd = 6 + bytes.readUInt16BE(4);
+    const sumsEnd = fromEnd + 2 + 8 * bytes.readUInt16BE(fromEnd);
+    const stripe = new Stripe(table, new Uint8Array(bytes.subarray(6, fromEnd)), new Uint8Array(key.subarray(1)));
+    for (let at = fromEnd + 2; at < sumsEnd; at += 8) {
+      stripe.#keySums.push(bytes.readInt32BE(at));
+      stripe.#recordSums.push(bytes.readInt32BE(at + 4));
+    }
+    stripe.#parity = new Uint8Array(bytes.subarray(sumsEnd));
+    return stripe;
+  }
+
+  /** The change that stores it. */
+  encode(): Change {
+    const key = stripeKey(this.table, this.to);
+    const parity = this.#parity.subarray(0, this.#parity.findLastIndex((byte) => byte !== blank) + 1);
+    const value = Buffer.allocUnsafe(8 + this.from.length + 8 * this.count + parity.length);
+    value.set(this.from, value.writeUInt16BE(this.from.length, 4));
+    let at = value.writeUInt16BE(this.count, 6 + this.from.length);
+    for (let i = 0; i < this.count; i++) {
+      at = value.writeInt32BE(this.#keySums[i] ?? 0, at);
+      at = value.writeInt32BE(this.#recordSums[i] ?? 0, at);
+    }
+    value.set(parity, at);
+    value.writeInt32BE(sumOf(value.subarray(4), sumOf(key)), 0);
+    return { table: 'parity', key, value };
+  }
+
+  get count(): number {
+    return this.#keySums.length;
+  }
+
+  get isLast(): boolean {
+    return compareBytes(this.to, lastKey) === 0;
+  }
+
+  /** Names it in messages. */
+  get name(): string {
+    return `${this.table}/${this.from.toHex()}`;
+  }
+
+  covers(key: Uint8Array): boolean {
+    return compareBytes(this.from, key) <= 0 && compareBytes(key, this.to) < 0;
+  }
+
+  /** False proves that there is no record with this key. */
+  mayHave(key: Uint8Array): boolean {
+    return this.#keySums.includes(sumOf(key));
+  }
+
+  has(key: Uint8Array, value: Uint8Array): boolean {
+    return this.#positionOf(key, value) !== -1;
+  }
+
+  add(key: Uint8Array, value: Uint8Array): void {
+    const keySum = sumOf(key);
+    this.#keySums.push(keySum);
+    this.#recordSums.push(sumOf(value, keySum));
+    this.#toggle(key, value);
+  }
+
+  /** Throws unless it has the record. */
+  remove(key: Uint8Array, value: Uint8Array): void {
+    const at = this.#positionOf(key, value);
+    if (at === -1) throw new RangeError(`Expected the record ${key.toHex()} in the stripe ${this.name}.`);
+    this.#keySums.splice(at, 1);
+    this.#recordSums.splice(at, 1);
+    this.#toggle(key, value);
+  }
+
+  /** Takes over the keys and records of the stripe that begins at its end. */
+  absorb(next: Stripe): void {
+    this.to = next.to;
+    this.#keySums.push(...next.#keySums);
+    this.#recordSums.push(...next.#recordSums);
+    this.#widen(next.#parity.length);
+    xorInto(this.#parity, 0, next.#parity, blank);
+  }
+
+  /** Computes its one record that is not among `others`. Returns undefined if more are missing. */
+  missingBeside(others: readonly KeyValue[]): KeyValue | undefined {
+    if (others.length !== this.count - 1) return undefined;
+    const rest = new Stripe(this.table, this.from, this.from, others);
+    rest.absorb(this);
+    const read = (start: number, length: number): Uint8Array<ArrayBuffer> =>
+      Uint8Array.from({ length }, (_, i) => (rest.#parity[start + i] ?? blank) ^ blank);
+    const header = new DataView(read(0, headerBytes).buffer);
+    const key = read(headerBytes, header.getUint16(0));
+    if (!this.mayHave(key)) return undefined;
+    const value = read(headerBytes + key.length, header.getUint32(2));
+    return this.has(key, value) ? [key, value] : undefined;
+  }
+
+  #positionOf(key: Uint8Array, value: Uint8Array): number {
+    const keySum = sumOf(key);
+    const recordSum = sumOf(value, keySum);
+    let at = this.#keySums.indexOf(keySum);
+    while (at !== -1 && this.#recordSums[at] !== recordSum) at = this.#keySums.indexOf(keySum, at + 1);
+    return at;
+  }
+
+  /** Adds a record to the parity, or takes it out again. */
+  #toggle(key: Uint8Array, value: Uint8Array): void {
+    this.#widen(headerBytes + key.length + value.length);
+    lengths.writeUInt16BE(key.length, 0);
+    lengths.writeUInt32BE(value.length, 2);
+    xorInto(this.#parity, 0, lengths);
+    xorInto(this.#parity, headerBytes, key);
+    xorInto(this.#parity, headerBytes + key.length, value);
+  }
+
+  #widen(length: number): void {
+    if (length <= this.#parity.length) return;
+    const wider = new Uint8Array(length).fill(blank);
+    wider.set(this.#parity);
+    this.#parity = wider;
+  }
+}
+
+const lengths = Buffer.alloc(headerBytes);
+
+/** The key of the stripe that ends at `to`. */
+export function stripeKey(table: Table, to: Uint8Array): Uint8Array {
+  const key = new Uint8Array(1 + to.length);
+  key[0] = tables.indexOf(table);
+  key.set(to, 1);
+  return key;
+}
+
+function xorInto(target: Uint8Array, start: number, bytes: Uint8Array, mask = 0): void {
+  for (let i = 0; i < bytes.length; i++) target[start + i] = (target[start + i] ?? 0) ^ (bytes[i] ?? 0) ^ mask;
+}
