@@ -2,6 +2,7 @@ import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { joinGaps, treeAfterGap } from '../../log/gap.ts';
 import { isGap } from '../../log/segment.ts';
+import { unlessMalformed } from '../../log/unless-malformed.ts';
 import { noteErasure } from '../erasure-notes/erased-blocks.ts';
 import { noteMissed } from '../erasure-notes/missed-entries.ts';
 import { withRecords } from '../store/archived-segment.ts';
@@ -43,10 +44,19 @@ export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSe
     noteUnseen(batch, segment);
     return;
   }
-  const tiles = new TileWriter((group, tile) => batch.get('tiles', tileKey(origin, group, tile)));
-  for (const { level, first, hashes } of nodes) tiles.add(level, first, hashes);
-  for (const { group, tile, bytes } of tiles.take()) batch.put('tiles', tileKey(origin, group, tile), bytes);
+  appendNodes(batch, checked);
   projectSegment(batch, indexes, checked, ordinal);
+}
+
+function appendNodes(batch: Batch, { segment: { origin }, nodes }: CheckedSegment): void {
+  const grown = unlessMalformed(() => {
+    const tiles = new TileWriter((group, tile) => batch.get('tiles', tileKey(origin, group, tile)));
+    for (const { level, first, hashes } of nodes) tiles.add(level, first, hashes);
+    return [...tiles.take()];
+  });
+  // A lost tile must not block commits. Its earlier nodes stay missing until the scrub computes them again.
+  if (grown === undefined) writeNodes(batch, origin, nodes);
+  else for (const { group, tile, bytes } of grown) batch.put('tiles', tileKey(origin, group, tile), bytes);
 }
 
 /**

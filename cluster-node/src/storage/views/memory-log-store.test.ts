@@ -47,6 +47,17 @@ describe('a log store with pending writes', () => {
     assert.equal(views.byIdempotencyKey('ann', 'k')?.entry.seq, 1);
   });
 
+  test('accepts a commit to a log whose last tile is lost', async () => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    await log.commit([origin.segment([{}, {}, {}])]);
+    disk.overwrite('tiles', tileKey(origin.id, 0, 0), undefined);
+    const next = origin.segment([{}]);
+    await log.commit([next]);
+    assert.equal(log.tree(origin.id).node(0, 3).toHex(), idOf(next, 0));
+    assert.throws(() => log.tree(origin.id).node(0, 0), { code: 'DATA_DAMAGED' });
+  });
+
   test('accepts commits after a start with a lost tile of recent messages', async () => {
     const store = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('a');
