@@ -7,6 +7,7 @@ import {
 } from '../../erasure-notes/unconfirmed-clock.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { type AgreedClock, maxDifferenceMs } from './agreed-clock.ts';
+import type { OwnClock } from './own-clock.ts';
 
 export interface EarlyExpiryParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
@@ -23,11 +24,11 @@ export class EarlyExpiry {
   followsOwnClock = false;
   readonly #store: EarlyExpiryParts['store'];
   readonly #stopWaitingMs: number;
-  /** The agreed time at the last `review`. */
-  #lastMs = 0;
+  /** The latest agreed time since the holes were last made unchecked. */
+  #latestMs = 0;
   /** The agreed time when most members last showed it. */
   #confirmedMs = 0;
-  /** The latest agreed time since then. */
+  /** The latest agreed time since `#confirmedMs`. */
   #reachedMs = 0;
   #hasRunAhead = false;
 
@@ -54,14 +55,16 @@ export class EarlyExpiry {
   }
 
   /** Call this about once a second. */
-  async review(clock: AgreedClock): Promise<void> {
+  async review(clock: AgreedClock, own: OwnClock): Promise<void> {
     const store = this.#store;
     if (this.isAboutToDoubt(clock)) await store.maintain(this.#hasRunAhead ? uncheckAllHoles : endUnconfirmedClock);
     this.#hasRunAhead = false;
     const nowMs = clock.wallMs();
     if (nowMs > 0) {
-      if (nowMs < this.#lastMs - maxDifferenceMs) await store.maintain((batch) => uncheckedHoles.addAll(batch));
-      this.#lastMs = nowMs;
+      // Of two nodes, the agreed time also follows a wrong clock back.
+      const goesBack = (own.isConfirmed ? own.rightMs : nowMs) < this.#latestMs - maxDifferenceMs;
+      if (goesBack) await store.maintain((batch) => uncheckedHoles.addAll(batch));
+      this.#latestMs = goesBack ? nowMs : Math.max(this.#latestMs, nowMs);
       this.#reachedMs = Math.max(this.#reachedMs, nowMs);
     } else if (clock.monotonicMs() >= this.#stopWaitingMs) {
       await store.maintain(noteUnconfirmedClock);

@@ -25,7 +25,7 @@ async function cluster(names, voters = names) {
       const others = nodes.filter((node) => node.name !== name);
       if (!isCutOff) for (const other of others) clocks.agreed.note(other.name, other.clock.wallMs());
       clocks.beginComparison()(others.map((other) => ({ name: other.name, hasToldTime: !isCutOff })));
-      await clocks.earlyExpiry.review(clocks.agreed);
+      await clocks.earlyExpiry.review(clocks.agreed, clocks.own);
     };
     const hear = (other) => clocks.hear(other.name, other.clocks.attestedMs);
     return { name, log, clock, clocks, takeRoll, hear };
@@ -96,10 +96,10 @@ test('of two clocks that drift apart, that of the voter counts, or else the one 
 test('the clock of one other member makes no node doubt its holes', async () => {
   const [a, b] = await cluster(['a', 'b'], ['a']);
   await run([a, b], { isCutOff: true });
-  await a.log.maintain(noteUnconfirmedClock);
+  await a.log.maintain((batch) => [noteUnconfirmedClock(batch), uncheckedHoles.take(batch)]);
   b.clock.jumpWall(-120_000);
   assert.deepEqual(await wrongAmong([a, b]), ['b']);
-  assert.equal(doubts(a), false);
+  assert.deepEqual([uncheckedHoles.hasNew(a.log.flushed), doubts(a)], [false, false]);
 });
 
 test('when all clocks go back, holes are checked but not doubted', async () => {

@@ -139,7 +139,7 @@ export class Members {
     }
     await this.settings.save(clock.wallMs());
     await this.roster.save();
-    await this.clocks.earlyExpiry.review(clock);
+    await this.clocks.earlyExpiry.review(clock, this.clocks.own);
   }
 
   /** Whether a member has responded to the last roll call of `watch`. */
