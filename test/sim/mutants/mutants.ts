@@ -4,6 +4,7 @@
  */
 
 import { badMemberMutants } from './bad-member-mutants.ts';
+import { clockMutants } from './clock-mutants.ts';
 import { conditionMutants } from './condition-mutants.ts';
 import { fitnessMutants } from './fitness-mutants.ts';
 import type { Mutant } from './mutant.ts';
@@ -533,6 +534,7 @@ export const mutants: readonly Mutant[] = [
   },
   ...queueMutants,
   ...conditionMutants,
+  ...clockMutants,
   ...fitnessMutants,
   ...pruningMutants,
   ...badMemberMutants,

@@ -5,6 +5,7 @@ import { cronJobs } from './jobs/cron-jobs.ts';
 import { jobs } from './jobs/jobs.ts';
 import { keyedJobs } from './jobs/keyed-jobs.ts';
 import { newQueues } from './jobs/new-queues.ts';
+import { reminders } from './jobs/reminders.ts';
 import { keys } from './keys.ts';
 import { locks } from './locks.ts';
 import { messages } from './messages.ts';
@@ -12,6 +13,7 @@ import { ownWrites } from './own-writes.ts';
 import { presence } from './presence.ts';
 import { revocations } from './revocations.ts';
 import { schemas } from './schemas.ts';
+import { seats } from './seats.ts';
 import { subscribers } from './subscribers.ts';
 
 export const allCallers = {
@@ -30,6 +32,8 @@ export const allCallers = {
   schemas,
   auditors,
   presence,
+  seats,
+  reminders,
 };
 export type CallerName = keyof typeof allCallers;
 

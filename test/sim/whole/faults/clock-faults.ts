@@ -11,7 +11,7 @@ const noticedMs = 32_000;
 /** After a pause, a node hears from the others within this many milliseconds. */
 const hearingMs = 1_000;
 /** More than a clock gains by drifting, in milliseconds. */
-const longestWaitMs = 1_200_000;
+const longestWaitMs = 2_400_000;
 
 /** Only the monotonic clocks miss this time. */
 export const suspension: Fault = {
@@ -30,17 +30,19 @@ export const suspension: Fault = {
 };
 
 /** A hypervisor pauses the host. No clock counts that time, so the wall clock is behind until it is corrected. */
-export const pausedHost: Fault = clockFault(async (occurrence) => {
+export const pausedHost: Fault = { ...clockFault(pause), alwaysWith: 'seats', weight: 2 };
+
+async function pause(occurrence: Occurrence): Promise<void> {
   const { world, node } = occurrence;
   const pausedMs = await standStill(occurrence, `${node.name} is paused with its clocks`);
   clocksOf(node, world.time).setRate(1);
   const unnoticed = world.excuses.begin(pausedMs > noticedMs ? 'unnoticed clock' : 'inexact clock');
   world.time.after(hearingMs, () => unnoticed[Symbol.dispose]());
   await stayWrong(occurrence, -pausedMs);
-});
+}
 
 /** The others see the step, or its node is cut off, or the one follows the other. */
-export const wrongClock: Fault = { ...clockFault(stepFar), isReported: true };
+export const wrongClock: Fault = { ...clockFault(stepFar), isReported: true, alwaysWith: 'reminders', weight: 2 };
 
 async function stepFar(occurrence: Occurrence): Promise<void> {
   const { world, node, isAlone } = occurrence;

@@ -5,7 +5,9 @@ import type { PublishResult } from '@grapevine/shared/contracts/messages/publish
 import type { Operation } from '@grapevine/shared/contracts/operation.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { trueWallMs } from '../../node-clock.ts';
 import type { World } from '../world.ts';
 
 type CallArguments = Parameters<ClusterCalls['call']>;
@@ -65,7 +67,11 @@ export class LateAttempts {
     const { nodes, excuses, time } = this.#world;
     const isKnown = ({ origin, seq, heldBy }: PublishResult): boolean =>
       !excuses.mayBeLost({ origin, seq, heldBy, startedMs }) && nodes.every(({ disk }) => disk.hasCopied(origin, seq));
-    return time.nowMs - startedMs < finalMs && first.every(isKnown);
+    // "The ten minutes count from the message's time."
+    const isRecent = ({ hlc }: PublishResult): boolean => trueWallMs(time.nowMs) - hlcHexMs(hlc) < finalMs;
+    // Refusals hold "unless the clocks of most nodes jump ahead".
+    if (first.length === 0 && nodes.length === 1 && excuses.had('wrong clock', startedMs)) return false;
+    return time.nowMs - startedMs < finalMs && first.every(isKnown) && first.every(isRecent);
   }
 
   async #repeat(calls: ClusterCalls, call: CallArguments, first: readonly PublishResult[]): Promise<void> {

@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
+import { becomes } from './faults/waiting.ts';
+import { SimProcess } from './machine/sim-process.ts';
+import { service, World } from './world.ts';
+
+for (const nodes of [2, 3]) {
+  test(`one of ${nodes} nodes does not acknowledge what it has dated right after a pause`, async (t) => {
+    const world = new World(1, { nodes, hasRetention: false, prunes: false, hasArchive: false, latencyMs: 30 });
+    const { time, links, suspect } = world;
+    timeBreakersBy(new SimProcess({ name: 'breakers', clockAheadMs: 0 }, time), t);
+    const request = { messages: [{ topic: 'orders', body: 'x' }], acks: 2, timeoutMs: 5_000 };
+    const publish = () => world.bffs[1].callAt(service, suspect.name, 'publish', request);
+    const dropAtSuspect = (_from, to, protocol) =>
+      to === suspect.name && protocol === 'udp' ? Number.POSITIVE_INFINITY : 0;
+    const play = async () => {
+      for (const host of world.nodes) host.start();
+      assert.ok(await becomes(world, () => world.nodes.every(({ isReady }) => isReady)));
+      await time.sleep(3_000);
+      await publish();
+      links.disturbances.add(dropAtSuspect);
+      const resume = suspect.process.pause();
+      await time.sleep(70_000);
+      links.disturbances.delete(dropAtSuspect);
+      resume();
+      await assert.rejects(publish(), { code: 'WRONG_DATE' });
+      await assert.rejects(publish(), { code: 'UNAVAILABLE' });
+    };
+    await time.until(play());
+  });
+}
