@@ -37,6 +37,10 @@ for (const [peers, behindHours, wrong] of [
   });
 }
 
+test('of two nodes, the one whose clock is suspect names itself', () => {
+  assert.deepEqual(among(-1).clock.wrongClocks('self', true), [{ node: 'self', aheadSeconds: 3_600 }]);
+});
+
 test('a jump ahead counts only once a peer has told the same time', () => {
   const { own, clock } = among(0, 0);
   const beforeMs = own.wallMs();

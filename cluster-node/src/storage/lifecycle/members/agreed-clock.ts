@@ -81,9 +81,15 @@ export class AgreedClock implements Clock {
     this.#sort();
   }
 
-  /** The clocks that are far from the median. `self` is the name of this node, whose clock can be among them. */
-  wrongClocks(self: string): WrongClock[] {
-    const [usualMs, nowMs] = [this.usualMs(), this.monotonicMs()];
+  /**
+   * The clocks that are far from the median. `self` is the name of this node, whose clock can be among them.
+   * `losesTie`: whether the other clocks alone decide if there are two in the middle.
+   */
+  wrongClocks(self: string, losesTie = false): WrongClock[] {
+    const nowMs = this.monotonicMs();
+    const isTie = this.#sorted.length % 2 === 1;
+    const middleMs = this.#sorted[Math.floor(this.#sorted.length / 2)] ?? 0;
+    const usualMs = isTie && losesTie ? nowMs + middleMs : this.usualMs();
     const others = Array.from(this.#offsets, ([node, offsetMs]) => ({ node, wallMs: nowMs + offsetMs }));
     return [{ node: self, wallMs: this.#own.wallMs() }, ...others]
       .filter(({ wallMs }) => Math.abs(wallMs - usualMs) > maxDifferenceMs)

@@ -155,7 +155,7 @@ export class Members {
   }
 
   differences(): MemberDifferences {
-    const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name);
+    const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name, this.clocks.own.isSuspect);
     const otherRules = this.#statuses.filter(({ response }) => response === 'other-rules').map(({ name }) => name);
     return { wrongClocks, otherRules };
   }

@@ -31,6 +31,11 @@ export class OwnClock {
     return this.#history === 'confirmed' && !this.hasJumped;
   }
 
+  /** Whether this clock is wrong, or has jumped and no member has confirmed it since. */
+  get isSuspect(): boolean {
+    return this.#history === 'suspect' || this.wrongByMs !== undefined;
+  }
+
   /** The time of this clock, or that of the other members if it is wrong. */
   get rightMs(): number {
     return this.#clock.wallMs() - (this.wrongByMs ?? 0);
