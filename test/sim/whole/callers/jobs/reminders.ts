@@ -10,6 +10,8 @@ const groups = ['reminders/a', 'reminders/b', 'reminders/c', 'reminders/d'];
 /** Workers keep asking for jobs that are due much later. */
 export const reminders: StartActivity = (world) => {
   const { story, time, excuses } = world;
+  // After a step, a node accepts only the calls of the BFF that shares its clock.
+  const bffOfSuspect = world.bffs.at(-1);
   const remind = async (group: string): Promise<void> => {
     const startedMs = time.nowMs;
     const messages = [{ topic: group, body: 'later', headers: { 'grapevine-delay-ms': `${delayMs}` } }];
@@ -18,7 +20,7 @@ export const reminders: StartActivity = (world) => {
     const lease = (bff: ClusterClient) => bff.call(service, 'lease', { group, count: 1, waitMs: 0 });
     await world.repeat(150, async () => {
       const askedMs = time.nowMs;
-      const response = await world.call(`lease from ${group}`, lease);
+      const response = await world.call(`lease from ${group}`, lease, [], bffOfSuspect);
       if (response === 'failed' || response.jobs.length === 0) return;
       const isDue = time.nowMs >= dueMs - excuses.clockErrorMs(askedMs);
       story.expect(isDue, 'a job waits for its time', `a worker got the job of ${group}`, group);
