@@ -56,6 +56,17 @@ export const fitnessMutants: readonly Mutant[] = [
     [['ownWrites']],
     never('api/messages/publish-handlers.ts', 'consistency !== undefined'),
   ),
+  mutant('keeps its slots while it is slow', [['slowDisk']], fitness('progress?.isSlow !== true', 'true')),
+  mutant(
+    'stops deciding for the backlog of a member that returns',
+    [['narrowLink']],
+    patch('storage/lifecycle/members/catching-up.ts', 'isMajority(level.length, names.length)', 'false'),
+  ),
+  mutant(
+    'stores a late attempt of an erased message',
+    [['messages', 'locks']],
+    never('storage/views/erasure/erasure.ts', 'spent !== undefined'),
+  ),
   mutant('keeps its slots at the reserve of its disk', [['fullDisk']], fitness('if (isAtReserve)', 'if (false)')),
   mutant(
     'stops counting unread messages after ten searches of the logs',

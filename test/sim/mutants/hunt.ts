@@ -48,7 +48,7 @@ export async function hunt(mutant: Mutant, signal?: AbortSignal): Promise<string
 }
 
 function sweepOf(caughtBy: SweepCatch | SimulationCatch | WholeCatch): Omit<SweepHunt, 'install'> {
-  if ('needs' in caughtBy) return { seeds: 200, overrides: caughtBy };
+  if ('needs' in caughtBy) return { seeds: 300, overrides: caughtBy };
   const overrides = 'faults' in caughtBy ? { faults: caughtBy.faults, endMs } : overridesOf[caughtBy.simulation];
   return { seeds: mostSeeds, overrides };
 }

@@ -20,9 +20,7 @@ export const auditors: StartActivity = (world, ledger) => {
   };
   const ports = { nonce: () => random.bytes(16).toHex(), pause: (ms: number) => time.sleep(ms) };
   const isAccusation = ({ kind }: Finding): boolean =>
-    ['forked', 'rewritten'].includes(kind) ||
-    (kind === 'invalid' && !excuses.had('damage')) ||
-    (kind === 'lost' && !excuses.had('lost disk'));
+    ['forked', 'rewritten', 'invalid'].includes(kind) || (kind === 'lost' && !excuses.had('lost disk'));
   let state: AuditState | undefined;
   const audit = async (): Promise<void> => {
     const report = await world.call('audit', () => runAudit(source, { state, nowMs: time.nowMs }, ports));

@@ -13,7 +13,7 @@ export const narrowLink: Fault = {
     const kilobytesPerSecond = world.pick([4, 20, 60]);
     const wasDown = world.random.float() < 0.6;
     const uploader = world.pick([node, node, world.pick(world.nodes)]).name;
-    const outage = wasDown ? cutOff(occurrence, `the link of ${node.name} is down`) : undefined;
+    const outage = wasDown ? goDown(occurrence) : undefined;
     // That fills the link for half a minute.
     const uploaded = upload(occurrence, uploader, 30_000 * kilobytesPerSecond);
     await outage;
@@ -38,6 +38,16 @@ export const smallPackets: Fault = {
     });
   },
 };
+
+/** In a cluster that forgets soon, the link stays down until the others have found its node dead and forgotten it. */
+function goDown(occurrence: Occurrence): Promise<void> {
+  const { world, node } = occurrence;
+  const leastMs = 3 * (world.setting.forgetAfterMs ?? 0);
+  const last = async (what: string): Promise<void> => {
+    await Promise.all([occurrence.last(what), world.time.sleep(leastMs)]);
+  };
+  return cutOff({ ...occurrence, last }, `the link of ${node.name} is down`);
+}
 
 async function upload({ world }: Occurrence, node: string, bytes: number): Promise<void> {
   const request = { messages: [{ topic: 'uploads', body: 'x'.repeat(uploadBytes) }] };
