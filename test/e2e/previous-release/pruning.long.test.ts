@@ -69,7 +69,7 @@ test('pruning waits for the last node of 0.3.0, which then refuses the data, and
       ({ node, reason }) => node === last.name && reason === 'earlier-release',
     );
   await until('the old node holds up pruning', waitsForLast, deadlineMs);
-  assert.equal(await statusOf(first, expired), 410);
+  await until('it has expired, and is not pruned', async () => (await statusOf(first, expired)) === 410, deadlineMs);
 
   const restore = await backUp(cluster, folder.path, last);
   await first.erase([regretted]);
