@@ -1,6 +1,7 @@
 /** Faults of queues that need more steps in a fixed order than random seeds reach. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { preferredOwner, slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
 import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -348,8 +349,12 @@ scenario('an owner whose clock steps ahead starts no delayed job', {}, async (st
   assert.equal(deliveries.length, 0);
 });
 
-/** So many topics that each voter owns some. */
-const topicsBelow = (prefix) => Array.from({ length: 12 }, (_, i) => `${prefix}/${i}`);
+/** Returns one topic that each of three voters owns while it is fit. */
+function topicsBelow(prefix) {
+  const voters = ['node-1', 'node-2', 'node-3'];
+  const names = Array.from({ length: 64 }, (_, i) => `${prefix}/${i}`);
+  return voters.map((voter) => names.find((name) => preferredOwner(slotOf(name), voters) === voter));
+}
 
 const takeKey = ({ operator }, topic, body) =>
   operator.publishIf(service, { message: { topic, key: 'k', body, idempotencyKey: body + topic }, newest: null });
