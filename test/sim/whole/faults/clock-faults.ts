@@ -89,7 +89,9 @@ function clockFault(occur: Fault['occur']): Fault {
       using _harm = world.excuses.begin('wrong clock');
       // Another fault can take away the nodes that would contradict the clock.
       using _unnoticed = isAlone && world.nodes.length > 1 ? undefined : world.excuses.begin('unnoticed clock');
-      await occur(occurrence);
+      // `status` compares the clocks of nodes, so it cannot name the only one.
+      const unreported = { ...occurrence, last: (what: string) => occurrence.last(what, false) };
+      await occur(world.nodes.length === 1 ? unreported : occurrence);
       setClock(occurrence, 0);
       if (isSoleVoter(occurrence)) await outlastDates(occurrence);
     },
