@@ -17,7 +17,7 @@ export const damagedRecord: Fault = {
   async occur({ world, node }) {
     for (let round = 0; round < rounds; round++) {
       if (world.random.float() < 0.15) damageSomeFile(world, node);
-      else damageSomeRecord(world, node);
+      else await damageSomeRecord(world, node);
       restartSome(world, node);
       await world.time.sleep(4_000);
       await world.stir();
@@ -58,13 +58,17 @@ function damageSomeFile(world: World, node: NodeHost): void {
   };
 }
 
-function damageSomeRecord(world: World, node: NodeHost): void {
+async function damageSomeRecord(world: World, node: NodeHost): Promise<void> {
+  const old = new Set(tables.flatMap((table) => [...node.disk.database.scan(table)]));
+  await world.stir();
   // The manual promises a correction only while the neighbours of a record and their parity are sound.
   if (!isSound(node)) return;
   const kinds = tables.flatMap((table) => kindsIn(world, node, table).map((records) => ({ table, records })));
-  // Half of the draws favour the kinds with many records, which are those that the callers use.
-  const byRecord = kinds.flatMap((kind) => kind.records.map(() => kind));
-  const { table, records } = world.pick(world.pick([kinds, byRecord]));
+  // Half of the draws take a record that was just written, because the next decisions depend on those.
+  const recent = kinds.flatMap(({ table, records }) =>
+    records.filter((record) => !old.has(record)).map((record) => ({ table, records: [record] })),
+  );
+  const { table, records } = world.pick(recent.length > 0 && world.random.float() < 0.5 ? recent : kinds);
   damageRecord(world, node, table, world.pick(records));
 }
 

@@ -3,7 +3,7 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { temporaryFolder } from '../../../../../test/fixtures/temporary-folder.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { newPosition, positionChanges } from '../journal/journal-position.ts';
 import { everything, positionKey } from '../keys.ts';
 import { dataFile, LmdbKeyValue } from '../lmdb/lmdb-key-value.ts';

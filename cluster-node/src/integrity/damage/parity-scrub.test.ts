@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
+import { ParityDatabase } from '../../storage/store/parity/parity-database.ts';
+import { IndexedLogStore } from '../../storage/views/indexed-log-store.ts';
+import { createRepairs, createScrubber } from './scrubber.fixture.ts';
+
+async function storeWithLostPosting() {
+  const disk = new MemoryKeyValue();
+  const parity = new ParityDatabase(disk);
+  const store = await IndexedLogStore.open(parity, nodeTreeHash, systemClock);
+  await store.commit([new OriginLog('a').segment([{ topic: 'jobs' }])]);
+  const [[key]] = disk.scan('postings');
+  disk.overwrite('postings', key, undefined);
+  return { store, parity, isRestored: () => disk.get('postings', key) !== undefined };
+}
+
+test('a repair finds a lost record, and its dry run changes nothing', async () => {
+  const { store, parity, isRestored } = await storeWithLostPosting();
+  const repairs = createRepairs(store, undefined, { parity });
+  for (const dryRun of [true, false]) {
+    assert.equal((await repairs.repair({ dryRun })).indexes, 1);
+    await parity.write([]);
+    assert.equal(isRestored(), !dryRun);
+  }
+});
+
+test('the scrub restores a lost record of an idle node, and counts it', async (t) => {
+  const { store, parity, isRestored } = await storeWithLostPosting();
+  const scrubber = createScrubber(store, undefined, { parity });
+  t.after(() => scrubber.stop());
+  scrubber.start();
+  await until(isRestored);
+  assert.equal(scrubber.counts.history.records, 1);
+});
