@@ -51,29 +51,13 @@ async function startOneOfTwo(log) {
     clock,
     peerNamed: () => other.peer,
   });
-  const respondWith = (rules, reads) => {
-    const state = { token: encodeToken(new Map()), rules, reads, members: [], voters: [] };
+  const respondWith = (rules) => {
+    const state = { token: encodeToken(new Map()), rules, members: [], voters: [] };
     Object.assign(other, { gossips: true, peer: { rollCall: async () => ({ wallMs: clock.wallMs(), state }) } });
   };
   await members.watch();
   return { members, clock, other, respondWith };
 }
-
-test('a new form of records waits until every member has said that it reads it', async () => {
-  const { members, clock, other, respondWith } = await startOneOfTwo((await MemoryLogStore.open(nodeTreeHash)).log);
-  const afterRollCall = async () => {
-    clock.advance(10_000);
-    await members.watch();
-    return members.allRead('new');
-  };
-  assert.equal(await afterRollCall(), false);
-  respondWith(members.rulesDigest);
-  assert.equal(await afterRollCall(), false);
-  respondWith(members.rulesDigest, ['new']);
-  assert.equal(await afterRollCall(), true);
-  other.peer = undefined;
-  assert.equal(await afterRollCall(), false);
-});
 
 test('rules that no member has confirmed count as shared only until one contradicts them', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);

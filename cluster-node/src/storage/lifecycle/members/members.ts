@@ -147,13 +147,6 @@ export class Members {
     return this.#statuses.some((status) => status.name === name && status.response !== 'unreachable');
   }
 
-  /** Whether every member has said at the last roll call that it can read records of this form. */
-  allRead(form: string): boolean {
-    const readers = new Set(this.#statuses.filter(({ reads }) => reads?.includes(form)).map(({ name }) => name));
-    const names = [...this.roster.names, ...this.#reachable(), ...this.#statuses.map(({ name }) => name)];
-    return this.#parts.replica.hasJoined && names.every((name) => readers.has(name));
-  }
-
   differences(): MemberDifferences {
     const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name, this.clocks.own.isSuspect);
     const otherRules = this.#statuses.filter(({ response }) => response === 'other-rules').map(({ name }) => name);

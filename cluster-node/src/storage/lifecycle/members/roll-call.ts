@@ -36,10 +36,9 @@ export interface PeerStatus {
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
   /** A member tells its time even if it refuses the rest. */
   readonly hasToldTime: boolean;
-  /** This and the next three fields are absent if the member has not responded. See `PruningState`. */
+  /** This and the next two fields are absent if the member has not responded. See `PruningState`. */
   readonly rules?: string;
   readonly voters?: readonly string[];
-  readonly reads?: readonly string[];
   readonly vector?: Vector;
   /** The names of the `ErasingSettings` in which it differs from this node. Absent if it has not responded. */
   readonly otherSettings?: readonly string[];
@@ -131,10 +130,10 @@ export class RollCall {
       const isBehind = !covers(reported, exchange.ours);
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
       const response = state.rules === settings.rulesDigest ? 'same-rules' : 'other-rules';
-      const { isReconciled, keptSinceMs, rules, voters, reads } = state;
+      const { isReconciled, keptSinceMs, rules, voters } = state;
       const hasCompared = isReconciled || state.hasCompared;
       const otherSettings = otherSettingsIn(state, settings.digests);
-      const told = { hasToldTime, otherSettings, rules, voters, reads, vector: reported };
+      const told = { hasToldTime, otherSettings, rules, voters, vector: reported };
       return { ...told, name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
     });
     return status ?? unreachable(name);
