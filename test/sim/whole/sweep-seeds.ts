@@ -13,8 +13,8 @@ export interface SeedSweep {
   readonly onOutcome?: (outcome: WholeOutcome) => void;
 }
 
-/** Node keeps the parsers of open HTTP connections, and with them about 6 MB of each run, until their thread ends. */
-const seedsPerThread = 60;
+/** Node keeps the parsers of open HTTP connections, and with them up to 30 MB of each run, until their thread ends. */
+const seedsPerThread = 30;
 
 /** Runs seeds on threads, because a run takes over the event loop and the reports of crashes. */
 export async function sweepSeeds({ seeds, given = {}, jobs, signal, onOutcome }: SeedSweep): Promise<WholeOutcome[]> {
