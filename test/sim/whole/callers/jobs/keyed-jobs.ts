@@ -1,14 +1,16 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
+import { preferredOwner, slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
 import type { Sent } from '../../model/ledger.ts';
 import { service } from '../../world.ts';
 import type { StartActivity } from '../activity.ts';
 import { publish } from '../publish.ts';
 
-/** So many that each voter is likely to own one. */
-const groups = Array.from({ length: 6 }, (_, i) => `state/steps-${i}`);
+const names = Array.from({ length: 64 }, (_, i) => `state/steps-${i}`);
 
 /** "With `newest-per-key`, a replaced message stays until its job is settled." The workers come after all faults. */
 export const keyedJobs: StartActivity = (world, ledger) => {
+  const { voters } = world.suspect.config.node.queues;
+  const groups = voters.flatMap((voter) => names.find((name) => preferredOwner(slotOf(name), voters) === voter) ?? []);
   const delivered = new Set<string>();
   const add = (group: string) => publish(world, [ledger.add(group, 'order'), ledger.add(group, 'order')]);
   const begin = async (group: string): Promise<void> => {
