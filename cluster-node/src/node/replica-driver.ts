@@ -56,6 +56,8 @@ export class ReplicaDriver {
   readonly publisher: Publisher;
   readonly waiters: CommitWaiters;
   readonly events = new EventEmitter<NodeEvents>();
+  /** Returns the time for new entries while this machine's clock may be ahead. Set once the members are known. */
+  safeTimeMs: () => number | undefined = () => undefined;
   readonly #parts: ReplicaDriverParts;
   readonly #suspectFork: (peer: string) => void;
   #timer: Timer | undefined;
@@ -165,7 +167,7 @@ export class ReplicaDriver {
 
   #step(event: ReplicaEvent): void {
     const { clock, reserve } = this.#parts;
-    const now = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
+    const now = { wallMs: this.safeTimeMs() ?? clock.wallMs(), monotonicMs: clock.monotonicMs() };
     const hasRoom = reserve?.stopsCopies(this.replica.unflushedCopyBytes) !== true;
     if (hasRoom !== this.#hasRoom) {
       this.#hasRoom = hasRoom;

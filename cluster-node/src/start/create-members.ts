@@ -66,6 +66,12 @@ function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwor
       if (member !== undefined && clocks.hear(member.name, attestedMs)) fitness.events.emit('compared');
     },
   });
+  // A node that refuses publishes still writes what it has begun. One date in the future would move all later ones.
+  driver.safeTimeMs = () => {
+    const { own, agreed } = clocks;
+    const isRefusing = own.wrongByMs !== undefined || (own.hasJumped && replica.membership.reachable().length > 0);
+    return isRefusing && agreed.hasHeardOthers ? agreed.wallMs() : undefined;
+  };
   const hint = (): void => {
     if (clocks.hint()) fitness.events.emit('clocksDiffer');
   };

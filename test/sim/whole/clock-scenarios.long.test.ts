@@ -30,3 +30,20 @@ for (const nodes of [2, 3]) {
     await time.until(play());
   });
 }
+
+test('a write that was accepted before the clock stepped ahead gets no date in the future', async (t) => {
+  const world = new World(1, { nodes: 2, hasRetention: false, prunes: false, hasArchive: false, latencyMs: 3 });
+  const { time, suspect } = world;
+  timeBreakersBy(new SimProcess({ name: 'breakers', clockAheadMs: 0 }, time), t);
+  const play = async () => {
+    for (const host of world.nodes) host.start();
+    await time.sleep(5_000);
+    const { node } = suspect.running;
+    const beforeMs = suspect.process.wallMs();
+    suspect.clockAheadMs = 1_800_000;
+    const draft = { topic: 'orders', author: 'app', contentType: 'text/plain', headers: {}, body: Buffer.from('x') };
+    await node.append([draft]);
+    assert.ok(node.replica.lastDateMs < beforeMs + 2_000);
+  };
+  await time.until(play());
+});
