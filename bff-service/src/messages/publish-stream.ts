@@ -1,5 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/bff-core/cluster-client/caller.ts';
+import { afterStoring } from '@grapevine/bff-core/cluster-client/nodes/responses.ts';
 import { refusedMessages } from '@grapevine/bff-core/cluster-client/refused-messages.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
@@ -140,7 +141,7 @@ async function store(
       }
       // The node rejects all messages of a request because of one. Halving finds it in a few requests, and one
       // half after the other keeps the order.
-      if (messages.length > 1 && !catalogue[error.code].retryable) {
+      if (messages.length > 1 && !catalogue[error.code].retryable && !afterStoring.has(error.code)) {
         const half = Math.ceil(messages.length / 2);
         const earlier = await store(ports, caller, publications.slice(0, half));
         return [...earlier, ...(await store(ports, caller, publications.slice(half)))];

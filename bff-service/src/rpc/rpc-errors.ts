@@ -11,10 +11,8 @@ const codes: Partial<Record<ErrorCode, Code>> = {
   SLOW_READER: Code.Aborted,
   KEY_CHANGED: Code.Aborted,
   DATA_DAMAGED: Code.DataLoss,
-  GROUP_IN_USE: Code.FailedPrecondition,
   // Clients and proxies take `Unavailable` for a failure of the server, and retry at once.
   QUEUE_FULL: Code.ResourceExhausted,
-  TOO_MANY_REVOCATIONS: Code.FailedPrecondition,
 };
 
 const codesByStatus: Readonly<Record<number, Code>> = {
@@ -74,9 +72,13 @@ export function connectErrorOf(thrown: unknown, requestId?: string): ConnectErro
     return thrown;
   }
   const error = toGrapevineError(thrown);
-  const code = codes[error.code] ?? codesByStatus[error.status] ?? Code.Internal;
   const details = [{ desc: ErrorDetailSchema, value: errorDetail(error, requestId) }];
-  return new ConnectError(brief(error.message), code, errorHeaders(error), details, error);
+  return new ConnectError(brief(error.message), codeOf(error), errorHeaders(error), details, error);
+}
+
+function codeOf({ code, status }: GrapevineError): Code {
+  const isFinalConflict = status === 409 && !catalogue[code].retryable;
+  return codes[code] ?? (isFinalConflict ? Code.FailedPrecondition : codesByStatus[status]) ?? Code.Internal;
 }
 
 /** Adds details and a cause of the catalogue to an error of a protocol, unless it has them already. */

@@ -29,7 +29,7 @@ const nodeErrors: ReadonlySet<ErrorCode> = new Set([
   'UPSTREAM_TIMEOUT',
 ]);
 /** Errors of a publish whose messages are stored. */
-const afterStoring: ReadonlySet<ErrorCode> = new Set(['TOO_FEW_COPIES', 'WRONG_DATE']);
+export const afterStoring: ReadonlySet<ErrorCode> = new Set(['TOO_FEW_COPIES', 'WRONG_DATE']);
 /** Errors of an owner that has stopped, was renamed or is cut off. `NOT_FOUND`: no node has its name any more. */
 const ownerIsGone: ReadonlySet<ErrorCode> = new Set([
   'UNAVAILABLE',
