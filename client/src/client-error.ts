@@ -47,6 +47,7 @@ export type ErrorCode =
   | 'OPERATION_NOT_ALLOWED'
   | 'NOT_FOUND'
   | 'KEY_CHANGED'
+  | 'WRONG_DATE'
   | 'ERASED'
   | 'HISTORY_EXPIRED'
   | 'PRUNED'

@@ -135,7 +135,8 @@ export class Batch {
         await this.#request(sent.slice(0, half));
         return this.#request(sent.slice(half));
       }
-      if (!isTooLarge(error) && error !== messageError) throw error;
+      const isStored = (error as Partial<GrapevineError> | undefined)?.code === 'WRONG_DATE';
+      if (!isStored && !isTooLarge(error) && error !== messageError) throw error;
       for (const publish of this.#stillOpen(sent)) this.#fail(publish, error);
     }
   }

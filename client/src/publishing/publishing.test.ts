@@ -79,6 +79,12 @@ describe('calls of publish at the same time', () => {
     assert.deepEqual(getEventListeners(signal, 'abort'), []);
   });
 
+  test('get WRONG_DATE, which says that a message is stored, only if they were sent', async (context) => {
+    const { client } = clientOf(([first]) => (first === '0' ? problem(409, 'WRONG_DATE') : undefined));
+    const calls = numbers(102).map((body) => client.publish('orders', body, { acks: 2 }));
+    assert.deepEqual(await outcomes(context, calls), [...Array(100).fill('WRONG_DATE'), '100', '101']);
+  });
+
   test('share a request only if they wait for the same copies', async (context) => {
     const { client, requests } = clientOf();
     const calls = [{}, { acks: 2 }, {}, { acks: 2 }].map((copies, i) => client.publish('orders', `${i}`, copies));
