@@ -81,3 +81,16 @@ for (const nodes of [2, 3, 4]) {
     assert.ok(seen.pauseMs() < 15_000, `${seen.pauseMs()}`);
   });
 }
+
+withCallers('voters copy from each other while a steady stream brings a backlog', { nodes: 4 }, async (world, seen) => {
+  const { links, time, operator } = world;
+  const cut = (from, to) => (from === 'node-4' && to !== 'operator' ? Number.POSITIVE_INFINITY : 0);
+  links.disturbances.add(cut);
+  const messages = [{ topic: 'photos', body: 'x'.repeat(100_000) }];
+  for (let i = 0; i < 100; i++) await operator.callAt(service, 'node-4', 'publish', { messages });
+  links.disturbances.delete(cut);
+  links.narrowHosts.add('node-4');
+  links.disturbances.add(narrowLinkOf('node-4', time, 2_400));
+  await time.sleep(15_000);
+  assert.ok(seen.pauseMs() < 4_000, `${seen.pauseMs()}`);
+});

@@ -127,6 +127,7 @@ export class Replica {
       writing: () => this.#pipeline.receiving,
       // While the disk fails, received segments would be lost and have to be sent again.
       refusing: (nowMs) => this.#catchUp.isBringing(nowMs) || this.#isPaused,
+      isBesideStream: (origin) => this.#catchUp.isBusyWithOtherLogs(origin) && !this.#isPaused,
       recognizedSlots: (origin) => this.recognizedSlots(origin),
       catchingUp: () => this.#catchUp.busy || this.isSlow(),
       // Without encryption, anyone could make this node send requests to any address by claiming to be a member there.

@@ -34,6 +34,9 @@ const maxOrigins = 1_024;
  */
 const decay = 0.9;
 
+/** Of a busy log, any peer can have so many entries a moment earlier. They are no part of a backlog. */
+const fewEntries = 64;
+
 /** The open stream. */
 interface Stream {
   readonly id: number;
@@ -41,6 +44,8 @@ interface Stream {
   readonly startedAtMs: number;
   /** Number of entries that this node lacked when the stream began, according to the peer. */
   readonly lacking: number;
+  /** The peer's sizes of those logs. */
+  readonly sizes: ReadonlyMap<string, number>;
   entries: number;
   bytes: number;
   /** Consecutive chunks without usable segments. */
@@ -98,9 +103,15 @@ export class CatchUpCoordinator {
     return this.#stream !== undefined;
   }
 
-  /** Whether a stream is open and on time. Nothing else need be pulled then. */
+  /** Whether a stream is open and on time. Its logs need not be pulled then. */
   isBringing(nowMs: number): boolean {
     return this.#stream !== undefined && nowMs < this.#stream.dueMs - timeoutMs + lateMs;
+  }
+
+  /** Whether a stream is open that neither comes from the writer of this log nor has a backlog of it to bring. */
+  isBusyWithOtherLogs(origin: string): boolean {
+    if (this.#stream === undefined || this.#stream.peer.origin === origin) return false;
+    return (this.#stream.sizes.get(origin) ?? 0) <= this.#ports.tips.size(origin) + fewEntries;
   }
 
   get deadlineMs(): number {
@@ -144,6 +155,7 @@ export class CatchUpCoordinator {
       peer,
       startedAtMs: nowMs,
       lacking,
+      sizes: new Map(sizes),
       entries: 0,
       bytes: 0,
       dueMs,

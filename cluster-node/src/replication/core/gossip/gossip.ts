@@ -69,6 +69,8 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly writing: () => boolean;
   /** Whether pulled segments could not be used, because they arrive in a stream or the disk cannot take them. */
   readonly refusing: (nowMs: number) => boolean;
+  /** Whether this log can be pulled although a stream is open, because that brings other logs. */
+  readonly isBesideStream: (origin: string) => boolean;
   /** Returns the slots whose owner is the node with this origin, for `Nudge.recognizedSlots`. */
   readonly recognizedSlots: (origin: string) => bigint;
   /** Whether a stream is open, or this node does not keep up for another reason. */
@@ -161,6 +163,7 @@ export class Gossip {
   advance(nowMs: number): void {
     if (nowMs >= this.#rounds.dueMs) this.#doRound(nowMs);
     this.#notePullEnd(this.#puller.finish(nowMs));
+    this.#pullBesideStream(nowMs);
     this.#pullNext(nowMs);
     this.#sendNudges(nowMs);
     if (this.#guard.isDue(nowMs)) this.#reviewGuard(nowMs);
@@ -326,7 +329,8 @@ export class Gossip {
     if (member === undefined) return;
     const requestId = this.#guard.unanswered(peer) ?? this.#puller.newsRequestId();
     this.#guard.requested(peer, requestId, nowMs);
-    this.#messageSender.requestLog(member, requestId, this.membership.self.origin);
+    const parameters = { requestId, budget: 0, partials: [], members: this.#messageSender.members() };
+    this.#messageSender.requestLog(member, parameters, this.membership.self.origin);
   }
 
   /**
@@ -408,6 +412,26 @@ export class Gossip {
     if (!end.responded) this.knowledge.doubt(end.peer);
     else if (end.isFruitless) this.knowledge.retract(end.peer, this.#expected);
     this.#unfinished = end.more && end.isUseful ? end.peer : undefined;
+  }
+
+  /** A stream can take minutes. What other peers write meanwhile must not wait, because their callers do. */
+  #pullBesideStream(nowMs: number): void {
+    const { catchingUp, isBesideStream, tips, flushed } = this.#ports;
+    if (this.#puller.busy || !catchingUp()) return;
+    const writtenBy = (peer: string): number => this.knowledge.aheadSizes(peer).get(peer) ?? 0;
+    const hasNews = (peer: string): boolean =>
+      tips.size(peer) === flushed.size(peer) && writtenBy(peer) > tips.size(peer);
+    const writers = this.knowledge
+      .aheadPeers()
+      .filter((peer) => hasNews(peer) && isBesideStream(peer) && !this.#puller.isSlow(peer, nowMs))
+      .flatMap((peer) => this.membership.byOrigin(peer) ?? []);
+    const [writer] = this.#sample(writers, 1);
+    if (writer === undefined) return;
+    const { origin } = writer;
+    this.#expected = new Map([[origin, writtenBy(origin)]]);
+    const partials = this.#puller.partials().filter((partial) => partial.origin === origin);
+    const { requestId, budget } = this.#puller.begin(origin, true, nowMs);
+    this.#messageSender.requestLog(writer, { requestId, budget, partials, members: [] }, origin);
   }
 
   /**

@@ -96,20 +96,19 @@ export class MessageSender {
   }
 
   /**
-   * Asks whether a peer has more of one log. The request covers no other log, so the response always contains that
-   * information.
+   * Pulls one log, or asks for news of it. The request covers no other log, so the response always says whether the
+   * peer has more.
    */
-  requestLog(to: Recipient, requestId: number, origin: string): void {
+  requestLog(to: Recipient, parameters: PullParameters, origin: string): void {
     const { flushed } = this.#ports;
+    const { partials } = fitRequest(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
     this.send(to, {
       type: 'pull-request',
-      requestId,
-      budget: 0,
+      ...parameters,
+      partials,
       range: { from: origin, to: origin },
       vector: [{ origin, size: flushed.size(origin) }],
       root: flushed.root(),
-      partials: [],
-      members: this.members(),
     });
   }
 
