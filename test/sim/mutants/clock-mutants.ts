@@ -28,4 +28,15 @@ export const clockMutants: readonly Mutant[] = [
     'if (!gossip.insecure) listenForTimes',
     'if (false) listenForTimes',
   ),
+  mutant(
+    'doubts its holes when the clock of its only peer goes back',
+    [['wrongClock', 'pausedHost']],
+    'storage/lifecycle/members/early-expiry.ts',
+    'const goesBack =',
+    `if (nowMs < this.#latestMs - maxDifferenceMs) {
+      this.#latestMs = nowMs;
+      await store.maintain(uncheckAllHoles);
+    }
+    const goesBack =`,
+  ),
 ];

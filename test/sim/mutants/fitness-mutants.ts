@@ -67,6 +67,12 @@ export const fitnessMutants: readonly Mutant[] = [
     [['messages', 'locks']],
     never('storage/views/erasure/erasure.ts', 'spent !== undefined'),
   ),
+  mutant(
+    'decides by a damaged record',
+    [['damagedRecord'], ['keys', 'locks', 'jobs']],
+    patch('storage/store/parity/parity-database.ts', 'return this.#reader.get(', 'return this.#database.get('),
+    patch('storage/store/parity/parity-database.ts', 'return this.#reader.range(', 'return this.#database.range('),
+  ),
   mutant('keeps its slots at the reserve of its disk', [['fullDisk']], fitness('if (isAtReserve)', 'if (false)')),
   mutant(
     'stops counting unread messages after ten searches of the logs',
