@@ -16,6 +16,7 @@ import {
   leafOf,
   minSegmentBytes,
   type Segment,
+  segmentFirstHlc,
   segmentFirstSeq,
   segmentHeadSize,
 } from '../../log/segment.ts';
@@ -57,6 +58,21 @@ export function segmentAt(reader: KeyValueReader, origin: string, seq: number): 
   }
   if (seq < sizeOf(reader, origin)) throw damaged(`Entry ${origin}/${seq}: its segment is missing.`, { origin, seq });
   return undefined;
+}
+
+/** Like `segmentAt`, for a caller that decides something by the segment's clock values. */
+export function datedSegmentAt(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
+  const segment = segmentAt(reader, origin, seq);
+  return segment && withCheckedClock(segment);
+}
+
+/** Throws `DataDamage` if the first entry that is left contradicts the clock value in the segment's head. */
+export function withCheckedClock(segment: Segment): Segment {
+  const { origin, firstSeq, records } = segment;
+  const at = records.findIndex(({ kind }) => kind !== 'erased');
+  const entry = unlessDamaged(() => entryIn(segment, firstSeq + at));
+  if (entry === undefined || entry.hlc === segmentFirstHlc(segment) + BigInt(at)) return segment;
+  throw damaged(`Segment ${origin}/${firstSeq}: its head and its entries differ in time.`, { origin, seq: firstSeq });
 }
 
 /** The gap that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */

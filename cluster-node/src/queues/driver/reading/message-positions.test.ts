@@ -5,6 +5,7 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
+import { SegmentCache } from '../../../storage/views/reading/segment-cache.ts';
 import type { MessagePosition } from '../../core/message.ts';
 import { MessagePositions } from './message-positions.ts';
 import { RecentMessages } from './recent-messages.ts';
@@ -134,6 +135,31 @@ describe('the messages of a group', () => {
       ],
     );
     assert.deepEqual([...reported], [0]);
+  });
+
+  it('are all found, whichever byte of a segment or of its key is damaged', async () => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('f');
+    const seqs = [0, 1, 2, 3, 4];
+    await log.commit(seqs.map(() => origin.segment([jobs])));
+    const flips = (bytes) => Array.from(bytes, (byte, at) => bytes.with(at, byte ^ 4));
+    for (const [key, value] of disk.scan('segments')) {
+      const records = [...flips(key).map((one) => [one, value]), ...flips(value).map((one) => [key, one])];
+      for (const record of [undefined, ...records]) {
+        const copy = disk.copy();
+        copy.overwrite('segments', key, record);
+        const cache = new SegmentCache(copy, nodeTreeHash);
+        const entry = (...at) => cache.entry(...at)?.entry;
+        const reader = new MessagePositions(copy, entry, new RecentMessages(() => false), () => {});
+        let after = new Map();
+        for (const seq of seqs) {
+          const { positions, reached } = reader.read(['jobs'], after, 1, (place) => place.seq);
+          assert.equal(positions[0]?.seq, seq);
+          assert.equal(reader.find(['jobs'], positions[0])?.seq, seq);
+          after = reached;
+        }
+      }
+    }
   });
 
   it('from before a time are counted in spite of a damaged segment, of which only the time is in doubt', async () => {

@@ -14,7 +14,7 @@ import { segmentFirstHlc } from '../../../log/segment.ts';
 import { type DataDamage, orDamaged, unlessDamaged } from '../../../storage/store/damage.ts';
 import { readHeads } from '../../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { segmentAt } from '../../../storage/store/stored-log.ts';
+import { datedSegmentAt } from '../../../storage/store/stored-log.ts';
 import { isHidden } from '../../../storage/views/duplicates.ts';
 import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../../storage/views/postings.ts';
 import type { EntryReader } from '../../../storage/views/stored-entry.ts';
@@ -90,7 +90,7 @@ export class MessagePositions implements MessageReader {
   }
 
   find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
-    const segment = orDamaged(() => segmentAt(this.#reader, origin, seq), this.#onDamage);
+    const segment = orDamaged(() => datedSegmentAt(this.#reader, origin, seq), this.#onDamage);
     if (segment === 'damaged') return damagedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
@@ -207,7 +207,7 @@ export class MessagePositions implements MessageReader {
         // The search gives up here. It has shown that the log has no message of the topic after this clock value.
         const next = entriesBefore(this.#reader, origin, seq, message.hlc + 1n);
         // If the entry at `next` is damaged, it may be older than that clock value, and may be a message of the topic.
-        const isCertain = unlessDamaged(() => segmentAt(this.#reader, origin, next)) !== undefined;
+        const isCertain = unlessDamaged(() => datedSegmentAt(this.#reader, origin, next)) !== undefined;
         first = Math.max(first, isCertain ? next : seq);
         break;
       }

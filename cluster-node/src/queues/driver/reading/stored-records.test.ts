@@ -35,3 +35,13 @@ test('nothing more is read once the node stops', async () => {
   stop.abort();
   assert.deepEqual(await Array.fromAsync(pages), []);
 });
+
+test('a record with a flipped bit is damage, and is not read as another record', async () => {
+  const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const [body] = encodeRecord({ kind: 'claim', claim: { slot: 1, epoch: 1, origin: origin.id, boot: 1 } });
+  await log.commit([origin.segment([{ topic: queuesTopic, body }])]);
+  const [[key, value]] = disk.scan('segments');
+  disk.overwrite('segments', key, [key, value.with(-1, value.at(-1) ^ 2)]);
+  await assert.rejects(readQueueRecords(disk, new AbortController().signal).next(), { code: 'DATA_DAMAGED' });
+});

@@ -1,9 +1,10 @@
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { plansTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
+import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { entryReader } from '../../../storage/store/stored-log.ts';
 import { type TopicPlace, walkForward } from '../../../storage/views/postings.ts';
+import { SegmentCache } from '../../../storage/views/reading/segment-cache.ts';
 import type { StoredPlan } from '../../core/plans/plan.ts';
 import { planIn } from '../../core/plans/plan-bytes.ts';
 import { decodeRecord } from '../../core/records/record-bytes.ts';
@@ -41,9 +42,10 @@ async function* readPages<Item>(
   for (let after: TopicPlace | undefined; !stop.aborted; await eventLoopRound()) {
     const places = walkForward(reader, topic, after).take(pageEntries).toArray();
     const items: Item[] = [];
-    const read = entryReader(reader);
-    for (const place of places) {
-      const entry = read(place);
+    // It checks each entry against the tree. A flipped bit could otherwise settle jobs that never ran.
+    const segments = new SegmentCache(reader, nodeTreeHash);
+    for (const { origin, firstSeq, seq } of places) {
+      const entry = segments.entry(origin, firstSeq, seq)?.entry;
       const item = entry && decode(entry);
       if (item !== undefined) items.push(item);
     }

@@ -4,7 +4,7 @@ import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { readHeads } from '../../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import { postingKey, seqOfKey, seqsFrom } from '../../../storage/store/keys.ts';
-import { decodeStoredSegment, segmentAt } from '../../../storage/store/stored-log.ts';
+import { datedSegmentAt, decodeStoredSegment, withCheckedClock } from '../../../storage/store/stored-log.ts';
 import {
   compareMessages,
   type PostedMessage,
@@ -105,7 +105,7 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
     const { origin, size } = head;
     const seq = covered.get(origin) ?? 0;
     if (seq >= size) continue;
-    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+    const segment = unlessDamaged(() => datedSegmentAt(reader, origin, seq));
     // Without the segment, the search starts earlier than necessary.
     const hlc = segment === undefined ? 0n : segmentFirstHlc(segment) + BigInt(seq - segment.firstSeq);
     if (start === undefined || hlc < start) start = hlc;
@@ -131,10 +131,10 @@ export function entriesBefore(reader: KeyValueReader, origin: string, size: numb
 
 /** Returns the segment with entry `seq` or, if that is damaged, the next one that can be read. */
 function readableFrom(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
-  const own = unlessDamaged(() => segmentAt(reader, origin, seq));
+  const own = unlessDamaged(() => datedSegmentAt(reader, origin, seq));
   if (own !== undefined) return own;
   for (const [key, bytes] of reader.range('segments', seqsFrom(origin, seq))) {
-    const next = unlessDamaged(() => decodeStoredSegment(origin, seqOfKey(key), bytes));
+    const next = unlessDamaged(() => withCheckedClock(decodeStoredSegment(origin, seqOfKey(key), bytes)));
     if (next !== undefined) return next;
   }
   return undefined;
