@@ -25,8 +25,11 @@ export function spaceFor(length: number): number {
 /**
  * The space that a transaction needs. Bookkeeping, such as deleting the fillers of a wipe or noting the journal's
  * position, changes few pages. It gets a smaller overhead, so that it still fits after others have filled the disk.
+ * A build of the parity can wait, so it leaves the margin to other writes.
  */
 export function transactionSpace(changes: readonly Change[]): number {
+  const isBuild = changes.length > 0 && changes.every(({ table }) => table === 'parity');
+  if (isBuild) return usualSpace(changes) + overheadBytes + marginBytes;
   const isBookkeeping = changes.every(
     ({ table, value }) => table === 'parity' || (table === 'meta' && (value?.length ?? 0) < pageBytes / 2),
   );

@@ -30,6 +30,10 @@ export function unusable(what: string, cause: unknown): GrapevineError {
   });
 }
 
+export function isDiskFull(error: unknown): boolean {
+  return error instanceof GrapevineError && error.code === 'DISK_FULL';
+}
+
 /** Whether the error comes from a system call, and not from a defect in this program. */
 export function isSystemError(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error;

@@ -21,6 +21,7 @@ import { createJournal, hasJournal, readJournal, removeUnfinishedJournal, usedJo
 import { fileBytes, journalNames, maxPayloadBytes } from './journal-format.ts';
 import {
   isWrittenByOldRelease,
+  type JournalPosition,
   newPosition,
   type OpenPosition,
   positionChanges,
@@ -198,7 +199,7 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#journal.settled();
     try {
       await this.#applyAll();
-      await this.#database.write(positionChanges({ ...this.#position, salt: undefined }));
+      await this.#database.write(positionChanges(this.#closingPosition()));
     } catch {
       // The next start applies what is left in the journal.
     } finally {
@@ -206,6 +207,15 @@ export class JournaledKeyValue implements KeyValueStore {
       this.#journal.close();
       await this.#database.close();
     }
+  }
+
+  /**
+   * The parity learns from a changed position that an earlier release has written. On a full disk, that release writes
+   * past the journal and changes only the salt, so there must be one.
+   */
+  #closingPosition(): JournalPosition {
+    const keepsSalt = this.#database.spareBytes < fileBytes && hasJournal(this.#folder, this.#position.id);
+    return keepsSalt ? withNewSalt(this.#position) : { ...this.#position, salt: undefined };
   }
 
   /** Runs `step` after all earlier steps, so that no other one changes the journal meanwhile. */

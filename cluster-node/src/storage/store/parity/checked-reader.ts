@@ -25,6 +25,8 @@ export class CheckedReader implements KeyValueReader {
   readonly #database: ScannedReader;
   readonly #findings: Findings;
   readonly #remembered = new Map<Stripe, readonly KeyValue[]>();
+  /** A recovery can read a whole table, so the reads until the repair share one. */
+  readonly #recovered = new WeakMap<Stripe, readonly KeyValue[]>();
   #hasStripes: boolean;
 
   constructor(database: ScannedReader, findings = unreported) {
@@ -86,11 +88,11 @@ export class CheckedReader implements KeyValueReader {
   #readRecords(stripe: Stripe): readonly KeyValue[] | undefined {
     const stored = recordsAt(this.#database, stripe);
     if (matches(stripe, stored)) return stored;
-    if (!this.stripes.areSound()) {
+    if (!this.#recovered.has(stripe) && !this.stripes.areSound()) {
       this.distrustStripes();
       return undefined;
     }
-    const records = recoverRecords(this.#database, stripe);
+    const records = this.#recovered.getOrInsertComputed(stripe, () => recoverRecords(this.#database, stripe));
     if (records.length === stripe.count) this.#findings.corrected(stripe);
     else this.#findings.lost(stripe);
     return records;

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { closeSync, openSync, readFileSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, statSync, writeSync } from 'node:fs';
+import fs from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { newPosition, positionChanges } from '../journal/journal-position.ts';
+import { JournaledKeyValue } from '../journal/journaled-key-value.ts';
 import { everything, positionKey } from '../keys.ts';
 import { dataFile, LmdbKeyValue } from '../lmdb/lmdb-key-value.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
@@ -140,4 +143,67 @@ test('reads and writes go on while the disk has no room for a repair', async (t)
   assert.deepEqual(dump(database.range(table, everything)), dump(model.scan(table)));
   rewrite.mock.restore();
   await useAndRepair();
+});
+
+test('stripes that do not fit on the disk leave its room to the writes that free space', async (t) => {
+  await using folder = await temporaryFolder();
+  const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+  // Each stripe is as large as its largest record.
+  const record = (i) => ({ table, key: keyOf(i), value: new Uint8Array(i % 32 === 0 ? 250 : 0).fill(1) });
+  await raw.write(Array.from({ length: 66_000 }, (_, i) => record(i)));
+  const fileBytes = () => statSync(dataFile(folder.path)).size;
+  let blocks = 0;
+  const statfs = t.mock.method(fs, 'statfs', async () => ({ bsize: 1, blocks, bavail: blocks - fileBytes() }));
+  syncBuiltinESMExports();
+  t.after(() => {
+    statfs.mock.restore();
+    syncBuiltinESMExports();
+  });
+  const deletions = Array.from({ length: 2_000 }, (_, i) => ({ table, key: keyOf(i), value: undefined }));
+  for (const freeBytes of [1_300_000, 2_400_000]) {
+    blocks = fileBytes() + freeBytes;
+    await new ParityDatabase(raw).write(deletions);
+    assert.equal(raw.sizes().byTable.get('parity'), 0);
+  }
+  await raw.close();
+});
+
+test('what an earlier release has written past the journal of a full disk is not undone', async () => {
+  await using folder = await temporaryFolder();
+  const raw = new MemoryKeyValue();
+  raw.spareBytes = 0;
+  for (const [i, database] of [new ParityDatabase(raw), raw].entries()) {
+    const store = await JournaledKeyValue.open(database, folder.path);
+    await store.write([{ table, key: keyOf(0), value: Uint8Array.of(i) }]);
+    // The earlier release always stops as if the disk had room.
+    if (database === raw) raw.spareBytes = Number.POSITIVE_INFINITY;
+    await store.close();
+  }
+  assert.deepEqual(new ParityDatabase(raw).get(table, keyOf(0)), Uint8Array.of(1));
+});
+
+test('a damaged value is read and repaired without a scan of its table', async (t) => {
+  const raw = new MemoryKeyValue();
+  const { database, model, write } = await filled(raw, 100);
+  raw.overwrite(table, keyOf(50), [keyOf(50), new Uint8Array(30)]);
+  const scan = t.mock.method(raw, 'scan');
+  for (let i = 0; i < 3; i++) database.get(table, keyOf(50));
+  await write([]);
+  assert.deepEqual(
+    scan.mock.calls.flatMap((call) => call.arguments),
+    ['parity'],
+  );
+  assert.deepEqual(dump(raw.scan(table)), dump(model.scan(table)));
+});
+
+test('only the first read of lost records scans their table', async (t) => {
+  const raw = new MemoryKeyValue();
+  const { database } = await filled(raw, 100);
+  for (const i of [1, 2]) raw.overwrite(table, keyOf(i), undefined);
+  const scan = t.mock.method(raw, 'scan');
+  for (let i = 0; i < 3; i++) assert.throws(() => database.get(table, keyOf(1)), { code: 'DATA_DAMAGED' });
+  assert.deepEqual(
+    scan.mock.calls.flatMap((call) => call.arguments),
+    ['parity', table],
+  );
 });

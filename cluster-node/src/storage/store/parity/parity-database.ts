@@ -1,10 +1,10 @@
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type DataDamage, damaged } from '../damage.ts';
+import { isDiskFull } from '../disk/disk-trouble.ts';
 import type { Change, Database, KeyRange, KeyValue, RawDatabase, Table } from '../key-value.ts';
 import { CheckedReader } from './checked-reader.ts';
 import { completeMark } from './stored-stripes.ts';
 import { type Stripe, stripeKey } from './stripe.ts';
-import { isSearchable, storedRecords } from './striped-records.ts';
+import { hasSoundKeys, isSearchable, storedRecords } from './striped-records.ts';
 import { buildStripes, updateStripes } from './write-stripes.ts';
 
 /** How the scrub and repairs reach the parity. */
@@ -92,7 +92,8 @@ export class ParityDatabase implements Database, ParityCheck {
 
   async reopen(): Promise<void> {
     await this.#database.reopen();
-    this.#reader.stripes.forget();
+    // After a loss, the journal tries this every second, and no write changes the stripes.
+    if (this.#loss === undefined) this.#reader.stripes.forget();
   }
 
   close(): Promise<void> {
@@ -139,18 +140,20 @@ export class ParityDatabase implements Database, ParityCheck {
       }
       this.#isRepairDue = this.#damaged.size > 0;
     } catch (error) {
-      if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;
+      if (!isDiskFull(error)) throw error;
       // Writes that free space must go on. The next check makes the repair due again.
       this.#isRepairDue = false;
     }
   }
 
   async #repairTable(table: Table): Promise<void> {
+    const stripes = [...this.#damaged.values()].filter((stripe) => stripe.table === table);
+    const areKeysSound = stripes.every((stripe) => hasSoundKeys(this.#database, stripe));
     // No deletion finds a key that is out of order, nor the outdated records that it has hidden from writes.
-    if (!isSearchable(this.#database, table)) {
+    if (!areKeysSound && !isSearchable(this.#database, table)) {
       await this.#database.rewrite(table, ([key, value]) => this.#reader.stripeAt(table, key)?.has(key, value) ?? true);
     }
-    for (const [name, { from, to }] of [...this.#damaged].filter(([, stripe]) => stripe.table === table)) {
+    for (const { name, from, to } of stripes) {
       const right = Array.from(this.#reader.range(table, { from, to }), ([key, value]) => ({ table, key, value }));
       const stored = storedRecords(this.#database, table, { from, to });
       await this.#database.write([...stored.map(([key]) => ({ table, key, value: undefined })), ...right]);

@@ -62,10 +62,17 @@ function recoverFrom(candidates: Iterable<KeyValue>, stripe: Stripe): KeyValue[]
   return records.sort(([a], [b]) => compareBytes(a, b));
 }
 
-/** Whether the keys of a table are in order, and a search finds each of them. Reads the whole table. */
-export function isSearchable(database: ScannedReader, table: Table): boolean {
+/** Whether the range of a stripe has just its keys, and a search finds each of them. Values may be damaged. */
+export function hasSoundKeys(database: ScannedReader, stripe: Stripe): boolean {
+  const records = recordsAt(database, stripe);
+  const hasItsKeys = records.length === stripe.count && records.every(([key]) => stripe.mayHave(key));
+  return hasItsKeys && isSearchable(database, stripe.table, records);
+}
+
+/** Whether the keys of a table are in order, and a search finds each of them. By default, it reads them all. */
+export function isSearchable(database: ScannedReader, table: Table, records = database.scan(table)): boolean {
   let previous: Uint8Array = new Uint8Array(0);
-  for (const [key] of database.scan(table)) {
+  for (const [key] of records) {
     if (compareBytes(previous, key) >= 0 || database.get(table, key) === undefined) return false;
     previous = key;
   }

@@ -1,6 +1,7 @@
 /** Computes stripes: those that a transaction changes, or all of a database. */
 import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { Batch } from '../batch.ts';
+import { isDiskFull } from '../disk/disk-trouble.ts';
 import type { Change, KeyValue, RawDatabase, Table } from '../key-value.ts';
 import { everything, firstKey, lastKey } from '../keys.ts';
 import type { CheckedReader } from './checked-reader.ts';
@@ -63,8 +64,22 @@ function changeStripe(reader: CheckedReader, first: Change, waiting: Change[], o
 
 /** Writes all stripes anew, for the records as they are stored. No other write may come in between. */
 export async function buildStripes(database: RawDatabase): Promise<void> {
+  await removeStripes(database);
+  try {
+    await addStripes(database);
+  } catch (error) {
+    // An incomplete set checks nothing, and would keep the last room of the disk.
+    if (isDiskFull(error)) await removeStripes(database);
+    throw error;
+  }
+}
+
+async function removeStripes(database: RawDatabase): Promise<void> {
   const [any] = database.scan('parity');
   if (any !== undefined) await database.rewrite('parity', () => false);
+}
+
+async function addStripes(database: RawDatabase): Promise<void> {
   const rest: Change[] = [];
   for (const table of stripedTables) {
     if (!isSearchable(database, table)) await database.rewrite(table, () => true);
