@@ -94,3 +94,16 @@ withCallers('voters copy from each other while a steady stream brings a backlog'
   await time.sleep(15_000);
   assert.ok(seen.pauseMs() < 4_000, `${seen.pauseMs()}`);
 });
+
+withCallers('a worker leaves an owner whose disk is too slow to store the next claim', {}, async (world) => {
+  const { edge, time, nodes } = world;
+  const [group] = topics;
+  await edge.call(service, 'defineGroup', { group, topics: ['mails'] });
+  const leased = edge.call(service, 'lease', { group, count: 1, waitMs: 20_000 });
+  await time.sleep(100);
+  nodes[2].disk.flushMs = 1_000_000;
+  const startedMs = time.nowMs;
+  await edge.callAt(service, 'node-1', 'publish', { messages: [{ topic: 'mails', body: 'x' }] });
+  assert.equal((await leased).jobs.length, 1);
+  assert.ok(time.nowMs - startedMs < 15_000);
+});

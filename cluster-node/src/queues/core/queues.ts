@@ -3,7 +3,7 @@ import type { Now } from '../../replication/core/ports.ts';
 import { Agenda } from './agenda.ts';
 import { AbandonedCalls } from './delivery/abandoned-calls.ts';
 import { Effects } from './effects.ts';
-import type { GroupRequest, QueueEffect, QueueEvent } from './events.ts';
+import type { GroupRequest, QueueEffect, QueueEvent, Refusal } from './events.ts';
 import type { GroupPorts, LeaseOptions } from './group-ports.ts';
 import type { GroupQueue } from './group-queue.ts';
 import type { GroupState } from './groups/group-state.ts';
@@ -308,14 +308,14 @@ export class Queues {
   }
 
   /**
-   * Refuses all waiting workers when this node is unfit, or may be cut off. They would otherwise wait here while
+   * Refuses the waiting workers when this node is unfit, replaced or cut off. They would otherwise wait here while
    * another node delivers.
    */
-  #endWaits(now: Now): void {
-    for (const queue of this.#loadedQueues()) {
+  #endWaits(now: Now, queues = this.#loadedQueues(), why: Refusal = 'no-owner'): void {
+    for (const queue of queues) {
       for (const ticket of queue.tickets) {
         queue.cancel(ticket, now);
-        this.#effects.refuse(ticket, 'no-owner');
+        this.#effects.refuse(ticket, why);
       }
       this.#agenda.touch(queue);
     }
@@ -388,6 +388,8 @@ export class Queues {
     }
     for (const [slot, owned] of this.#slots) {
       if (this.#ownership.mayDeliver(slot, now.monotonicMs)) owned.completeTakeover(now);
+      else if (this.#ownership.isReplaced(slot, now.monotonicMs))
+        this.#endWaits(now, owned.queues.values(), 'no-quorum');
     }
   }
 

@@ -164,6 +164,11 @@ export class Ownership {
     return isStarted && nowMs < tenure.rightUntilMs;
   }
 
+  /** Whether another node has probably taken a slot over. Its claim may take long to reach this node's disk. */
+  isReplaced(slot: number, nowMs: number): boolean {
+    return !this.#owners.includes(this.#options.name) && !this.mayConfirm(slot, nowMs);
+  }
+
   /** Since when this node has lacked votes or entries that its slots need. It is in the future if it lacks none. */
   get stalledSinceMs(): number {
     const sinceMs = ({ state, waitingSinceMs, rightUntilMs }: Tenure): number =>
