@@ -20,6 +20,7 @@ import {
   segmentFirstSeq,
   segmentHeadSize,
 } from '../../log/segment.ts';
+import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';
 import { damaged, leafMismatch, readStored, unlessDamaged } from './damage.ts';
@@ -66,13 +67,14 @@ export function datedSegmentAt(reader: KeyValueReader, origin: string, seq: numb
   return segment && withCheckedClock(segment);
 }
 
-/** Throws `DataDamage` if the first entry that is left contradicts the clock value in the segment's head. */
+/** Throws `DataDamage` unless an entry confirms the clock value in the segment's head, or else its signature does. */
 export function withCheckedClock(segment: Segment): Segment {
   const { origin, firstSeq, records } = segment;
   const at = records.findIndex(({ kind }) => kind !== 'erased');
   const entry = unlessDamaged(() => entryIn(segment, firstSeq + at));
-  if (entry === undefined || entry.hlc === segmentFirstHlc(segment) + BigInt(at)) return segment;
-  throw damaged(`Segment ${origin}/${firstSeq}: its head and its entries differ in time.`, { origin, seq: firstSeq });
+  const isConfirmed = entry?.hlc === segmentFirstHlc(segment) + BigInt(at);
+  if (isConfirmed || nodeHeadVerifier.verify(segment.head)) return segment;
+  throw damaged(`Segment ${origin}/${firstSeq}: the time in its head is not signed.`, { origin, seq: firstSeq });
 }
 
 /** The gap that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */

@@ -5,6 +5,8 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
+import { Slice } from '../../../storage/lifecycle/retention/slice.ts';
+import { noWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
 import { SegmentCache } from '../../../storage/views/reading/segment-cache.ts';
 import type { MessagePosition } from '../../core/message.ts';
 import { MessagePositions } from './message-positions.ts';
@@ -140,8 +142,12 @@ describe('the messages of a group', () => {
   it('are all found, whichever byte of a segment or of its key is damaged', async () => {
     const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('f');
-    const seqs = [0, 1, 2, 3, 4];
-    await log.commit(seqs.map(() => origin.segment([jobs])));
+    const seqs = [0, 1, 3, 4, 5];
+    const segments = Array.from({ length: 6 }, () => origin.segment([jobs]));
+    await log.commit(segments);
+    await log.maintain((batch, indexes) =>
+      new Slice(batch, indexes, nodeTreeHash, noWork, 0).erase(segments[2].segment, [2]),
+    );
     const flips = (bytes) => Array.from(bytes, (byte, at) => bytes.with(at, byte ^ 4));
     for (const [key, value] of disk.scan('segments')) {
       const records = [...flips(key).map((one) => [one, value]), ...flips(value).map((one) => [key, one])];

@@ -4,7 +4,7 @@ import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { readHeads } from '../../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import { postingKey, seqOfKey, seqsFrom } from '../../../storage/store/keys.ts';
-import { datedSegmentAt, decodeStoredSegment, withCheckedClock } from '../../../storage/store/stored-log.ts';
+import { datedSegmentAt, decodeStoredSegment, segmentAt, withCheckedClock } from '../../../storage/store/stored-log.ts';
 import {
   compareMessages,
   type PostedMessage,
@@ -118,10 +118,18 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
  * only if a later, readable one comes before that value too.
  */
 export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
+  // A check can cost a signature. If the two segments around the result are sound, the others make no difference.
+  const count = searchByClock((seq) => readableFrom(reader, origin, seq, (segment) => segment), size, hlc);
+  const around = [count - 1, count].filter((seq) => seq >= 0 && seq < size);
+  if (around.every((seq) => unlessDamaged(() => datedSegmentAt(reader, origin, seq)) !== undefined)) return count;
+  return searchByClock((seq) => readableFrom(reader, origin, seq, withCheckedClock), size, hlc);
+}
+
+function searchByClock(segmentFrom: (seq: number) => Segment | undefined, size: number, hlc: bigint): number {
   let [low, high] = [0, size];
   while (low < high) {
     const seq = Math.floor((low + high) / 2);
-    const segment = readableFrom(reader, origin, seq);
+    const segment = segmentFrom(seq);
     if (segment === undefined || segmentFirstHlc(segment) >= hlc) high = Math.min(seq, segment?.firstSeq ?? seq);
     else if (segment.head.hlc < hlc) low = segment.head.size;
     else return Math.min(size, segment.firstSeq + Number(hlc - segmentFirstHlc(segment)));
@@ -130,11 +138,17 @@ export function entriesBefore(reader: KeyValueReader, origin: string, size: numb
 }
 
 /** Returns the segment with entry `seq` or, if that is damaged, the next one that can be read. */
-function readableFrom(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
-  const own = unlessDamaged(() => datedSegmentAt(reader, origin, seq));
+function readableFrom(
+  reader: KeyValueReader,
+  origin: string,
+  seq: number,
+  checked: (segment: Segment) => Segment,
+): Segment | undefined {
+  const stored = unlessDamaged(() => segmentAt(reader, origin, seq));
+  const own = stored && unlessDamaged(() => checked(stored));
   if (own !== undefined) return own;
   for (const [key, bytes] of reader.range('segments', seqsFrom(origin, seq))) {
-    const next = unlessDamaged(() => withCheckedClock(decodeStoredSegment(origin, seqOfKey(key), bytes)));
+    const next = unlessDamaged(() => checked(decodeStoredSegment(origin, seqOfKey(key), bytes)));
     if (next !== undefined) return next;
   }
   return undefined;
