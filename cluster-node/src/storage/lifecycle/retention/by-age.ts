@@ -3,7 +3,7 @@ import type { LocalEntry } from '../../../log/archived-record.ts';
 import type { Segment } from '../../../log/segment.ts';
 import { readHeads } from '../../store/head-record.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../store/keys.ts';
-import { decodeStoredSegment, entriesLeftIn } from '../../store/stored-log.ts';
+import { decodeStoredSegment, entriesLeftIn, withCheckedClock } from '../../store/stored-log.ts';
 import {
   forgetPostponed,
   type Postponed,
@@ -128,6 +128,8 @@ function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): Unfinishe
     needed.push(...jobs);
     if (jobs.length === 0) due.push(entry.seq);
   }
+  // A damaged time in its head must not turn jobs into dead letters. Erasing notices it by the postings.
+  if (needed.length > 0) withCheckedClock(segment);
   if (due.length > 0) slice.eraseOrThrow(segment, due);
   return needed;
 }
