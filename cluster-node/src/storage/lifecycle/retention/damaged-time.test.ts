@@ -5,6 +5,7 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { eraseByAge, erasePostponed } from './by-age.ts';
+import { resumeProgress } from './progress.ts';
 import { RetentionRules } from './rules.ts';
 import { Slice } from './slice.ts';
 
@@ -18,6 +19,7 @@ test('a young job does not expire, whichever byte of its segment is damaged', as
     const [[key, value]] = disk.scan('segments');
     disk.overwrite('segments', key, [key, value.with(at, 0)]);
     await log.maintain((batch, indexes) => {
+      resumeProgress(batch, expiry.rules.digest(), expiry.nowMs);
       const slice = new Slice(batch, indexes, nodeTreeHash, { isNeeded: () => true });
       eraseByAge(slice, expiry);
       erasePostponed(slice, expiry, undefined);
