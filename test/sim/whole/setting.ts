@@ -29,7 +29,7 @@ export interface Setting {
 export function drawSetting(random: Random): Setting {
   const isOn = (): boolean => random.float() < 0.5;
   return {
-    nodes: [1, 2, 3, 3, 3, 3, 3, 5][random.below(8)] ?? 3,
+    nodes: [1, 2, 2, 3, 3, 3, 3, 5][random.below(8)] ?? 3,
     hasRetention: isOn(),
     prunes: isOn(),
     hasArchive: isOn(),

@@ -15,8 +15,8 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
   const occur = async (kind: Fault): Promise<void> => {
     const isForAny = kind.isForSuspect !== true || (kind.isForSoleVoter === true && world.nodes.length === 2);
     const node = isForAny ? world.pick(world.nodes) : world.suspect;
-    const last = async (what: string, isReported = kind.isReported): Promise<void> => {
-      const ms = drawDurationMs(world);
+    const last = async (what: string, isReported = kind.isReported, leastMs = 0): Promise<void> => {
+      const ms = Math.max(leastMs, drawDurationMs(world));
       story.note('fault', what);
       await time.sleep(ms);
       // Only the plan of hosts, which is not simulated, names a node that is forgotten and is no voter.

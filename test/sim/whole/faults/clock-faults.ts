@@ -5,6 +5,7 @@ import { clocksOf } from '../machine/host-clocks.ts';
 import type { Disturbance } from '../machine/links.ts';
 import { cutOff } from './disturb.ts';
 import type { Fault, Occurrence } from './fault.ts';
+import { lastingAtLeast } from './waiting.ts';
 
 /** Every node notices a difference of more milliseconds: 30 s, and what rounded times hide. */
 const noticedMs = 32_000;
@@ -34,7 +35,8 @@ export const pausedHost: Fault = { ...clockFault(pause), alwaysWith: 'seats', we
 
 async function pause(occurrence: Occurrence): Promise<void> {
   const { world, node } = occurrence;
-  const pausedMs = await standStill(occurrence, `${node.name} is paused with its clocks`);
+  const lasting = lastingAtLeast(world.pick([0, 1.25 * noticedMs]), occurrence);
+  const pausedMs = await standStill(lasting, `${node.name} is paused with its clocks`);
   clocksOf(node, world.time).setRate(1);
   const unnoticed = world.excuses.begin(pausedMs > noticedMs ? 'unnoticed clock' : 'inexact clock');
   world.time.after(hearingMs, () => unnoticed[Symbol.dispose]());

@@ -10,7 +10,7 @@ export interface Occurrence {
   /** Whether no other fault can overlap it. */
   readonly isAlone: boolean;
   /** Tells the story what has begun, and resolves when it should end. `isReported` overrides that of its kind. */
-  last(what: string, isReported?: boolean): Promise<void>;
+  last(what: string, isReported?: boolean, leastMs?: number): Promise<void>;
 }
 
 export interface Fault {

@@ -2,6 +2,7 @@ import { narrowLinkOf } from '../machine/narrow-link.ts';
 import { service } from '../world.ts';
 import { cutOff, disturb } from './disturb.ts';
 import type { Fault, Occurrence } from './fault.ts';
+import { lastingAtLeast } from './waiting.ts';
 
 const uploadBytes = 50_000;
 
@@ -43,10 +44,7 @@ export const smallPackets: Fault = {
 function goDown(occurrence: Occurrence): Promise<void> {
   const { world, node } = occurrence;
   const leastMs = 3 * (world.setting.forgetAfterMs ?? 0);
-  const last = async (what: string): Promise<void> => {
-    await Promise.all([occurrence.last(what), world.time.sleep(leastMs)]);
-  };
-  return cutOff({ ...occurrence, last }, `the link of ${node.name} is down`);
+  return cutOff(lastingAtLeast(leastMs, occurrence), `the link of ${node.name} is down`);
 }
 
 async function upload({ world }: Occurrence, node: string, bytes: number): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import type { World } from '../world.ts';
+import type { Occurrence } from './fault.ts';
 
 /** Resolves with false if the condition is not met within a minute. */
 export async function becomes({ time }: World, isMet: () => boolean): Promise<boolean> {
@@ -13,4 +14,9 @@ export function haveCopied(nodes: readonly NodeHost[], sizes: Vector | undefined
   const hasAll = ({ running }: NodeHost): boolean =>
     sizes?.entries().every(([origin, size]) => (running?.node.head(origin)?.size ?? 0) >= size) === true;
   return nodes.every(hasAll);
+}
+
+/** Returns an occurrence that outlasts a limit which the usual durations seldom reach. */
+export function lastingAtLeast(ms: number, occurrence: Occurrence): Occurrence {
+  return { ...occurrence, last: (what, isReported) => occurrence.last(what, isReported, ms) };
 }
