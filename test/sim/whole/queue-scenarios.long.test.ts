@@ -429,3 +429,43 @@ scenario('a node whose clock is ahead while it is cut off keeps an erased key sp
   const late = await startBff(nodes[2], ['node-3'], world).callAt(service, 'node-3', 'publish', { messages });
   assert.equal(late.results[0].duplicate, true);
 });
+
+scenario(
+  'a node that gives up its branch of a fork gets back the message that this branch had replaced',
+  { voters: [], hasRetention: true },
+  async (steps, world) => {
+    const { nodes, operator } = world;
+    const [adopter, writer, keeper] = nodes;
+    const write = ({ name }, key, body) => {
+      const request = { messages: [{ topic: 'state/a', key, body }] };
+      return steps.until('it writes', () => operator.callAt(service, name, 'publish', request));
+    };
+    const untilStored = (bodies) =>
+      steps.until(`it has ${bodies}`, async () => {
+        const messages = await readAll(world, adopter.name, 'readPage', 'state/a');
+        return messages.map(({ body }) => body).join() === bodies;
+      });
+    await write(keeper, 'ada', 'common');
+    await steps.untilCopied(keeper, writer);
+    await write(writer, 'eve', 'before');
+    await steps.untilCopied(writer, adopter, keeper);
+    await Promise.all([adopter.stop(), writer.stop()]);
+    const snapshot = Object.assign(writer.disk.copy(), { identity: writer.disk.identity });
+    await steps.start(writer);
+    await write(writer, 'bob', 'adopted');
+    await steps.untilCopied(writer, keeper);
+    await Promise.all([keeper.stop(), writer.stop()]);
+
+    writer.disk = snapshot;
+    await steps.start(writer, adopter);
+    await write(writer, 'ada', 'rejected');
+    await untilStored('before,rejected');
+    await writer.stop();
+    await steps.start(keeper);
+    await steps.until('it has adopted the other branch', async () => {
+      const { origins } = await operator.callAt(service, adopter.name, 'repair', { adopt: keeper.name, dryRun: false });
+      return origins.some(({ state }) => state === 'adopted');
+    });
+    await untilStored('common,before,adopted');
+  },
+);

@@ -10,7 +10,7 @@ test('real nodes keep the promises of the manual, and one seed gives one trace',
   assert.equal(outcomes.at(-1).trace, outcomes[1].trace);
 });
 
-test('a node that gives up its branch of a fork gets back the messages that this branch had replaced', async () => {
+test('forks lose nothing else where retention replaces messages', async () => {
   const seed = 477;
   const given = { hasRetention: true, callers: ['messages'], faults: ['fork'] };
   const [{ failure }] = await sweepSeeds({ seeds: [seed], given, jobs: 1 });
