@@ -188,6 +188,7 @@ export class MessagePositions implements MessageReader {
     for (const { origin, seq } of positions) advance(origin, seq + 1);
     // Otherwise the next read would start at the oldest unread entry of a log without messages of the group.
     for (const { head } of readHeads(this.#reader)) {
+      if ((reached.get(head.origin) ?? 0) >= head.size) continue;
       advance(head.origin, entriesBefore(this.#reader, head.origin, head.size, hlc));
     }
     return reached;
