@@ -94,7 +94,7 @@ export interface ScannedReader extends KeyValueReader {
 /** A database that returns whatever its file has. */
 export interface RawDatabase extends Database, ScannedReader {
   /**
-   * Writes a table anew in one transaction, with the records of `scan` that `keeps` accepts. No write may be under way.
+   * Rewrites a table in one transaction, with the records of `scan` that `keeps` accepts. No write may be under way.
    * Rejects with `DISK_FULL` if there is no room for a second copy of them.
    */
   rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void>;

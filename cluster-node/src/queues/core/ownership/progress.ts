@@ -5,7 +5,7 @@
 const lateMs = 1_000;
 /** A voter hands over once all its waits have been late for this long, in milliseconds. A takeover takes as long. */
 const patienceMs = 3_000;
-/** It does so only if another voter is this many times as fast. Where all are slow, moving slots helps nobody. */
+/** It does so only if another voter is this many times as fast. Where all are slow, moving slots does not help. */
 const fasterBy = 4;
 /** A wait says something about a voter for this many milliseconds after its end. */
 const recentMs = 3_000;

@@ -42,7 +42,7 @@ export class CheckedReader implements KeyValueReader {
     return this.#hasStripes;
   }
 
-  /** Call this when all stripes have been written anew. */
+  /** Call this when all stripes have been rewritten. */
   trustStripes(): void {
     this.stripes.forget();
     this.#hasStripes = true;

@@ -62,7 +62,7 @@ function changeStripe(reader: CheckedReader, first: Change, waiting: Change[], o
   return changed;
 }
 
-/** Writes all stripes anew, for the records as they are stored. No other write may come in between. */
+/** Rewrites all stripes, for the records as they are stored. No other write may come in between. */
 export async function buildStripes(database: RawDatabase): Promise<void> {
   await removeStripes(database);
   try {
@@ -86,7 +86,7 @@ async function addStripes(database: RawDatabase): Promise<void> {
     for (let from: Uint8Array | undefined = firstKey; from !== undefined; ) {
       const records = storedRecords(database, table, { from, to: lastKey }).take(builtRecords).toArray();
       const stripes = cut(table, from, lastKey, records);
-      // If the table goes on, the last stripe is incomplete, and the next step begins with it.
+      // If the table has more, the last stripe is incomplete, and the next step begins with it.
       from = records.length === builtRecords ? stripes.pop()?.from : undefined;
       const changes = stripes.map((stripe) => stripe.encode());
       if (from === undefined) rest.push(...changes);
