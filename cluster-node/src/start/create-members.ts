@@ -55,7 +55,7 @@ export function createMembers(
 
 /**
  * A datagram can prove that this node's clock is wrong. An entry or a signed request shows only that some clock is, so
- * the node asks the members, and goes on meanwhile.
+ * the node asks the members, and continues meanwhile.
  */
 function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwork, node: ClusterNode): void {
   const { driver, fitness, replica } = node;

@@ -5,7 +5,7 @@
  * "pruning confirmed settings"   →  digest 32
  * ```
  *
- * With this note, a node that restarts with the same settings goes on erasing although members are down.
+ * With this note, a node that restarts with the same settings keeps erasing although members are down.
  */
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../store/batch.ts';
