@@ -1,7 +1,7 @@
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { Counter, type Registry } from '@prometheus-io/client';
 import type { OperationTypeNode } from 'graphql';
-import { Counter, type Registry } from 'prom-client';
 
 /** The metrics of this service. */
 export class WebMetrics {

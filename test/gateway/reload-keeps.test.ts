@@ -12,7 +12,7 @@ import { gateway as schema } from '@grapevine/shared/config/gateway/gateway-sche
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { Histogram, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
-import { Histogram, type Registry } from 'prom-client';
 import type { Middleware } from './bff-server.ts';
 import { RequestLog } from './request-log.ts';
 

@@ -1,5 +1,5 @@
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import { Counter, type Registry } from 'prom-client';
+import { Counter, type Registry } from '@prometheus-io/client';
 
 export interface PresenceMetrics {
   readonly signals: Counter<'outcome'>;

@@ -6,7 +6,7 @@ import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 import type { Caller } from '../cluster-client/caller.ts';
 import { Reader } from '../cluster-client/streams/reader.ts';

@@ -6,7 +6,7 @@ import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principal
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { Feeds } from '../cluster-client/feeds/feeds.ts';
 import { ModelCluster } from '../cluster-client/feeds/model-cluster.fixture.ts';
 import { afterUnknownOutcome } from '../cluster-client/nodes/responses.ts';

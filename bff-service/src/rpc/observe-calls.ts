@@ -2,8 +2,8 @@ import { Code } from '@connectrpc/connect';
 import { RequestLog } from '@grapevine/bff-core/http/request-log.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { Histogram, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
-import { Histogram, type Registry } from 'prom-client';
 import type { RpcHandlerOptions } from './rpc-handler.ts';
 
 /** Seconds, from responses out of memory to the longest timeout of a publish; streams take any time. */

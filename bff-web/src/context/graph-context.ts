@@ -1,7 +1,7 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import type { Transport } from '@grapevine/bff-core/graphql/transport.ts';
 import type { Presence } from '@grapevine/bff-core/presence/presence.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { FigureRing } from '../metric-history/figures.ts';
 import type { GatewayMetrics } from '../metric-history/gateway-metrics.ts';
 import type { ProcessReport } from '../metric-history/planned-processes.ts';

@@ -1,14 +1,14 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { Histogram, type Registry } from '@prometheus-io/client';
 import type { Request, RequestHandler } from 'express';
-import { Histogram, type Registry } from 'prom-client';
 import type { Streams } from './streams/stream-handlers.ts';
 
 /**
  * Creates the histogram of requests by method, route and status. Routes are patterns, so callers cannot create new
  * series.
  */
-export function createRequestSeconds(registry: Registry): Histogram {
+export function createRequestSeconds(registry: Registry): Histogram<'method' | 'route' | 'status'> {
   return new Histogram({
     name: 'grapevine_http_request_duration_seconds',
     help: 'Time from the request to the end of its response.',
@@ -20,7 +20,7 @@ export function createRequestSeconds(registry: Registry): Histogram {
 }
 
 /** Measures every request. */
-export function timeRequests(seconds: Histogram, clock: Clock): RequestHandler {
+export function timeRequests(seconds: Histogram<'method' | 'route' | 'status'>, clock: Clock): RequestHandler {
   return (request, response, next) => {
     const startedMs = clock.monotonicMs();
     response.on('finish', () => {

@@ -3,7 +3,7 @@ import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Histogram } from 'prom-client';
+import type { Histogram } from '@prometheus-io/client';
 import type { Failures } from './failures.ts';
 
 export interface RequestBatchOptions {
@@ -12,7 +12,7 @@ export interface RequestBatchOptions {
   readonly failures: Failures;
   readonly clock: Clock;
   /** Each request of a batch counts as one by itself. */
-  readonly requestSeconds: Histogram;
+  readonly requestSeconds: Histogram<'method' | 'route' | 'status'>;
 }
 
 /** A request in a batch. */

@@ -1,5 +1,5 @@
 import { exposeCounter, samplesBy, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { MessageCounts } from '../replication/transport/sealed-transport.ts';
 import type { UdpCounts } from '../replication/transport/udp-transport.ts';
 import type { ClusterNode } from './cluster-node.ts';

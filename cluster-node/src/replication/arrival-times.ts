@@ -1,6 +1,6 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { Histogram, type Registry } from 'prom-client';
+import { Histogram, type Registry } from '@prometheus-io/client';
 import type { CheckedSegment } from '../storage/store/log-store.ts';
 
 /** Seconds, from the time on a loopback network to that of a node that was cut off. */

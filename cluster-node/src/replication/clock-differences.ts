@@ -1,9 +1,9 @@
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import type { Registry } from '@prometheus-io/client';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import type { Registry } from 'prom-client';
 import type { CheckedSegment } from '../storage/store/log-store.ts';
 import type { Replica } from './core/replica.ts';
 

@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { onlyWhile } from '../background/only-while.ts';
 import type { Task } from '../background/scheduler.ts';
 import { Retention } from '../storage/lifecycle/retention/retention.ts';

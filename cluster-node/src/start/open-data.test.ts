@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
 import { machinePorts } from './machine-ports.ts';
 import { openData } from './open-data.ts';

@@ -1,8 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { Counter, Histogram, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
-import { Counter, Histogram, type Registry } from 'prom-client';
 import type { StoreObserver } from './store/store-observer.ts';
 
 /** Seconds, from the fastest disks to one that hangs. */
@@ -28,7 +28,7 @@ export class StoreHealth implements StoreObserver {
   readonly #writes: Histogram;
   readonly #bytes: Counter;
   readonly #transfers: Histogram;
-  readonly #failures: Counter;
+  readonly #failures: Counter<'code'>;
 
   constructor(registry: Registry, logger: Logger, clock: Clock, stallMs = defaultStallMs) {
     this.#clock = clock;

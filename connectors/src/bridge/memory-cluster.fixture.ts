@@ -4,7 +4,7 @@ import { deliveryProblem } from '@grapevine/shared/contracts/queues/queue-header
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { type IncomingPorts, IncomingRoute } from './incoming/incoming-route.ts';
 import { RouteMetrics } from './route-metrics.ts';
 

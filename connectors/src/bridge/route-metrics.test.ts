@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { RouteMetrics } from './route-metrics.ts';
 
 test('a route no longer fails when its failing topic has ended, and has no series after its own end', async () => {

@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, type Registry } from '@prometheus-io/client';
 import type { WebhookOutcome } from './receiver.ts';
 
 /** From a fast receiver in the same network to the longest timeout, in seconds. */

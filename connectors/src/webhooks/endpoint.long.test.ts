@@ -14,7 +14,7 @@ import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { Webhook } from 'standardwebhooks';
 import { DeliveryMetrics } from './delivery-metrics.ts';
 import { Endpoint } from './endpoint.ts';

@@ -3,7 +3,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { serveHealth } from '@grapevine/shared/run-service/health.ts';
 import { serveMetrics } from '@grapevine/shared/telemetry/metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 
 export interface OperationsSources {
   readonly registry: Registry;

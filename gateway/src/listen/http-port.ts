@@ -3,7 +3,7 @@ import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { AddressLimit } from '../limit/address-limit.ts';
 import { closedConnectionWarnings } from '../limit/closed-connections.ts';
 import { limitConnections } from '../limit/connection-limit.ts';

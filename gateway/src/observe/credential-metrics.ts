@@ -1,5 +1,5 @@
 import { exposeGauge, type Sample, samplesBy } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { StaleSources } from '../identify/open-credentials.ts';
 import type { ClusterRevocations } from '../identify/revocations/cluster-revocations.ts';
 import { followStates } from '../identify/revocations/followed-revocations.ts';

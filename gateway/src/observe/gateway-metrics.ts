@@ -5,7 +5,7 @@ import {
   samplesBy,
   scrapedMetrics,
 } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import { Counter, Histogram, type Registry } from 'prom-client';
+import { Counter, Histogram, type Registry } from '@prometheus-io/client';
 import type { CacheStatus } from '../cache/response-cache.ts';
 import type { LoadStatus } from '../limit/load-limits.ts';
 import type { CountedIn } from '../limit/point-store.ts';

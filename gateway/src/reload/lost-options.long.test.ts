@@ -7,7 +7,7 @@ import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { ConfigReload } from './config-reload.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-lost-options-'));

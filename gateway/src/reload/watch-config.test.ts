@@ -7,7 +7,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { ConfigReload } from './config-reload.ts';
 import { watchConfig } from './watch-config.ts';
 

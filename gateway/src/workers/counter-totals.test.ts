@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AggregatorRegistry, Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, Registry } from '@prometheus-io/client';
 import { CounterTotals } from './counter-totals.ts';
 
 /** The metrics of one worker. */
@@ -17,7 +17,7 @@ class FakeWorker {
 }
 
 async function printed(totals: CounterTotals<FakeWorker>): Promise<string[]> {
-  const text = await AggregatorRegistry.aggregate([totals.report()]).metrics();
+  const text = await Registry.aggregate([totals.report()]).metrics();
   return text.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
 }
 

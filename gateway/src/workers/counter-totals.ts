@@ -1,6 +1,6 @@
 import type { MetricsAsJson } from './report.ts';
 
-/** One series, as prom-client prints it. */
+/** One series, as the Prometheus client prints it. */
 interface Series {
   readonly labels: object;
   /** For a histogram: which of its parts. */

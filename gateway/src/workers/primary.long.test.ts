@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { openMemoryPoints } from '../limit/point-store.ts';
 import { Workers } from './primary.ts';
 

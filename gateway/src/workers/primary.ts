@@ -7,8 +7,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { relayLog } from '@grapevine/shared/process/logging.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
-import { AggregatorRegistry, type Registry } from 'prom-client';
 import { z } from 'zod';
 import type { GatewayStatus } from '../admin/admin.ts';
 import type { Purge } from '../cache/purge.ts';
@@ -103,7 +103,7 @@ export class Workers {
       this.#count(worker, metrics);
       present.push(metrics.filter((metric) => !isCumulative(metric)));
     }
-    const all = await AggregatorRegistry.aggregate([...present, this.#counters.report()]).metrics();
+    const all = await Registry.aggregate([...present, this.#counters.report()]).metrics();
     return `${all}\n${await this.#options.metrics.metrics()}`;
   }
 

@@ -1,5 +1,5 @@
 import { rateId } from '@grapevine/shared/contracts/edge/rate.ts';
-import type { MetricObjectWithValues, MetricValue } from 'prom-client';
+import type { MetricObjectWithValues, MetricValue } from '@prometheus-io/client';
 import type { GatewayStatus } from '../admin/admin.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';

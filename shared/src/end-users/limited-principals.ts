@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { Clock } from '../ports/clock.ts';
 import { exposeGauge } from '../telemetry/scraped-metrics.ts';
 

@@ -1,4 +1,4 @@
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { exposeCounter, samplesBy } from '../telemetry/scraped-metrics.ts';
 import type { IdentityVerifier } from './identity.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import { identityHeader } from '../contracts/headers.ts';
 import type { IdentityVerifier } from '../identity/identity.ts';
 import { verifyGateway } from '../identity/verify-gateway.ts';

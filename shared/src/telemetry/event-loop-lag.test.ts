@@ -32,13 +32,20 @@ test('measuring does not wake up an idle process', (t) => {
   createMetrics('test', 'idle');
   t.mock.restoreAll();
   syncBuiltinESMExports();
-  assert.equal(interval.mock.callCount(), 0);
-  assert.equal(monitor.mock.callCount(), 2, 'one monitor of prom-client, and ours');
+  for (const call of interval.mock.calls) {
+    const [, everyMs] = call.arguments;
+    assert.equal(everyMs, 2 ** 31 - 1, 'only a timer with the longest possible interval may exist');
+  }
+  assert.equal(monitor.mock.callCount(), 2, 'one monitor of the Prometheus client, and ours');
   for (const call of monitor.mock.calls) {
     // Unless it samples in each iteration, a monitor has a timer that runs every `resolution` milliseconds.
     const { samplePerIteration = false, resolution = 10 } = call.arguments[0] ?? {};
     assert.ok(samplePerIteration || resolution > 3_600_000, `a timer runs every ${resolution} ms`);
   }
+});
+
+test('metrics that need a timer are absent instead of empty', async () => {
+  assert.doesNotMatch(await createMetrics('test', 'absent').metrics(), /nodejs_eventloop_utilization/);
 });
 
 test('a scrape right after another one has plausible values', async () => {

@@ -1,6 +1,6 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { Gauge, type Registry } from 'prom-client';
+import { Gauge, type Registry } from '@prometheus-io/client';
 import { exposeGauge } from './scraped-metrics.ts';
 
 interface Statistic {
@@ -31,17 +31,24 @@ function percentileStatistic(percentile: number): Statistic {
   };
 }
 
-/**
- * For `collectDefaultMetrics`: its own measurement of the event loop wakes up an idle process 100 times per second.
- * This makes it sleep.
- */
-export const withoutLagTimer = { eventLoopMonitoringPrecision: 2 ** 31 - 1 };
+const longestTimerMs = 2 ** 31 - 1;
 
 /**
- * Replaces prom-client's metrics of the event loop by metrics with the same names, measured whenever the event loop
- * runs anyway.
+ * Options for `collectDefaultMetrics`. Its two measurements of the event loop would wake up an idle process 110 times
+ * per second, so these put their timers to sleep.
+ */
+export const withoutLoopTimers = {
+  eventLoopMonitoringPrecision: longestTimerMs,
+  eventLoopUtilizationTimeout: longestTimerMs,
+};
+
+/**
+ * Replaces the default metrics of the event loop's lag by metrics with the same names, measured whenever the event loop
+ * runs anyway. Removes those of its utilization, which stay empty without their timer.
  */
 export function exposeEventLoopLag(registry: Registry): void {
+  registry.removeSingleMetric('nodejs_eventloop_utilization_summary');
+  registry.removeSingleMetric('nodejs_eventloop_utilization_histogram');
   const delays = monitorEventLoopDelay({ samplePerIteration: true });
   delays.enable();
   for (const [statistic, { help, aggregator, of }] of Object.entries(statistics)) {

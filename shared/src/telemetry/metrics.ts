@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { collectDefaultMetrics, Gauge, Registry } from '@prometheus-io/client';
 import { release } from '../process/release.ts';
-import { exposeEventLoopLag, withoutLagTimer } from './event-loop-lag.ts';
+import { exposeEventLoopLag, withoutLoopTimers } from './event-loop-lag.ts';
 
 /** Their observers cannot be stopped, so a service that starts again in this process reuses them. */
 const processMetrics = new Map<string, Registry>();
@@ -9,7 +9,7 @@ const processMetrics = new Map<string, Registry>();
 function processMetricsOf(owner: string): Registry {
   return processMetrics.getOrInsertComputed(owner, () => {
     const registry = new Registry();
-    collectDefaultMetrics({ register: registry, ...withoutLagTimer });
+    collectDefaultMetrics({ register: registry, ...withoutLoopTimers });
     exposeEventLoopLag(registry);
     return registry;
   });

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { RedisSource } from '../../../connectors/src/bridge/redis/redis-source.ts';
 import { RouteMetrics } from '../../../connectors/src/bridge/route-metrics.ts';
 import { startRoute } from '../../../connectors/src/bridge/start-route.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { RouteMetrics } from '../../../connectors/src/bridge/route-metrics.ts';
 import { startRoute } from '../../../connectors/src/bridge/start-route.ts';
 import { recordingLog } from '../../fixtures/recording-log.ts';

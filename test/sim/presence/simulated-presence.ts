@@ -11,7 +11,7 @@ import { type RelayEvent, type RelayUpdate, renewMs } from '@grapevine/shared/co
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Clock, ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 
 const stepMs = 50;
 

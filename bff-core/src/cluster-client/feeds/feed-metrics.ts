@@ -1,5 +1,5 @@
 import { exposeCounter, exposeGauge, samplesBy } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { Feeds } from './feeds.ts';
 
 export function exposeFeeds(registry: Registry, feeds: Feeds): void {

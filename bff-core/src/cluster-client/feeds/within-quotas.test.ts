@@ -5,7 +5,7 @@ import { endUsersSchema } from '@grapevine/shared/config/end-users-schema.ts';
 import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { Quotas } from '../../quotas/quotas.ts';
 import { Feeds } from './feeds.ts';
 import { ModelCluster } from './model-cluster.fixture.ts';

@@ -1,4 +1,4 @@
-import { Histogram, type Registry } from 'prom-client';
+import { Histogram, type Registry } from '@prometheus-io/client';
 import type { CallObserver } from './cluster-calls.ts';
 
 /** Seconds, from responses out of memory to the longest timeout of a publish. */

@@ -1,5 +1,5 @@
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { BacklogFigures, Backlogs } from './backlog/backlog-figures.ts';
 import type { DepthLimits } from './backlog/depth-limits.ts';
 import type { QueueDriver } from './queue-driver.ts';

@@ -1,5 +1,5 @@
 import { exposeGauge, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { ArchiveReader } from './archive-reader.ts';
 import type { Archiver } from './archiving/archiver.ts';
 import type { BrokenObjects } from './broken-objects.ts';

@@ -6,7 +6,7 @@ import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { MemoryCluster } from '../memory-cluster.fixture.ts';
 import { RouteMetrics } from '../route-metrics.ts';
 import { jobOf } from './job.fixture.ts';

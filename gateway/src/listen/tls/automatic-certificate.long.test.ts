@@ -9,7 +9,7 @@ import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { startPebble } from '@grapevine/test/fixtures/servers/pebble.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { openHttpPort } from '../http-port.ts';
 import { AutomaticCertificate, certificateFileOf } from './automatic-certificate.ts';
 

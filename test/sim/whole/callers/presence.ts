@@ -1,6 +1,6 @@
 import { Presence } from '@grapevine/bff-core/presence/presence.ts';
 import { presenceSchema } from '@grapevine/shared/config/presence-schema.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { SimProcess } from '../machine/sim-process.ts';
 import { service } from '../world.ts';
 import type { StartActivity } from './activity.ts';

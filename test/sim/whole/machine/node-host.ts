@@ -8,7 +8,7 @@ import { nodeStoreOn } from '@grapevine/cluster-node/storage/node-store.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Registry } from 'prom-client';
+import { Registry } from '@prometheus-io/client';
 import { clusterKeys } from '../../cluster-keys.ts';
 import { Disk } from './disk.ts';
 import { FaultyPorts } from './faulty-ports.ts';

@@ -1,5 +1,5 @@
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { Comparison } from './comparison.ts';
 
 /** `fetched` returns the number of holes that were filled since the start. */

@@ -1,5 +1,5 @@
 import { exposeCounter, type Sample, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { Retention, RetentionCount } from './retention.ts';
 
 export function observeRetention(registry: Registry, retention: Retention): void {

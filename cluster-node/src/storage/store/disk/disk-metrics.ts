@@ -1,5 +1,5 @@
 import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
-import type { Registry } from 'prom-client';
+import type { Registry } from '@prometheus-io/client';
 import type { DiskSpace } from './disk-room.ts';
 
 /**
