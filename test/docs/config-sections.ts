@@ -15,7 +15,7 @@ export interface Section {
   readonly otherPaths: (readonly string[])[];
 }
 
-type Place = Omit<Section, 'otherPaths'>;
+type FoundSection = Omit<Section, 'otherPaths'>;
 
 /**
  * Returns the sections from top to bottom. Options that several places have, such as those of `tls`, are only listed at
@@ -57,7 +57,7 @@ export function isSchema(value: unknown): value is Schema {
 }
 
 /** Adds the sections at and below a place to `listed`, by their shapes. */
-function addSections(place: Place, listed: Map<string, Section>): void {
+function addSections(place: FoundSection, listed: Map<string, Section>): void {
   const { path, form, schema } = place;
   const forms = formsOf(schema);
   if (forms.length > 1) {

@@ -2,14 +2,14 @@ import { type DocumentNode, Kind, type SelectionNode, type SelectionSetNode } fr
 import { fragmentsOf } from './document-limits.ts';
 
 /** A place in a result, as a part of a document selects it. */
-interface Place {
+interface ComparedPlace {
   /** The fields and spreads that select it. Each counts once, even if several fragments lead to it. */
   readonly selectors: ReadonlySet<SelectionNode>;
   /** By alias. */
-  readonly below: ReadonlyMap<string, Place>;
+  readonly below: ReadonlyMap<string, ComparedPlace>;
 }
 
-const empty: Place = { selectors: new Set(), below: new Map() };
+const empty: ComparedPlace = { selectors: new Set(), below: new Map() };
 
 /**
  * Counts the pairs of fields or fragments that select the same place of a result, and stops soon after `most`.
@@ -18,14 +18,14 @@ const empty: Place = { selectors: new Set(), below: new Map() };
  */
 export function countComparedPairs(document: DocumentNode, most: number): number {
   const fragments = fragmentsOf(document);
-  const known = new Map<SelectionSetNode, Place>();
+  const known = new Map<SelectionSetNode, ComparedPlace>();
   let pairs = 0;
 
-  const merge = (parts: ReadonlySet<Place>): Place => {
+  const merge = (parts: ReadonlySet<ComparedPlace>): ComparedPlace => {
     const [first = empty] = parts;
     if (parts.size === 1 || pairs > most) return first;
     const selectors = new Set<SelectionNode>();
-    const byAlias = new Map<string, Set<Place>>();
+    const byAlias = new Map<string, Set<ComparedPlace>>();
     for (const part of parts) {
       const before = selectors.size;
       for (const selector of part.selectors) selectors.add(selector);
@@ -37,13 +37,13 @@ export function countComparedPairs(document: DocumentNode, most: number): number
     return { selectors, below: new Map(byAlias.entries().map(([alias, places]) => [alias, merge(places)])) };
   };
 
-  const selectedBy = (selector: SelectionNode, set: SelectionSetNode | undefined): Place => {
+  const selectedBy = (selector: SelectionNode, set: SelectionSetNode | undefined): ComparedPlace => {
     const { selectors, below } = placeOf(set);
     pairs += selectors.size;
     return { selectors: new Set(selectors).add(selector), below };
   };
 
-  const collect = (set: SelectionSetNode, parts: Set<Place>): Set<Place> => {
+  const collect = (set: SelectionSetNode, parts: Set<ComparedPlace>): Set<ComparedPlace> => {
     for (const selection of set.selections) {
       if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, parts);
       else if (selection.kind === Kind.FRAGMENT_SPREAD)
@@ -56,7 +56,7 @@ export function countComparedPairs(document: DocumentNode, most: number): number
     return parts;
   };
 
-  const placeOf = (set: SelectionSetNode | undefined): Place => {
+  const placeOf = (set: SelectionSetNode | undefined): ComparedPlace => {
     if (set === undefined || pairs > most) return empty;
     if (!known.has(set)) {
       // A cycle of fragments ends here. Another rule refuses it.

@@ -1,13 +1,13 @@
 import { type FragmentDefinitionNode, Kind, type SelectionNode, type SelectionSetNode } from 'graphql';
 
 /** A place in a result. Places form a tree, because a text for each path would repeat aliases of any length. */
-interface Place {
+interface SelectedPlace {
   /** The names of the fields that are selected for it. Fragments for different types can select different ones. */
   readonly fields: Set<string>;
   /** The fragments that were expanded in it. */
   readonly spreads: Set<string>;
   /** By alias. */
-  readonly below: Map<string, Place>;
+  readonly below: Map<string, SelectedPlace>;
 }
 
 /**
@@ -20,7 +20,7 @@ export function selectedPlaces(
   isIncluded: (selection: SelectionNode) => boolean = () => true,
 ): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  const collect = (set: SelectionSetNode | undefined, place: Place): void => {
+  const collect = (set: SelectionSetNode | undefined, place: SelectedPlace): void => {
     for (const selection of set?.selections.filter(isIncluded) ?? []) {
       if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, place);
       else if (selection.kind === Kind.FIELD) {
@@ -39,6 +39,6 @@ export function selectedPlaces(
   return counts;
 }
 
-function newPlace(): Place {
+function newPlace(): SelectedPlace {
   return { fields: new Set(), spreads: new Set(), below: new Map() };
 }

@@ -94,7 +94,7 @@ export class Outbox {
   /** The latest wait for the first token. */
   #learning: Promise<unknown> | undefined;
   /** Whether something may have been stored since `#sending` looked for messages. */
-  #isStale = false;
+  #mustLookAgain = false;
 
   constructor(api: Api, { storage, name = 'grapevine-outbox', onRefused = logRefused }: OutboxOptions) {
     this.#api = api;
@@ -208,7 +208,7 @@ export class Outbox {
 
   /** Resolves when nothing waits any more, or the outbox is closed. */
   #send(): Promise<void> {
-    this.#isStale = true;
+    this.#mustLookAgain = true;
     this.#waiting?.abort();
     this.#sending ??= this.#sendAll();
     return this.#sending;
@@ -217,16 +217,16 @@ export class Outbox {
   async #sendAll(): Promise<void> {
     const { signal } = this.#closed;
     const { connection } = this.#api;
-    for (let attempt = 0; this.#isStale && !signal.aborted; ) {
+    for (let attempt = 0; this.#mustLookAgain && !signal.aborted; ) {
       try {
-        this.#isStale = false;
+        this.#mustLookAgain = false;
         for (let mayHaveMore = true; mayHaveMore; attempt = 0) {
           mayHaveMore = await inOneTab(this.#name, () => this.#sendNext(isBriefAttempt(attempt)));
           if (attempt > 0 && !signal.aborted) connection.works(this);
         }
-        if (!this.#isStale && !signal.aborted) await this.#awaitRoom();
+        if (!this.#mustLookAgain && !signal.aborted) await this.#awaitRoom();
       } catch (error) {
-        this.#isStale = true;
+        this.#mustLookAgain = true;
         // Messages also wait if the token is refused, because a later one can send them. A session reports its own end.
         if (error instanceof GrapevineError && error.code !== 'SIGNED_OUT') connection.fails(this, error);
         else connection.remove(this);
@@ -243,7 +243,7 @@ export class Outbox {
     if (waitMs === undefined) return this.#passed.clear();
     this.#waiting = new AbortController();
     await pause(waitMs, this.#waiting.signal).catch(() => undefined);
-    this.#isStale = true;
+    this.#mustLookAgain = true;
   }
 
   /** Sends the oldest messages in one request. Returns whether there were any. */

@@ -16,7 +16,7 @@ const maxReplaced = 1_000;
 /** Versions of all kinds that are kept. Only a topic that mostly has ended keys or edits of old messages reaches it. */
 const maxVersions = 10_000;
 
-type Place = Pick<PageOptions, 'before' | 'filter'>;
+type PageBounds = Pick<PageOptions, 'before' | 'filter'>;
 
 /** The newest part of a topic, with the versions of its messages. Live messages extend one end, pages the other. */
 export class History<Body> {
@@ -25,7 +25,7 @@ export class History<Body> {
   readonly #erased = new RecentIds();
   /** The names of the messages of which versions were dropped. */
   #thinned = new Set<string>();
-  #older: Place | undefined;
+  #older: PageBounds | undefined;
   #fromMs = Number.NEGATIVE_INFINITY;
   /** Live messages since the older end has changed. */
   #arrivals = 0;
@@ -41,7 +41,7 @@ export class History<Body> {
   }
 
   /** Where the next older page ends; undefined if there is none. */
-  get older(): Place | undefined {
+  get older(): PageBounds | undefined {
     return this.#older;
   }
 

@@ -46,7 +46,7 @@ export class TopicState<Body = unknown> {
   #since: string;
   #erasedSince: string;
   /** Whether only a read of the whole state can tell what has changed. */
-  #isStale = false;
+  #mustReadAll = false;
 
   constructor(source: StateSource<Body>, { messages, consistencyToken }: StateSnapshot<Body>) {
     this.#source = source;
@@ -87,14 +87,14 @@ export class TopicState<Body = unknown> {
     try {
       for (let attempt = 0; !ended.signal.aborted; ) {
         try {
-          if (this.#isStale) yield* this.#readAgain(ended.signal);
+          if (this.#mustReadAll) yield* this.#readAgain(ended.signal);
           for await (const change of this.#follow(endedBy(ended.signal))) {
             attempt = 0;
             yield change;
           }
         } catch (error) {
           if ((error as Partial<GrapevineError> | undefined)?.code !== 'HISTORY_EXPIRED') throw error;
-          this.#isStale = true;
+          this.#mustReadAll = true;
           await pause(pauseMs(attempt++, error), ended.signal);
         }
       }
@@ -147,14 +147,14 @@ export class TopicState<Body = unknown> {
       return (await keepTrying(() => this.#source.page(selection), signal)).messages[0] ?? endOf(last);
     }
     // An erasure has no key. An unknown message may have ended one, or replaced a message that was therefore skipped.
-    if (!this.#isStale) {
+    if (!this.#mustReadAll) {
       const waitMs = pauseMs(1, undefined) + this.#messages.size * pausePerKeyMs;
       pause(waitMs, signal).then(
         () => run.abort(),
         () => undefined,
       );
     }
-    this.#isStale = true;
+    this.#mustReadAll = true;
     return last && endOf(last);
   }
 
@@ -165,7 +165,7 @@ export class TopicState<Body = unknown> {
     for (const [key, last] of this.#messages) if (!stored.has(key)) yield this.#apply(endOf(last));
     for (const [key, message] of stored) if (this.#messages.get(key)?.id !== message.id) yield this.#apply(message);
     this.#readAt = this.#since = this.#erasedSince = consistencyToken;
-    this.#isStale = false;
+    this.#mustReadAll = false;
   }
 
   #apply(message: Message<Body>): LiveMessage<Body> {

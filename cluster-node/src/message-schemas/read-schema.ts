@@ -100,7 +100,7 @@ const hints: ReadonlyMap<string, string> = new Map([
 const unsupported: ReadonlySet<string> = new Set(['$dynamicRef', '$recursiveRef']);
 
 /** Where the reader is. */
-interface Place {
+interface SchemaLocation {
   /** JSON Pointer. */
   readonly pointer: string;
   /** Definitions that apply to the same value as this schema. */
@@ -153,7 +153,7 @@ class SchemaReader {
     return number;
   }
 
-  #schema(schema: unknown, place: Place): Schema {
+  #schema(schema: unknown, place: SchemaLocation): Schema {
     const { pointer } = place;
     if (++this.#count > maxSubschemas) throw invalid('', `expected at most ${maxSubschemas} subschemas`);
     if (typeof schema === 'boolean') return schema;
@@ -195,7 +195,13 @@ class SchemaReader {
     this.#instructions += pattern.size;
   }
 
-  #subschemas(keyword: string, kind: ApplicatorKind, value: unknown, pointer: string, { sameValue }: Place): unknown {
+  #subschemas(
+    keyword: string,
+    kind: ApplicatorKind,
+    value: unknown,
+    pointer: string,
+    { sameValue }: SchemaLocation,
+  ): unknown {
     const stays = staying.has(keyword);
     const read = (schema: unknown, at: string): Schema =>
       this.#schema(schema, { pointer: at, sameValue: stays ? sameValue : new Set() });
@@ -218,7 +224,7 @@ class SchemaReader {
     }
   }
 
-  #reference(value: unknown, from: JsonObject, pointer: string, { sameValue }: Place): number {
+  #reference(value: unknown, from: JsonObject, pointer: string, { sameValue }: SchemaLocation): number {
     if (!isText(value)) throw invalid(pointer, `expected a place in this schema; found ${brief(value)}`);
     const target = this.#references.resolve(value, from);
     if ('problem' in target) throw invalid(pointer, target.problem);

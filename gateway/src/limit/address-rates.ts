@@ -5,7 +5,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
 import type { RequestContext } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
-import { upTo } from './point-store.ts';
+import { keyLimit } from './point-store.ts';
 import type { KeyedRateLimiter, RateStatus } from './rate-limiter.ts';
 
 /**
@@ -39,7 +39,7 @@ export class AddressRates {
   readonly #checkLimiter: KeyedRateLimiter;
   readonly #clock: Clock;
   /** Until when credentials are known as rejected, by their hashes. */
-  readonly #rejected = new LRUCache<string, number>(upTo(maxRejected));
+  readonly #rejected = new LRUCache<string, number>(keyLimit(maxRejected));
 
   /** `limiterOf` may return the same limiter for equal rates. */
   constructor(rate: GatewayConfig['rateLimit']['address'], limiterOf: (rate: Rate) => KeyedRateLimiter, clock: Clock) {

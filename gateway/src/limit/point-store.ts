@@ -115,7 +115,7 @@ function unlessFailed(thrown: unknown): RateLimiterRes {
 /**
  * Limits an `LRUCache` to `maxKeys` entries. Its option `max` would allocate all of them in advance, for every rate.
  */
-export function upTo(maxKeys: number): { maxSize: number; sizeCalculation: () => number } {
+export function keyLimit(maxKeys: number): { maxSize: number; sizeCalculation: () => number } {
   return { maxSize: maxKeys, sizeCalculation: () => 1 };
 }
 
@@ -127,7 +127,7 @@ export class MemoryPoints implements PointStore {
   constructor(rate: Rate, maxKeys: number) {
     this.#points = new CountedPoints(rate, (window) => new RateLimiterMemory({ ...window, keyPrefix: '' }));
     // The library's own memory is unlimited: it stores every key until its window ends.
-    this.#keys = new LRUCache({ ...upTo(maxKeys), dispose: (_value, key) => this.#points.forget(key) });
+    this.#keys = new LRUCache({ ...keyLimit(maxKeys), dispose: (_value, key) => this.#points.forget(key) });
   }
 
   take(key: string, points: number, spare: number): Promise<PointsTaken> {

@@ -3,7 +3,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import { headerIndex } from '../http/header-index.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { type OpenPointStore, openMemoryPoints, type PointStore, upTo, windowsOf } from './point-store.ts';
+import { keyLimit, type OpenPointStore, openMemoryPoints, type PointStore, windowsOf } from './point-store.ts';
 
 /** A rate as the admin listener shows it. */
 export interface RateStatus extends Rate {
@@ -83,7 +83,7 @@ export class KeyedRateLimiter {
       .map((window) => `"${policyName(name, window.name)}";q=${window.points};w=${window.duration}`)
       .join(', ');
     this.#store = open(name, rate, maxKeys);
-    this.#leases = new LRUCache(upTo(maxKeys));
+    this.#leases = new LRUCache(keyLimit(maxKeys));
   }
 
   /** Keys that are currently counted. */

@@ -15,13 +15,13 @@ export const problemSchema = z.looseObject({
   requestId: z.string().optional(),
 });
 
-export type Problem = z.infer<typeof problemSchema>;
+export type ProblemDocument = z.infer<typeof problemSchema>;
 
 /**
  * The problem document for `error` (RFC 9457 section 3). `type` is a stable URN, so that it never depends on a host
  * name.
  */
-export function problemOf(error: GrapevineError, requestId?: string): Problem {
+export function problemOf(error: GrapevineError, requestId?: string): ProblemDocument {
   return {
     ...error.extensions,
     type: `urn:grapevine:error:${error.code}`,

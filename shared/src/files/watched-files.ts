@@ -61,7 +61,7 @@ export class WatchedFiles<Value> implements Stoppable {
   #value: Value;
   #texts: readonly string[];
   #reloading: Promise<void> | undefined;
-  #isStale = false;
+  #mustRead = false;
   /** Why the last reading failed; undefined if it succeeded. */
   #refusal: string | undefined;
   /** The refusal that need not be reported again: neither have the files changed since, nor has anybody asked. */
@@ -131,7 +131,7 @@ export class WatchedFiles<Value> implements Stoppable {
   };
 
   #readAgain(): Promise<void> {
-    this.#isStale = true;
+    this.#mustRead = true;
     this.#reloading ??= this.#reload().finally(() => {
       this.#reloading = undefined;
     });
@@ -145,8 +145,8 @@ export class WatchedFiles<Value> implements Stoppable {
 
   async #reload(): Promise<void> {
     // If files change during a reload, they are read again.
-    while (this.#isStale && !this.#stopped) {
-      this.#isStale = false;
+    while (this.#mustRead && !this.#stopped) {
+      this.#mustRead = false;
       // If it fired during each reading of refused files, this loop would never end.
       if (this.isRefused) clearTimeout(this.#timer);
       const before = this.#versions;

@@ -1,5 +1,5 @@
 /** The page of the console that shows more about a problem. */
-export type Place =
+export type ConsolePage =
   | { readonly page: 'overview' | 'gateway' | 'queues' }
   | { readonly page: 'node' | 'queue'; readonly name: string }
   | { readonly page: 'compare'; readonly a?: string; readonly b?: string };
@@ -13,7 +13,7 @@ export interface Problem {
   readonly sentence: string;
   /** Further lines, such as what to do. */
   readonly details?: readonly string[];
-  readonly place: Place;
+  readonly place: ConsolePage;
   /** The name of the node, or the URL of the process, whose outage would explain it. */
   readonly about?: string;
   /** Where it stands among the others. Default: `fault`. */

@@ -19,7 +19,7 @@ const reservedHeaderPrefix = 'grapevine-';
 const bridgeTopicPrefix = 'bridge/';
 
 /** Which message of a request an error is about. */
-type Place = { readonly extensions: { readonly message: number } };
+type AboutMessage = { readonly extensions: { readonly message: number } };
 
 /**
  * Whether the caller may publish to `topic` as an end user. No pattern includes the topics whose messages Grapevine
@@ -78,7 +78,7 @@ export function getsAuthor(identity: Identity, topic: string, key: string): bool
   );
 }
 
-function storedKey(identity: Identity, topic: string, key: string, place: Place): string {
+function storedKey(identity: Identity, topic: string, key: string, place: AboutMessage): string {
   if (isSharedKey(identity, topic, key)) return key;
   const author = identity.subject;
   // A key that the caller has read from a message is already in the stored form.
@@ -106,7 +106,7 @@ function mayWrite(identity: Identity, topic: string): boolean {
   return topicAccess(identity, 'messages:write').allows(topic) && !isInternalTopic(topic);
 }
 
-function forbiddenTopic(topic: string, place?: Place): GrapevineError {
+function forbiddenTopic(topic: string, place?: AboutMessage): GrapevineError {
   const needed = isSystemTopic(topic) ? 'messages:write' : 'messages:write or messages:post';
   return new GrapevineError('FORBIDDEN', `This requires the scope ${needed} for the topic ${topic}.`, place);
 }

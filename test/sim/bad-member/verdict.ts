@@ -1,3 +1,4 @@
+import type { LogPosition } from '../../../cluster-node/src/log/log-position.ts';
 import { isAllErased } from '../../../cluster-node/src/log/segment.ts';
 import { blockEntries, blockStart } from '../../../cluster-node/src/storage/store/archive-blocks.ts';
 import { segmentAt } from '../../../cluster-node/src/storage/store/stored-log.ts';
@@ -7,7 +8,7 @@ import type { ScriptedNode } from '../scripted/scripted-node.ts';
 import { type Ledger, nameOf } from './ledger.ts';
 import { storedForm, stores } from './stored-form.ts';
 import type { BadMemberWorld } from './world.ts';
-import { hasExpired, mustStay, type Place, replacementsOf, type WrittenMessage } from './written-message.ts';
+import { hasExpired, mustStay, replacementsOf, type WrittenMessage } from './written-message.ts';
 
 /** Of several broken guarantees, the first in this list is reported: later ones often follow from it. */
 const gravestFirst: readonly Broken[] = ['C18', 'C19', 'L8', 'L9', 'L1', 'L10'];
@@ -69,7 +70,7 @@ export class Verdict {
   }
 
   /** `causes` are the entries from which a node learns that the message has to go. */
-  #requireGone(message: WrittenMessage, broken: Broken, causes: readonly Place[]): void {
+  #requireGone(message: WrittenMessage, broken: Broken, causes: readonly LogPosition[]): void {
     const { nodes, archive } = this.#world;
     const holders = nodes.filter((node) => stores(node, message));
     const hasMissed = (node: ScriptedNode): boolean =>
@@ -161,7 +162,7 @@ function asksForDecision({ node }: ScriptedNode): boolean {
   return node.comparison.report().leftovers?.needsDecision === true;
 }
 
-function isDropped(node: ScriptedNode, place: Place): boolean {
+function isDropped(node: ScriptedNode, place: LogPosition): boolean {
   const form = storedForm(node, place);
   return form === 'erased' || form === 'pruned';
 }

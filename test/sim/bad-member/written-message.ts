@@ -1,14 +1,9 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import type { LogPosition } from '../../../cluster-node/src/log/log-position.ts';
 import type { RetentionRules } from '../../../cluster-node/src/storage/lifecycle/retention/rules.ts';
 
-/** A place in a log. */
-export interface Place {
-  readonly origin: string;
-  readonly seq: number;
-}
-
 /** A message that some node has written, and what has happened to it since. */
-export interface WrittenMessage extends Place {
+export interface WrittenMessage extends LogPosition {
   readonly id: string;
   /** The key of its segment on a disk. */
   readonly segmentKey: Uint8Array;
@@ -25,7 +20,7 @@ export interface WrittenMessage extends Place {
   wasArchived: boolean;
   isAskedToErase: boolean;
   /** The record of the request to erase it, once a node has confirmed that. */
-  erasure: Place | undefined;
+  erasure: LogPosition | undefined;
 }
 
 /** Whether the rules keep a message at this wall time, and nobody has asked to erase it. */

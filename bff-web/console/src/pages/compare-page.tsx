@@ -4,7 +4,7 @@ import { useRead } from '../api/use-query.ts';
 import { count } from '../format.ts';
 import { Badge } from '../parts/badge.tsx';
 import { DataTable } from '../parts/data-table.tsx';
-import { Problem } from '../parts/problem.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { ForkView } from '../proof/fork-view.tsx';
 import { links } from '../route.ts';
@@ -93,7 +93,7 @@ function Result({ a, b, cluster }: ResultProps) {
             Refresh
           </button>
         </h2>
-        <Problem problem={problem} />
+        <ErrorNotice problem={problem} />
         {compare === undefined && problem === undefined && (
           <p class="note">
             Comparing {a} with {b}…

@@ -6,7 +6,7 @@ import { brief, count, printable } from '../format.ts';
 import { Badge } from '../parts/badge.tsx';
 import { ServiceTable } from '../parts/cluster/service-table.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
-import { Problem } from '../parts/problem.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 
 type Gateway = DataOf<'gateways'>['cluster']['gateways'][number];
 type Instance = Gateway['instances'][number];
@@ -24,7 +24,7 @@ export function GatewayPage({ figures, services = [] }: Sampled) {
     <>
       <section class="card" aria-labelledby="gateways-title">
         <h1 id="gateways-title">Gateways and BFFs</h1>
-        <Problem problem={problem ?? routes.problem} />
+        <ErrorNotice problem={problem ?? routes.problem} />
         {data === undefined && problem === undefined && <p class="note">Loading…</p>}
         {data?.cluster.services.length === 0 && (
           <p class="note">Set bffWeb.gatewayMetrics to the URL of the gateway’s metrics.</p>

@@ -9,9 +9,9 @@ import { count, dateAndTime, printable } from '../format.ts';
 import { ActionOutcome } from '../parts/action-outcome.tsx';
 import { Body } from '../parts/body.tsx';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
 import { IfReadable } from '../parts/if-readable.tsx';
-import { Problem } from '../parts/problem.tsx';
 import { DeadJob } from '../parts/queues/dead-job.tsx';
 import { FailedAttempts } from '../parts/queues/failed-attempts.tsx';
 import { JobBadge } from '../parts/queues/job-badge.tsx';
@@ -47,7 +47,7 @@ export function JobPage({ group, id }: JobPageProps) {
         <h1 id="job-title">
           Job <ShortHash hash={id} what="id" digits={16} /> {job !== undefined && <JobBadge state={job.state} />}
         </h1>
-        <Problem problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
+        <ErrorNotice problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
         <ActionOutcome text={outcome} />
         {job === undefined && problem === undefined && <p class="note">Loading…</p>}
         {job !== undefined && <Facts facts={factsOf(group, job, message)} />}

@@ -2,7 +2,7 @@ import type { DataOf } from '../api/graphql.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { count } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
-import { Problem } from '../parts/problem.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
 
@@ -15,7 +15,7 @@ export function LimitsPage() {
   return (
     <section class="card" aria-labelledby="limits-title">
       <h1 id="limits-title">Limited principals</h1>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {rows === undefined && problem === undefined && <p class="note">Loading…</p>}
       {rows?.length === 0 && <p class="note">Nobody has reached a limit in the last 15 minutes.</p>}
       {rows !== undefined && rows.length > 0 && (

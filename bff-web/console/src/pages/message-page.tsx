@@ -7,9 +7,9 @@ import { useMay } from '../api/permissions.ts';
 import { useQuery, useRead } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
 import { EraseDialog } from '../parts/messages/erase-dialog.tsx';
-import { Problem } from '../parts/problem.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 import { ProofView } from '../proof/proof-view.tsx';
@@ -34,7 +34,7 @@ export function MessagePage({ id }: { readonly id: string }) {
         <h1 id="message-title">
           Message <ShortHash hash={id} what="id" digits={16} />
         </h1>
-        <Problem problem={problem} />
+        <ErrorNotice problem={problem} />
         {data === undefined && problem === undefined && <p class="note">Loading…</p>}
         {message === null && <p>There is no message with this id in the topics that you may read.</p>}
         {message != null && (
@@ -66,7 +66,7 @@ export function MessagePage({ id }: { readonly id: string }) {
       </section>
       <section class="card" aria-labelledby="proof-title">
         <h2 id="proof-title">Inclusion proof</h2>
-        {proof.problem?.message !== problem?.message && <Problem problem={proof.problem} />}
+        {proof.problem?.message !== problem?.message && <ErrorNotice problem={proof.problem} />}
         {outcome !== undefined && !erased && <ProofView document={document} outcome={outcome} />}
         {erased && <p class="note">Reload the page to verify the erasure.</p>}
         {document === null && <p class="note">There is no proof without a message.</p>}

@@ -7,8 +7,8 @@ import { NodeCharts } from '../parts/charts/node-charts.tsx';
 import { NodeState } from '../parts/cluster/node-table.tsx';
 import { Release } from '../parts/cluster/release.tsx';
 import { DataTable } from '../parts/data-table.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
-import { Problem } from '../parts/problem.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
@@ -94,7 +94,7 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
             Refresh
           </button>
         </h2>
-        <Problem problem={problem} />
+        <ErrorNotice problem={problem} />
         <DataTable
           caption="Signed head of every origin"
           columns={[

@@ -8,10 +8,10 @@ import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { counted, printable } from '../format.ts';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { GoTo } from '../parts/go-to.tsx';
 import { IfReadable } from '../parts/if-readable.tsx';
 import { Pager } from '../parts/pager.tsx';
-import { Problem } from '../parts/problem.tsx';
 import { DeadLetters } from '../parts/queues/dead-letters.tsx';
 import { FinishedJobs } from '../parts/queues/finished-jobs.tsx';
 import { GroupFigures, GroupSettings } from '../parts/queues/group-facts.tsx';
@@ -43,7 +43,7 @@ export function QueuePage({ name }: { readonly name: string }) {
         <h1 id="queue-title">
           <Untrusted text={name} /> {group !== undefined && <GroupBadge group={group} />}
         </h1>
-        <Problem problem={problem} />
+        <ErrorNotice problem={problem} />
         {group === undefined && problem === undefined && <p class="note">Loading…</p>}
         {group !== undefined && (
           <>

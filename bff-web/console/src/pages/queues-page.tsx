@@ -1,8 +1,8 @@
 import { nextCursor } from '../api/page-info.ts';
 import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-query.ts';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { Pager } from '../parts/pager.tsx';
-import { Problem } from '../parts/problem.tsx';
 import { GroupTable } from '../parts/queues/group-table.tsx';
 
 /** Lists the groups of all work queues, and how much each has to do. */
@@ -13,7 +13,7 @@ export function QueuesPage() {
   return (
     <section class="card" aria-labelledby="queues-title">
       <h1 id="queues-title">Work queues</h1>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       {data !== undefined && groups.length === 0 && pages.cursor === undefined && (
         <p class="note">

@@ -4,7 +4,7 @@ import { useMay } from '../api/permissions.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { count, dateAndTime } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
-import { Problem } from '../parts/problem.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { RevokeForm } from '../parts/revoke-form.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 
@@ -40,7 +40,7 @@ export function RevocationsPage() {
             />
           </label>
         </div>
-        <Problem problem={problem} />
+        <ErrorNotice problem={problem} />
         {data === undefined && problem === undefined && <p class="note">Loading…</p>}
         {items.length > 0 && <DataTable caption="Revocations" columns={columns} rows={items} keyOf={keyOf} />}
         {data !== undefined && (

@@ -1,7 +1,7 @@
 import { useQuery } from '../api/use-query.ts';
 import { dateAndTime, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
-import { Problem } from '../parts/problem.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { Untrusted } from '../parts/untrusted.tsx';
 
 /** Lists the JSON Schemas that messages have to match. */
@@ -11,7 +11,7 @@ export function SchemasPage() {
   return (
     <section class="card" aria-labelledby="schemas-title">
       <h1 id="schemas-title">Schemas</h1>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       <ul class="schemas">
         {schemas.map(({ pattern, version, author, createdAt, schema }) => (

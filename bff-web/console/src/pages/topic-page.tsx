@@ -8,13 +8,13 @@ import { type Pages, usePages } from '../api/use-pages.ts';
 import { useQuery } from '../api/use-query.ts';
 import { useSubscription } from '../api/use-subscription.ts';
 import { printable } from '../format.ts';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { IfReadable } from '../parts/if-readable.tsx';
 import { FilterForm } from '../parts/messages/filter-form.tsx';
 import { MessageList } from '../parts/messages/message-list.tsx';
 import { PublishForm } from '../parts/messages/publish-form.tsx';
 import { TopicState } from '../parts/messages/topic-state.tsx';
 import { Pager } from '../parts/pager.tsx';
-import { Problem } from '../parts/problem.tsx';
 
 interface TopicPageProps {
   readonly name: string;
@@ -100,7 +100,7 @@ export function TopicPage({ name, cluster }: TopicPageProps) {
 
 function NewMessages({ topic }: { readonly topic: string }) {
   const { data, problem, again } = useQuery('page', { topic, last: pageSize });
-  if (problem !== undefined) return <Problem problem={problem} />;
+  if (problem !== undefined) return <ErrorNotice problem={problem} />;
   if (data === undefined) return <p class="note">Loading…</p>;
   const { edges, consistencyToken: since } = data.messages;
   return (
@@ -153,7 +153,7 @@ function FoundMessages({ topic, filter, pages }: FoundMessagesProps) {
   const next = previousCursor(data?.messages.pageInfo);
   return (
     <>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       {data !== undefined && messages.length === 0 && (
         <p class="note">

@@ -5,9 +5,9 @@ import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { GoTo } from '../parts/go-to.tsx';
 import { Pager } from '../parts/pager.tsx';
-import { Problem } from '../parts/problem.tsx';
 import { links } from '../route.ts';
 
 /** Lists topics, and opens messages by id and topics by name. */
@@ -44,7 +44,7 @@ export function TopicsPage() {
             />
           </label>
         </div>
-        <Problem problem={problem} />
+        <ErrorNotice problem={problem} />
         {data === undefined && problem === undefined && <p class="note">Loading…</p>}
         {data !== undefined && topics.length === 0 && (
           <p class="note">

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type ApiError, apiErrorOf } from '../api/graphql.ts';
 import { closingOnlyBy } from './closing-only-by.ts';
-import { Problem } from './problem.tsx';
+import { ErrorNotice } from './error-notice.tsx';
 
 interface ConfirmDialogProps {
   readonly title: string;
@@ -71,7 +71,7 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     >
       <h2 id="confirm-title">{title}</h2>
       {children}
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       <div class="actions">
         <button type="button" disabled={isLocked} onClick={cancel}>
           {isBusy && canStop ? 'Stop' : 'Cancel'}

@@ -4,7 +4,7 @@ import { useMay } from '../api/permissions.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { RepairDialog } from '../parts/cluster/repair-dialog.tsx';
-import { Problem } from '../parts/problem.tsx';
+import { ErrorNotice } from '../parts/error-notice.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { links } from '../route.ts';
 import { flawOf } from './check-fork.ts';
@@ -147,7 +147,7 @@ function Entry({ id }: { readonly id: string }) {
           </>
         )}
       </p>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {message != null && <pre class="stranger">{printable(message.body.slice(0, 400))}</pre>}
       {message === null && <p class="note">The message is not served while its log is forked.</p>}
     </>

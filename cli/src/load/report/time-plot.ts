@@ -71,23 +71,23 @@ function draw(
   x: (at: number) => number,
   y: (value: number) => number,
 ): string {
-  const dot = (place: Place): string =>
+  const dot = (place: Coordinates): string =>
     `<circle cx="${x(place.x)}%" cy="${y(place.y)}" r="2.5" style="fill:${colour}"/>`;
-  const drawLine = (places: readonly Place[]): string =>
+  const drawLine = (places: readonly Coordinates[]): string =>
     `<svg viewBox="0 0 100 ${height}" preserveAspectRatio="none"><polyline points="${places.map((place) => `${x(place.x)},${y(place.y)}`).join(' ')}" style="stroke:${colour}"/></svg>`;
   return stretches(points)
     .map((places) => (drawnAs === 'dots' || places.length === 1 ? places.map(dot).join('') : drawLine(places)))
     .join('');
 }
 
-interface Place {
+interface Coordinates {
   readonly x: number;
   readonly y: number;
 }
 
 /** Splits points into runs without gaps. */
-function stretches(points: TimeSeries['points']): Place[][] {
-  const runs: Place[][] = [[]];
+function stretches(points: TimeSeries['points']): Coordinates[][] {
+  const runs: Coordinates[][] = [[]];
   for (const { x, y } of points) {
     if (y === undefined) runs.push([]);
     else runs.at(-1)?.push({ x, y });

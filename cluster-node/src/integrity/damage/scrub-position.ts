@@ -4,7 +4,7 @@
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { metaKey, seqKey, seqOfKey } from '../../storage/store/keys.ts';

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 import type { Task } from '../../background/scheduler.ts';
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { maxSegmentRecords } from '../../log/segment.ts';
 import type { DamagedPlace, DataDamage } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';

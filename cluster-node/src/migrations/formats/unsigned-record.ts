@@ -2,10 +2,10 @@
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { unsignedEntries } from '../../log/segment.ts';
 import { readStored } from '../../storage/store/damage.ts';
-import type { KeyValueReader, Place } from '../../storage/store/key-value.ts';
+import type { KeyValueReader, TableKey } from '../../storage/store/key-value.ts';
 import { metaKey } from '../../storage/store/keys.ts';
 
-export const unsignedPlace = { table: 'meta', key: metaKey('unsigned') } satisfies Place;
+export const unsignedPlace = { table: 'meta', key: metaKey('unsigned') } satisfies TableKey;
 
 /** Returns the entries that a crash has left unsigned, if any. Throws `DataDamage`. */
 export function readUnsigned(reader: KeyValueReader): Entry[] {

@@ -1,7 +1,7 @@
 import { closingPrefix, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { closedLogsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { OriginSize } from '../wire/messages.ts';
 import { closingIn } from './closing-record.ts';
 

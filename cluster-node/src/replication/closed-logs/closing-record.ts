@@ -2,7 +2,8 @@ import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { closedLogsTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import type { EntryDraft, LogPosition } from '../../log/entry-draft.ts';
+import type { EntryDraft } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { unlessMalformed } from '../../log/unless-malformed.ts';
 import type { OriginSize } from '../wire/messages.ts';
 

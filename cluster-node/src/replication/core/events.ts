@@ -1,4 +1,4 @@
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { Segment } from '../../log/segment.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import type { Address, MemberDigest, NodeMessage } from '../wire/messages.ts';

@@ -1,6 +1,6 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { HybridClock, hlcFromHex, hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { Gap } from '../../log/segment.ts';
 import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
 import { AckTracker, type Cluster } from './commits/acks.ts';

@@ -12,7 +12,7 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import { z } from 'zod';
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { isGap, type Segment } from '../../log/segment.ts';
 import {
   type ArchivedObject,

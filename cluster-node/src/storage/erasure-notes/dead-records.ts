@@ -4,7 +4,7 @@ import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
 import type { Gap } from '../../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { type Indexes, indexNumbers, keysIndex, recentMessages } from '../store/indexes/indexes.ts';
-import type { Place } from '../store/indexes/place-record.ts';
+import type { StoredPlace } from '../store/indexes/place-record.ts';
 import { readManifest } from '../store/indexes/run-manifest.ts';
 import { recordsPerChunk } from '../store/indexes/run-search.ts';
 import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/indexes/sorted-runs.ts';
@@ -28,7 +28,7 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
   if (unfinished !== undefined) {
     const isUnpruned = isUnprunedIn(batch);
-    const isNeeded = (place: Place): boolean =>
+    const isNeeded = (place: StoredPlace): boolean =>
       isUnpruned(place) || (unfinished === keysIndex && isSpent(batch, place));
     continueFullMerge(batch, unfinished, recentMessages, isNeeded);
     // The filters in memory follow the runs after each flush.
@@ -43,7 +43,7 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
 }
 
 /** Pruning can come before the end of a spent idempotency key, whose note only the index finds. */
-function isSpent(reader: KeyValueReader, { ordinal, seq }: Place): boolean {
+function isSpent(reader: KeyValueReader, { ordinal, seq }: StoredPlace): boolean {
   const origin = reader.get('origins', ordinalKey(ordinal))?.toHex();
   return origin !== undefined && spentKeyAt(reader, origin, seq) !== undefined;
 }
@@ -59,7 +59,7 @@ function isDue(reader: KeyValueReader): boolean {
  * Returns a function that tells whether an entry is not pruned. It remembers gaps, so it is valid only while the data
  * of `reader` does not change. An entry whose place cannot be read counts as not pruned.
  */
-function isUnprunedIn(reader: KeyValueReader): (place: Place) => boolean {
+function isUnprunedIn(reader: KeyValueReader): (place: StoredPlace) => boolean {
   const lastGaps = new Map<number, Gap>();
   return ({ ordinal, seq }) => {
     const last = lastGaps.get(ordinal);

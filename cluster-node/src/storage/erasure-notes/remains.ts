@@ -3,7 +3,7 @@
  * as `"remains " · origin 16 · seq u48` until the files have been wiped.
  */
 import type { Batch } from '../store/batch.ts';
-import type { KeyValueReader, Place } from '../store/key-value.ts';
+import type { KeyValueReader, TableKey } from '../store/key-value.ts';
 import { keysUnder, metaKey, seqKey } from '../store/keys.ts';
 import { noteUrgent } from './archived-remains.ts';
 import { markRequested } from './erased-on-request.ts';
@@ -29,13 +29,13 @@ export function hasRemains(reader: KeyValueReader, origin: string, seq: number):
 }
 
 /** The places that the erased texts had, in both tables that contain texts. */
-export function remains(reader: KeyValueReader): Place[] {
+export function remains(reader: KeyValueReader): TableKey[] {
   return Array.from(reader.range('meta', remainsNotes), ([key]) => key.slice(prefix.length)).flatMap((key) => [
     { table: 'segments', key },
     { table: 'quarantine', key },
   ]);
 }
 
-export function forgetRemains(batch: Batch, places: readonly Place[]): void {
+export function forgetRemains(batch: Batch, places: readonly TableKey[]): void {
   for (const { key } of places) batch.delete('meta', Buffer.concat([prefix, key]));
 }

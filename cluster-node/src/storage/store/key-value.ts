@@ -59,7 +59,7 @@ export interface KeyValueStore extends KeyValueReader {
 }
 
 /** Where a value is or was. */
-export type Place = Pick<Change, 'table' | 'key'>;
+export type TableKey = Pick<Change, 'table' | 'key'>;
 
 /** A store with a file of its own. */
 export interface Database extends KeyValueStore {
@@ -75,7 +75,7 @@ export interface Database extends KeyValueStore {
    * one short transaction after another, and waits for each. Rejects with the reason of `stop`.
    */
   wipe(
-    places: readonly Place[],
+    places: readonly TableKey[],
     inTurn: (write: () => Promise<void>) => Promise<void>,
     stop: AbortSignal,
   ): Promise<void>;

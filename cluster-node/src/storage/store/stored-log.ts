@@ -7,7 +7,7 @@ import { hashIn, locate, TileReader, tileWidth } from '@grapevine/shared/merkle/
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import type { LogPosition } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import {
   decodeRecord,
   decodeSegment,

@@ -5,7 +5,7 @@ import type { LocalEntry } from '../../log/archived-record.ts';
 import { entryLength } from '../../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
-import type { Place } from '../store/indexes/place-record.ts';
+import type { StoredPlace } from '../store/indexes/place-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { type PostingPlace, postingKey, seqKey, seqOfKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
@@ -19,7 +19,7 @@ import { addToState, isInState } from './topic-state.ts';
 /** A record of the views that does not match the log. */
 export type ViewFinding =
   /** The entry at `place` is missing from the index of ids or of idempotency keys. */
-  | { readonly kind: 'index'; readonly index: 'ids' | 'keys'; readonly hash: Uint8Array; readonly place: Place }
+  | { readonly kind: 'index'; readonly index: 'ids' | 'keys'; readonly hash: Uint8Array; readonly place: StoredPlace }
   /** An entry is wrongly marked as hidden, or wrongly not marked. `isHidden` is the correct state. */
   | { readonly kind: 'mark'; readonly seq: number; readonly isHidden: boolean }
   /** The posting of a topic is missing or wrong; `posting` is the correct one. */
@@ -61,7 +61,7 @@ export function checkSegmentViews(
   const marks = { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) };
   const marked = new Set(Array.from(reader.range('hidden', marks), ([key]) => seqOfKey(key)));
   let hidden = 0;
-  const requireIndexed = (index: 'ids' | 'keys', hash: Uint8Array, place: Place): void => {
+  const requireIndexed = (index: 'ids' | 'keys', hash: Uint8Array, place: StoredPlace): void => {
     const found = indexes?.[index].find(reader, hash);
     if (found === undefined || found.some((one) => one.ordinal === ordinal && one.seq === place.seq)) return;
     findings.push({ kind: 'index', index, hash, place });

@@ -31,7 +31,7 @@ import {
 } from './postings.ts';
 import { locate } from './reading/locate.ts';
 import { LogSearch } from './reading/log-search.ts';
-import { FilterScan, type MessageFilter, nearer, timeBounds, upTo } from './reading/message-filter.ts';
+import { FilterScan, type MessageFilter, nearer, timeBounds, walkUntil } from './reading/message-filter.ts';
 import { type Clocks, ReadProgress } from './reading/read-progress.ts';
 import type { SegmentCache } from './reading/segment-cache.ts';
 import { TopicSeeker } from './reading/topic-seeker.ts';
@@ -495,7 +495,7 @@ export class Views {
     const { lower, upper } = timeBounds(query.filter ?? {});
     const walk = this.#walkIndex(query, { forward, from: nearer(start, forward ? lower : upper, forward) });
     const far = forward ? upper : lower;
-    return far === undefined ? walk : upTo(walk, far, forward);
+    return far === undefined ? walk : walkUntil(walk, far, forward);
   }
 
   /**

@@ -59,7 +59,7 @@ function isAfter(a: Anchor, b: Anchor): boolean {
 }
 
 /** A condition for the rows up to these anchors. */
-export function upTo(anchors: Anchors): string {
+export function rowsUpTo(anchors: Anchors): string {
   const parts = anchors.map(({ server, turn, id }) => `server = ${server} AND (turn, id) <= (${turn}, ${id})`);
   return `(${parts.join(' OR ') || 'false'})`;
 }

@@ -1,4 +1,4 @@
-import { type Anchor, type Anchors, anchorsTable, furthest, hashOfRow, upTo } from './anchors.ts';
+import { type Anchor, type Anchors, anchorsTable, furthest, hashOfRow, rowsUpTo } from './anchors.ts';
 import type { PostgresConnection } from './postgres-connection.ts';
 import type { Receipt } from './receipts.ts';
 import { firstTurn, releaseStatement } from './turns.ts';
@@ -31,7 +31,7 @@ export async function findPublished(
   let anchors = furthest(found.values());
   let count = 0;
   // Rows up to a lost anchor are in doubt until a receipt that begins earlier accounts for them.
-  let doubtful = known.doubtful ?? upTo(lostAmong(known.anchors));
+  let doubtful = known.doubtful ?? rowsUpTo(lostAmong(known.anchors));
   for await (const page of pages) {
     count = Math.max(count, ...page.map((receipt) => receipt.count));
     const named = page.flatMap(({ before, rows }) => [...before, ...rows]);
@@ -39,10 +39,10 @@ export async function findPublished(
     anchors = furthest([...anchors, ...found.values()]);
     const newest = page.find(({ rows }) => rows.some((row) => found.has(row)));
     const before = lostAmong((newest ?? page.at(-1))?.before ?? []);
-    doubtful = upTo(before.filter(({ server }) => server !== newest?.rows[0]?.server));
+    doubtful = rowsUpTo(before.filter(({ server }) => server !== newest?.rows[0]?.server));
     if (newest !== undefined) break;
   }
-  await refuseAny(connection, table, anchors.length === 0 ? doubtful : `${doubtful} AND NOT ${upTo(anchors)}`);
+  await refuseAny(connection, table, anchors.length === 0 ? doubtful : `${doubtful} AND NOT ${rowsUpTo(anchors)}`);
   return { anchors, count };
 }
 

@@ -13,7 +13,7 @@ export interface NodeFindings {
   readonly pruning: { readonly heldUpBy: readonly HoldUp[] } | null;
 }
 
-interface Problem {
+interface Disagreement {
   readonly sentence: string;
   /** In what the nodes are known to differ. Absent while that is only possible. */
   readonly difference?: 'clocks' | 'rules' | 'readable messages' | undefined;
@@ -24,7 +24,7 @@ interface Problem {
 /**
  * Returns one sentence for each problem, however many nodes report it. The sentences contain names of nodes unescaped.
  */
-export function agreementWarnings(nodes: readonly NodeFindings[]): Omit<Problem, 'causes'>[] {
+export function agreementWarnings(nodes: readonly NodeFindings[]): Omit<Disagreement, 'causes'>[] {
   return problemsOf(nodes).map(({ sentence, difference, causes }) => {
     const holdsUp = nodes.some(({ name, pruning }) => pruning?.heldUpBy.some((holdUp) => causes?.(holdUp, name)));
     return { sentence: holdsUp ? `${sentence} (meanwhile, pruning is held up)` : sentence, difference };
@@ -51,7 +51,7 @@ export function refusesByClock(
   return !reachable && state === 'alive' && wrongClocks(nodes).has(name);
 }
 
-function problemsOf(nodes: readonly NodeFindings[]): Problem[] {
+function problemsOf(nodes: readonly NodeFindings[]): Disagreement[] {
   return [
     ...Array.from(wrongClocks(nodes), ([name, aheadSeconds]) => clockProblem(name, aheadSeconds)),
     ...rulesProblem(nodes),
@@ -74,7 +74,7 @@ function wrongClocks(nodes: readonly NodeFindings[]): Map<string, number> {
   return new Map(once.map(({ node, aheadSeconds }) => [node, aheadSeconds]));
 }
 
-function clockProblem(name: string, aheadSeconds: number): Problem {
+function clockProblem(name: string, aheadSeconds: number): Disagreement {
   const difference = `${roughly(Math.abs(aheadSeconds))} ${aheadSeconds > 0 ? 'ahead of' : 'behind'}`;
   return {
     sentence: `${name} has a clock that is ${difference} the other nodes, so they refuse each other's requests`,
@@ -83,7 +83,7 @@ function clockProblem(name: string, aheadSeconds: number): Problem {
   };
 }
 
-function rulesProblem(nodes: readonly NodeFindings[]): Problem[] {
+function rulesProblem(nodes: readonly NodeFindings[]): Disagreement[] {
   const reports = nodes.map(({ name, agreement }) => ({ name, others: agreement?.otherRules ?? [] }));
   const differing = reports.filter(({ others }) => others.length > 0);
   const [fewest] = differing.map(({ others }) => others).sort((a, b) => a.length - b.length);
@@ -103,7 +103,7 @@ function rulesProblem(nodes: readonly NodeFindings[]): Problem[] {
   ];
 }
 
-function disputes(nodes: readonly NodeFindings[]): Problem[] {
+function disputes(nodes: readonly NodeFindings[]): Disagreement[] {
   const reports = nodes.flatMap(({ name, agreement }) =>
     agreement?.leftovers?.needsDecision ? { name, ...agreement.leftovers } : [],
   );
@@ -111,7 +111,7 @@ function disputes(nodes: readonly NodeFindings[]): Problem[] {
 }
 
 /** `reports` are those of the nodes that keep what the same other nodes have erased. */
-function dispute(reports: readonly (LeftoversReport & { readonly name: string })[]): Problem {
+function dispute(reports: readonly (LeftoversReport & { readonly name: string })[]): Disagreement {
   const keptAt = reports.map(({ name }) => name);
   const erasedAt = [...new Set(reports.flatMap((report) => report.erasedAt))];
   const counts = new Set(reports.map(({ messages }) => messages));
@@ -131,7 +131,7 @@ function dispute(reports: readonly (LeftoversReport & { readonly name: string })
   };
 }
 
-function leftoversProblem({ name, agreement }: NodeFindings): Problem[] {
+function leftoversProblem({ name, agreement }: NodeFindings): Disagreement[] {
   if (!agreement?.leftovers || agreement.leftovers.needsDecision) return [];
   const { messages, erasedAt, waitsFor } = agreement.leftovers;
   const found = messages === 0 ? '' : `, such as ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
@@ -144,7 +144,7 @@ function leftoversProblem({ name, agreement }: NodeFindings): Problem[] {
   ];
 }
 
-function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFindings[]): Problem[] {
+function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFindings[]): Disagreement[] {
   if (!agreement?.holes) return [];
   const { messages, pruned, keptAt, waitsFor } = agreement.holes;
   const next = outlook(waitsFor, agreement);

@@ -4,14 +4,14 @@ import type { Asked } from '../../api/use-query.ts';
 import { bytes, count, duration, orDash } from '../../format.ts';
 import { Card } from '../card.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
-import { Problem } from '../problem.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 
 /** What takes the space of each node, and when its disk is full. */
 export function DiskSpace({ space }: { readonly space: Asked<NodeSpace[]> }) {
   const { data: nodes = [], problem } = space;
   return (
     <Card title="Disk space">
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       <DataTable caption="Disk space" columns={columns} rows={nodes} keyOf={({ name }) => name} />
       <p class="note">
         Reusable space is free inside the database’s file, and counts as room. <code>grapevine compact</code> returns it

@@ -1,4 +1,4 @@
-import type { Place, Problem } from '@grapevine/shared/health/problem.ts';
+import type { ConsolePage, Problem } from '@grapevine/shared/health/problem.ts';
 import { printable } from '../../format.ts';
 import { links } from '../../route.ts';
 
@@ -30,7 +30,7 @@ export function ProblemList({ problems }: { readonly problems: readonly Problem[
   );
 }
 
-function linkTo(place: Place): readonly [href: string, words: string] {
+function linkTo(place: ConsolePage): readonly [href: string, words: string] {
   switch (place.page) {
     case 'node':
       return [links.node(place.name), 'Node'];

@@ -3,7 +3,7 @@ import type { RepairReport, SetAsideReport } from '../../api/comparison.ts';
 import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
 import { count, printable } from '../../format.ts';
 import { closingOnlyBy } from '../closing-only-by.ts';
-import { Problem } from '../problem.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 
 interface RepairDialogProps {
   readonly origin: string;
@@ -62,7 +62,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
         {node} replaces its copy of this log by that of {keep}. Messages that only {node} has are moved to the folder{' '}
         <code>set-aside</code> in its data folder; readers no longer see them.
       </p>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {plan === undefined && problem === undefined && <p class="note">Checking what {node} would change…</p>}
       {plan !== undefined && report === undefined && <RepairOutcome report={plan} />}
       {report !== undefined && (

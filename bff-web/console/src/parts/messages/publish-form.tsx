@@ -3,7 +3,7 @@ import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
 import { useArrivals } from '../../api/use-arrivals.ts';
 import { counted, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
-import { Problem } from '../problem.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 import { Arrivals } from './arrivals.tsx';
 import { detectedType, messageOf, type TypedMessage } from './typed-message.ts';
 
@@ -71,7 +71,7 @@ export function PublishForm({ topic, nodes }: PublishFormProps) {
         Watched on {watched.size} of {counted(nodes.length, 'node')}. For a new message, its arrival at each node is
         shown.
       </p>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {sent !== undefined && (
         <div class="sent" aria-live="polite">
           <p>

@@ -2,8 +2,8 @@ import type { MessageFilter } from '../../api/messages.ts';
 import { previousCursor } from '../../api/page-info.ts';
 import type { Pages } from '../../api/use-pages.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
+import { ErrorNotice } from '../error-notice.tsx';
 import { Pager } from '../pager.tsx';
-import { Problem } from '../problem.tsx';
 import { MessageList } from './message-list.tsx';
 
 interface TopicStateProps {
@@ -21,7 +21,7 @@ export function TopicState({ topic, filter, pages, pageSize }: TopicStateProps) 
   const next = previousCursor(data?.messages.pageInfo);
   return (
     <>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       <p class="note">
         The newest message of each key, last changed first. Messages without a key are no part of the state, and an
         empty body deletes a key.

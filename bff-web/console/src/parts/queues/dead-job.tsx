@@ -5,7 +5,7 @@ import { previousCursor } from '../../api/page-info.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { links } from '../../route.ts';
 import { ActionOutcome } from '../action-outcome.tsx';
-import { Problem } from '../problem.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 import { LetterActions } from './letter-actions.tsx';
 
 interface DeadJobProps {
@@ -29,7 +29,7 @@ export function DeadJob({ group, id }: DeadJobProps) {
     if (next !== undefined) setCursors([...cursors, next]);
   }, [next]);
   if (letter !== undefined) return <Letter group={group} id={id} letter={letter} />;
-  if (data === undefined || next !== undefined) return <Problem problem={problem} />;
+  if (data === undefined || next !== undefined) return <ErrorNotice problem={problem} />;
   return (
     <p class="note">
       Its dead letter is not among the newest ones. <a href={links.queue(group)}>The queue</a> lists all of them.
@@ -48,7 +48,7 @@ function Letter({ group, id, letter }: DeadJobProps & { readonly letter: Message
   };
   return (
     <>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       <ActionOutcome text={outcome} />
       {data !== undefined && (
         <p>

@@ -8,8 +8,8 @@ import { count, dateAndTime, excerpt, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
 import { ActionOutcome } from '../action-outcome.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 import { Pager } from '../pager.tsx';
-import { Problem } from '../problem.tsx';
 import { BulkActions } from './bulk-actions.tsx';
 import { JobLink } from './job-link.tsx';
 import { LetterActions, mayDiscard } from './letter-actions.tsx';
@@ -71,7 +71,7 @@ export function DeadLetters({ group, onChange }: DeadLettersProps) {
   };
   return (
     <>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       <ActionOutcome text={outcome} />
       {problem === undefined && <LetterReasons group={group} summary={summary} onDone={show} />}
       {data !== undefined && total === 0 && letters.length === 0 && <p class="note">No job has failed for good.</p>}

@@ -1,7 +1,7 @@
 import { usePolledQuery } from '../../api/use-query.ts';
 import { dateAndTime } from '../../format.ts';
 import { Body } from '../body.tsx';
-import { Problem } from '../problem.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 import { Untrusted } from '../untrusted.tsx';
 
 interface FailedAttemptsProps {
@@ -18,7 +18,7 @@ export function FailedAttempts({ group, id, hasFailed }: FailedAttemptsProps) {
   return (
     <section class="card" aria-labelledby="stacks-title">
       <h2 id="stacks-title">Stack traces</h2>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {data?.failedAttempts.length === 0 && <p class="note">No worker has sent a stack trace for this job.</p>}
       {data?.failedAttempts.map(({ attempt, failedAt, worker, stack }, i) => (
         <details key={`${attempt} ${failedAt}`} class="attempt" open={i === 0}>

@@ -4,8 +4,8 @@ import { usePages } from '../../api/use-pages.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { count, dateAndTime, excerpt } from '../../format.ts';
 import { type Column, DataTable } from '../data-table.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 import { Pager } from '../pager.tsx';
-import { Problem } from '../problem.tsx';
 import { JobBadge } from './job-badge.tsx';
 import { JobLink } from './job-link.tsx';
 import { shownCharacters } from './shown-characters.ts';
@@ -18,7 +18,7 @@ export function FinishedJobs({ group }: { readonly group: string }) {
   const next = nextCursor(data?.finishedJobs.pageInfo);
   return (
     <>
-      <Problem problem={problem} />
+      <ErrorNotice problem={problem} />
       {jobs.length > 0 && (
         <DataTable
           caption="Finished jobs, newest first"

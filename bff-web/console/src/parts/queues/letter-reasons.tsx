@@ -6,7 +6,7 @@ import type { LetterReason, QueueGroup } from '../../api/queues.ts';
 import type { Asked } from '../../api/use-query.ts';
 import { count, counted, dateAndTime, printable } from '../../format.ts';
 import { type Column, DataTable } from '../data-table.tsx';
-import { Problem } from '../problem.tsx';
+import { ErrorNotice } from '../error-notice.tsx';
 import { Untrusted } from '../untrusted.tsx';
 import { BulkActions } from './bulk-actions.tsx';
 import { JobLink } from './job-link.tsx';
@@ -30,7 +30,7 @@ export function LetterReasons({ group, summary: { data, problem, isAsking, again
     // A new count could remove the row whose dialog is open, and so stop its action.
     if (summary !== undefined && group.deadLetters <= maxFollowed && !hasDialog()) again();
   }, [group.deadLetters]);
-  if (summary === undefined) return <Problem problem={problem} />;
+  if (summary === undefined) return <ErrorNotice problem={problem} />;
   const { snapshot, reasons, complete } = summary;
   const finder = (reason: string | null) => async (after: string | null) =>
     (await ask('letterIds', { group: group.name, snapshot: snapshot ?? '', reason, after })).deadLetterIds;

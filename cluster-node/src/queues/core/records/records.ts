@@ -1,7 +1,7 @@
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { CurrentSettings } from '@grapevine/shared/contracts/queues/group-settings.ts';
-import type { LogPosition } from '../../../log/entry-draft.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Range } from '../collections/range-set.ts';
 
 /** The position of a message. */

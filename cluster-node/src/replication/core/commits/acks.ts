@@ -1,4 +1,4 @@
-import type { LogPosition } from '../../../log/entry-draft.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { SettledOrder } from '../gossip/gossip.ts';
 import type { Placement } from './writer.ts';
 

@@ -1,5 +1,5 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { LogPosition } from '../../../log/entry-draft.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import {
   type ExpiryNote,
   expiryNotes,

@@ -7,7 +7,7 @@ import { forgetRemains, noteRemains, remains } from '../../erasure-notes/remains
 import type { Batch } from '../../store/batch.ts';
 import type { DataDamage } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
-import type { Place } from '../../store/key-value.ts';
+import type { TableKey } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { forgetDamagedBytes } from '../../store/quarantine.ts';
 import { entryIn, segmentAt } from '../../store/stored-log.ts';
@@ -43,7 +43,7 @@ export interface EraserParts {
   readonly erasures: RequestedErasures;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   /** Overwrites what deleted values left in the node's files. `places` are those of the values. */
-  readonly wipe: (places: readonly Place[], stop: AbortSignal) => Promise<void>;
+  readonly wipe: (places: readonly TableKey[], stop: AbortSignal) => Promise<void>;
   readonly hash: TreeHash;
   readonly clock: Clock;
   /** Called for segments that could not be read. */

@@ -1,4 +1,4 @@
-import { compareAt, copyRecord, type Place, prefixBytes, recordBytes, writeRecord } from './place-record.ts';
+import { compareAt, copyRecord, prefixBytes, recordBytes, type StoredPlace, writeRecord } from './place-record.ts';
 
 /** Keeps at least half of the slots free, so that searches for a free one stay short. */
 const slotsPerRecord = 2;
@@ -21,7 +21,7 @@ export class Memtable {
   }
 
   /** Adds the record of `hash`. Throws `RangeError` if the table is full. */
-  add(hash: Uint8Array, place: Place): void {
+  add(hash: Uint8Array, place: StoredPlace): void {
     const at = this.#size * recordBytes;
     if (at >= this.#records.length) throw new RangeError(`A memtable of ${this.#size} records is full.`);
     writeRecord(this.#records, at, hash, place);

@@ -1,7 +1,7 @@
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { Memtable } from './memtable.ts';
-import { type Place, placeOf, prefixBytes } from './place-record.ts';
+import { placeOf, prefixBytes, type StoredPlace } from './place-record.ts';
 import { isManifestReadable, isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { RunFilters } from './run-filters.ts';
 import { findInRuns } from './run-search.ts';
@@ -32,11 +32,11 @@ export class PlaceIndex {
     this.#recent = new Memtable(capacity);
   }
 
-  add(hash: Uint8Array, place: Place): void {
+  add(hash: Uint8Array, place: StoredPlace): void {
     this.#recent.add(hash, place);
   }
 
-  find(reader: KeyValueReader, hash: Uint8Array): Place[] {
+  find(reader: KeyValueReader, hash: Uint8Array): StoredPlace[] {
     const prefix = hash.subarray(0, prefixBytes);
     const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
     const recent = memtables.flatMap((memtable) => memtable.find(prefix));

@@ -6,7 +6,7 @@ import { Batch } from '../batch.ts';
 import { chunkKey, everything } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { Memtable } from './memtable.ts';
-import { type Place, placeOf, recordBytes } from './place-record.ts';
+import { placeOf, recordBytes, type StoredPlace } from './place-record.ts';
 import { repairIndexRun } from './repair-index-run.ts';
 import { isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { readManifest } from './run-manifest.ts';
@@ -19,7 +19,7 @@ function hashOf(seq: number): Uint8Array {
   return hash('sha256', String(seq), 'buffer');
 }
 
-function runOf(places: readonly { readonly hash: Uint8Array; readonly place: Place }[]): Uint8Array {
+function runOf(places: readonly { readonly hash: Uint8Array; readonly place: StoredPlace }[]): Uint8Array {
   const memtable = new Memtable(4096);
   for (const { hash: bytes, place } of places) memtable.add(bytes, place);
   return memtable.sorted();

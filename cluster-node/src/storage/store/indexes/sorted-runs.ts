@@ -21,10 +21,10 @@ import {
   afterAllRecords,
   compareAt,
   copyRecord,
-  type Place,
   placeOf,
   recordBytes,
   roughOrderOf,
+  type StoredPlace,
 } from './place-record.ts';
 import { fullMergeLevel, type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
@@ -86,7 +86,7 @@ export function continueFullMerge(
   batch: Batch,
   index: number,
   newRunRecords: number,
-  isNeeded: (place: Place) => boolean,
+  isNeeded: (place: StoredPlace) => boolean,
 ): void {
   const manifest = readManifest(batch, index);
   const output = manifest.runs.find(({ level, into }) => level === fullMergeLevel && into === 0);

@@ -11,8 +11,8 @@ import type {
   KeyValue,
   KeyValueReader,
   KeyValueStore,
-  Place,
   Table,
+  TableKey,
 } from '../key-value.ts';
 import { outdatedViews } from '../schema.ts';
 import { type StoreObserver, silentObserver } from '../store-observer.ts';
@@ -171,7 +171,7 @@ export class JournaledKeyValue implements KeyValueStore {
    * are those of the values. Reads and writes continue meanwhile. After a crash, call it again. Rejects with the reason
    * of `stop`.
    */
-  async wipe(places: readonly Place[], stop: AbortSignal): Promise<void> {
+  async wipe(places: readonly TableKey[], stop: AbortSignal): Promise<void> {
     for (const name of journalNames) {
       // Transfer most changes here, so that writes wait only for the rest of them below.
       await this.#apply();

@@ -11,9 +11,9 @@ import {
   type Change,
   type KeyRange,
   type KeyValue,
-  type Place,
   type RawDatabase,
   type Table,
+  type TableKey,
   tables,
 } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
@@ -163,7 +163,7 @@ export class LmdbKeyValue implements RawDatabase {
     this.#open();
   }
 
-  wipe(places: readonly Place[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
+  wipe(places: readonly TableKey[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
     const file = {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
       keys: this.#keys.bind(this),

@@ -12,7 +12,7 @@
  * transactions, so a crash at any moment loses nothing.
  */
 import { ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
-import type { Change, KeyRange, Place, Table } from '../key-value.ts';
+import type { Change, KeyRange, Table, TableKey } from '../key-value.ts';
 import { allFillers, firstKey, lastKey, successor } from '../keys.ts';
 
 export interface PageCounts {
@@ -67,7 +67,7 @@ const fillers = allFillers.from;
 /** Rejects with the reason of `stop`. The next call then removes the fillers. */
 export async function wipePages(
   file: PagedFile,
-  places: readonly Place[],
+  places: readonly TableKey[],
   inTurn: InTurn,
   stop: AbortSignal,
 ): Promise<void> {
@@ -88,8 +88,8 @@ export async function wipePages(
 }
 
 /** Adds and removes a value after each neighbouring key, which changes its page and nothing else. */
-function changesAround(file: PagedFile, places: readonly Place[]): Change[] {
-  const near = new Map<string, Place>();
+function changesAround(file: PagedFile, places: readonly TableKey[]): Change[] {
+  const near = new Map<string, TableKey>();
   for (const { table, key } of places) {
     const before = file.keys(table, { from: firstKey, to: successor(key), reverse: true }, neighbours);
     const after = file.keys(table, { from: key, to: lastKey }, neighbours);

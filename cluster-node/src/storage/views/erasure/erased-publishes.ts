@@ -5,7 +5,7 @@ import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { sha256 } from '../../../replication/crypto/node-tree-hash.ts';
 import { originAt } from '../../store/head-record.ts';
 import { hashOfKey } from '../../store/indexes/indexes.ts';
-import type { Place } from '../../store/indexes/place-record.ts';
+import type { StoredPlace } from '../../store/indexes/place-record.ts';
 import { isStillSpent, keyHashBytes, type SpentKey, spentKeyAt, targetBytes } from '../../store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { compareMessages } from '../postings.ts';
@@ -26,7 +26,7 @@ export function spentKeyOf({ id, entry }: StoredEntry, nowMs: number): SpentKey 
 /** Of the notes at `places` that have this hash and have not ended, the first one in topic order. */
 export function firstSpentKey(
   reader: KeyValueReader,
-  places: readonly Place[],
+  places: readonly StoredPlace[],
   keyHash: Uint8Array,
   nowMs: number,
 ): SpentKey | undefined {

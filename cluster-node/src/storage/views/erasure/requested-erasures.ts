@@ -5,6 +5,7 @@ import { erasuresTopic, recordMark, resultsTopic } from '@grapevine/shared/log/i
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { EndedRepetitions } from './ended-repetitions.ts';
 
@@ -41,13 +42,11 @@ export interface DueErasure {
   readonly isNew: boolean;
 }
 
-type Place = Pick<LocalEntry, 'origin' | 'seq'>;
-
 interface KnownRequest {
   topic: string;
   readonly requester: Requester;
   /** Undefined while no record can be read. */
-  record: Place | undefined;
+  record: LogPosition | undefined;
 }
 
 interface Requester {
@@ -121,7 +120,7 @@ export class RequestedErasures {
   }
 
   /** Returns the place of a record that requests the erasure of the message. */
-  recordOf(id: string): Place | undefined {
+  recordOf(id: string): LogPosition | undefined {
     return this.#requests.get(id)?.record;
   }
 

@@ -1,5 +1,5 @@
 import { equalBytes, fromHex } from '@grapevine/shared/encoding/bytes.ts';
-import type { LogPosition } from '../../../log/entry-draft.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { originAt } from '../../store/head-record.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';

@@ -36,7 +36,11 @@ export function timeBounds({ fromMs, untilMs }: MessageFilter): { lower?: TopicP
 }
 
 /** The part of a walk before `far`, in the direction of the walk. */
-export function* upTo(walk: Generator<PostedMessage>, far: TopicPlace, forward: boolean): Generator<PostedMessage> {
+export function* walkUntil(
+  walk: Generator<PostedMessage>,
+  far: TopicPlace,
+  forward: boolean,
+): Generator<PostedMessage> {
   for (const message of walk) {
     const order = compareMessages(message, far);
     if (forward ? order >= 0 : order <= 0) return;

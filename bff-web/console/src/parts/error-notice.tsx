@@ -2,7 +2,7 @@ import type { ApiError } from '../api/graphql.ts';
 import { printable } from '../format.ts';
 
 /** Shows an error message of the server. */
-export function Problem({ problem }: { readonly problem: ApiError | undefined }) {
+export function ErrorNotice({ problem }: { readonly problem: ApiError | undefined }) {
   if (problem === undefined) return null;
   return (
     <p class="problem" role="alert">

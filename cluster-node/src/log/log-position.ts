@@ -1,0 +1,5 @@
+/** The position of one message among all logs. */
+export interface LogPosition {
+  readonly origin: string;
+  readonly seq: number;
+}
