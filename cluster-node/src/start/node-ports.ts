@@ -29,6 +29,8 @@ export interface NodePorts {
   readonly logger: Logger;
   readonly metrics: Registry;
   readonly tracing?: Tracing | undefined;
+  /** Time between two removals of expired messages from the archive. Only simulations shorten it. */
+  readonly archiveExpiryPauseMs?: number | undefined;
   /** Opens the database, for this process only. */
   openStore(observer: StoreObserver): Promise<NodeStore>;
   /** Completes what commands and earlier releases have left in the folder. It is repeated after `DISK_FULL`. */

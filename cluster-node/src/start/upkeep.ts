@@ -42,7 +42,7 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
   ];
 }
 
-function archiving({ config, logger, metrics }: Startup, kept: Kept): Task[] {
+function archiving({ config, logger, metrics, archiveExpiryPauseMs }: Startup, kept: Kept): Task[] {
   const { data, node, queues, members } = kept;
   if (data.archived === undefined) return [];
   const { archive, reader, broken } = data.archived;
@@ -59,6 +59,7 @@ function archiving({ config, logger, metrics }: Startup, kept: Kept): Task[] {
     usedBytes: () => data.store.database.usedBytes,
     ownOrigin: node.origin,
     options: config.archive,
+    expiryPauseMs: archiveExpiryPauseMs,
     isReadOnly,
     mayEraseByRule: () => members.settings.mayErase,
     work: queues?.work ?? noWork,

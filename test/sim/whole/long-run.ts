@@ -22,6 +22,8 @@ const parts = 14;
 export async function runForHours(hours: number, nodes: number, report: (use: Use) => void): Promise<void> {
   const world = new World(1, { nodes, hasRetention: true, prunes: true, hasArchive: true, latencyMs: 0.2 });
   const { time, story, archive } = world;
+  // This run is long enough for the usual pace.
+  archive.expiryPauseMs = undefined;
   timeBreakersBy(new SimProcess({ name: 'breakers', clockAheadMs: 0 }, time), { mock });
   for (const node of world.nodes) {
     node.config = { ...node.config, node: { ...node.config.node, scrub: configSchema.parse({}).node.scrub } };

@@ -26,6 +26,9 @@ export function drawPlan(seed: number, given: Given = {}): Plan {
     faults.every((fault) => allFaults[fault].onlyWith?.includes(name) ?? true),
   );
   const needed = allowed.filter((name) => faults.some((fault) => allFaults[fault].alwaysWith === name));
+  // Only this caller fills whole blocks with messages that expire.
+  const prunesArchive = setting.hasArchive && setting.hasRetention && setting.prunes;
+  if (prunesArchive && allowed.includes('history')) needed.push('history');
   const callers = [...new Set([...some(random, allowed, 2 + random.below(3)), ...needed])];
   const isOneAtATime = faults.some((name) => allFaults[name].isAlone) || random.float() < 0.5;
   return { ...setting, callers, faults, isOneAtATime };

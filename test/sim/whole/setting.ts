@@ -14,6 +14,9 @@ export const topics = {
 /** With retention, the age at which a message of `short/*`, or a replaced one with a key, expires. */
 export const maxAgeMs = 20_000;
 
+/** A block is pruned only after two passes over the archive. At their usual pace, no run would last that long. */
+export const archiveExpiryPauseMs = 3_000;
+
 /** The cluster of one run. */
 export interface Setting {
   readonly nodes: number;
@@ -61,7 +64,8 @@ export function configOf(name: string, setting: Setting): Config {
       gossip: { catchUpBytes: 16 * 1024, forgetAfterMs: setting.forgetAfterMs },
       scrub: { passMs: 20_000, pauseMs: 10_000 },
       retention: setting.hasRetention ? retention : [],
-      ...(setting.prunes && { pruneAfterSeconds: 30 }),
+      // A block that has to wait for the archive waits for this period again.
+      ...(setting.prunes && { pruneAfterSeconds: setting.hasArchive ? 15 : 30 }),
     },
     archive: setting.hasArchive ? { servers: ['archive:4222'], removeAfterSeconds: 10 } : {},
   });

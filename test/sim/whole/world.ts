@@ -7,7 +7,7 @@ import { NodeHost } from './machine/node-host.ts';
 import { Surroundings } from './machine/surroundings.ts';
 import { Excuses } from './model/excuses.ts';
 import { Health } from './model/health.ts';
-import { configOf, nodeNames, type Setting } from './setting.ts';
+import { archiveExpiryPauseMs, configOf, nodeNames, type Setting } from './setting.ts';
 
 /** The errors by which the APIs say that a call has no certain outcome yet, and may be repeated. */
 const passing =
@@ -44,6 +44,7 @@ export class World extends Surroundings {
     super(seed);
     this.setting = setting;
     this.links.latencyMs = setting.latencyMs;
+    this.archive.expiryPauseMs = archiveExpiryPauseMs;
     this.nodes = nodeNames(setting).map((name) => new NodeHost(configOf(name, setting), this));
     this.#lastNumber = setting.nodes;
     this.suspect = this.pick(this.nodes.length === 2 ? this.nodes.slice(1) : this.nodes);

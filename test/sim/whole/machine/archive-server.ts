@@ -9,6 +9,8 @@ export class ArchiveServer {
   readonly stored = new SharedArchive();
   /** The usual time of a call, in milliseconds. */
   callMs = 5;
+  /** The `archiveExpiryPauseMs` of the nodes. */
+  expiryPauseMs: number | undefined;
   readonly #random: Random;
 
   constructor(random: Random) {

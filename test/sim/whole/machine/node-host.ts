@@ -144,6 +144,7 @@ export class NodeHost implements Host {
     // The store is the node's own code. Its port is the database below it.
     return {
       ...ports,
+      archiveExpiryPauseMs: archive.expiryPauseMs,
       openStore: (observer) => nodeStoreOn(watched(disk.open(process, observer), 'database.'), process),
     };
   }

@@ -15,7 +15,7 @@ import type { Rewrite } from '../../store/replace-segments.ts';
 import { segmentAt, treeOf } from '../../store/stored-log.ts';
 import { readBack } from '../objects.ts';
 import type { ErasedEverywhere } from './erasable-bodies.ts';
-import { ObjectEraser } from './object-eraser.ts';
+import { ObjectEraser, type ObjectEraserParts } from './object-eraser.ts';
 import { ObjectRepairer } from './object-repairer.ts';
 import { ObjectUpdater, type ObjectUpdaterParts } from './object-updater.ts';
 import { type OldBlock, OldBlocks } from './old-blocks.ts';
@@ -29,7 +29,7 @@ export interface RemovalOptions {
   readonly removeAfterSeconds?: number | undefined;
 }
 
-export interface ArchiverParts extends ObjectUpdaterParts {
+export interface ArchiverParts extends ObjectUpdaterParts, Pick<ObjectEraserParts, 'expiryPauseMs'> {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   /** Bytes that the database uses now, without free space in its file. */
   readonly usedBytes: () => number;
@@ -55,8 +55,6 @@ const pauseMs = 250;
 const retryMs = 1_000;
 /** Time between two looks at the broken objects, in milliseconds. */
 const repairMs = 15_000;
-/** Nodes begin to clean expired messages from the archive at different times, up to this many milliseconds apart. */
-const maxOffsetMs = 5 * 60_000;
 /** Time from the end of a search until all logs are searched again for bodies that had to stay, in milliseconds. */
 const searchAgainMs = 10 * 60_000;
 /**
@@ -121,8 +119,7 @@ export class Archiver {
     this.#blocks = new OldBlocks(parts.store.flushed, parts.onDamage);
     const updater = new ObjectUpdater(parts);
     this.#updater = updater;
-    const offsetMs = Number.parseInt(parts.ownOrigin.slice(0, 8), 16) % maxOffsetMs;
-    this.#eraser = new ObjectEraser({ ...parts, updater, offsetMs });
+    this.#eraser = new ObjectEraser({ ...parts, updater });
     this.#repairer = new ObjectRepairer({ ...parts, updater, inTurn: (work) => this.#inTurn(work) });
   }
 

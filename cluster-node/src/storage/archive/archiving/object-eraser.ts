@@ -24,7 +24,7 @@ const urgentPauseMs = 5_000;
  * Time before each pass over the blocks with expired messages, in milliseconds. By the first one, S3 no longer accepts
  * writes that the node sent before its start, so the objects need no purge.
  */
-const expiryPauseMs = 15 * 60_000;
+const usualExpiryPauseMs = 15 * 60_000;
 /**
  * Time between two passes over pruned objects, in milliseconds. Each asks all members, and one may be absent for long.
  */
@@ -42,8 +42,9 @@ export interface ObjectEraserParts {
   readonly updater: ObjectUpdater;
   readonly erasedEverywhere: ErasedEverywhere;
   readonly clock: Clock;
-  /** Added to the time before the first pass over expired messages, so that nodes do not race for the same objects. */
-  readonly offsetMs: number;
+  readonly ownOrigin: string;
+  /** Replaces `usualExpiryPauseMs`. */
+  readonly expiryPauseMs?: number | undefined;
 }
 
 /** A walk over the notes of one kind, in several turns. It skips notes that fail; the next pass tries them again. */
@@ -83,7 +84,10 @@ export class ObjectEraser {
     const idle = { after: undefined, hasLeftWork: false, owesSinceMs: undefined };
     this.#urgent = { ...idle, pauseMs: urgentPauseMs, dueMs: 0 };
     this.#pruned = { ...idle, pauseMs: prunedPauseMs, dueMs: 0 };
-    const dueMs = parts.clock.monotonicMs() + expiryPauseMs + parts.offsetMs;
+    const { clock, ownOrigin, expiryPauseMs = usualExpiryPauseMs } = parts;
+    // Nodes begin at different times, so that they do not race for the same objects.
+    const offsetMs = Number.parseInt(ownOrigin.slice(0, 8), 16) % (expiryPauseMs / 3);
+    const dueMs = clock.monotonicMs() + expiryPauseMs + offsetMs;
     this.#expiry = { ...idle, pauseMs: expiryPauseMs, dueMs };
   }
 
