@@ -43,12 +43,9 @@ export async function readBack(world: World, ledger: Ledger, sent: Sent): Promis
   if (isThere) ledger.seen(found, 'a reader');
   const mayLack = !ledger.isKept(sent) || world.excuses.readsMayLack;
   world.story.expect(isThere || mayLack, 'a read includes what its token covers', `${body} is ${found}`, body);
-  world.story.expect(
-    !isThere || erased === undefined || world.excuses.had('fork'),
-    'nothing erased returns',
-    `a reader got ${body}`,
-    body,
-  );
+  if (!isThere || erased === undefined) return;
+  const mayReturn = world.excuses.had('fork') || world.excuses.hasMissedErasure(acknowledged, erased.token);
+  world.story.expect(mayReturn, 'nothing erased returns', `a reader got ${body}`, body);
 }
 
 export async function erase(world: World, _ledger: Ledger, sent: Sent): Promise<void> {

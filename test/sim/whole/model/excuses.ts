@@ -1,3 +1,4 @@
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import type { Time } from '../machine/time.ts';
 
@@ -71,6 +72,15 @@ export class Excuses {
     if (heldBy > 1 || (origin !== undefined && !this.#suspect.origins.has(origin))) return false;
     if (!this.had('lost disk', startedMs)) return false;
     return !this.#nodes.some((node) => node !== this.#suspect && node.disk.hasCopied(origin ?? '', seq));
+  }
+
+  /** Whether a node that prunes has had a message, but got the record of its erasure only after that was gone too. */
+  hasMissedErasure({ origin = '', seq = 0 }: Written, erasureToken: string): boolean {
+    const ends = [...decodeToken(erasureToken)];
+    return this.#nodes.some(({ config, disk }) => {
+      if (config.node.pruneAfterSeconds === undefined || !disk.hasCopied(origin, seq)) return false;
+      return ends.some(([log, size]) => disk.mostFlushed(log) >= size && !disk.hasCopied(log, size - 1));
+    });
   }
 
   /**
