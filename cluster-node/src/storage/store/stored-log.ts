@@ -67,13 +67,18 @@ export function datedSegmentAt(reader: KeyValueReader, origin: string, seq: numb
   return segment && withCheckedClock(segment);
 }
 
-/** Throws `DataDamage` unless an entry confirms the clock value in the segment's head, or else its signature does. */
-export function withCheckedClock(segment: Segment): Segment {
-  const { origin, firstSeq, records } = segment;
+/** Whether an entry confirms the clock value in the segment's head, or else its signature does. */
+export function hasSoundClock(segment: Segment): boolean {
+  const { firstSeq, records } = segment;
   const at = records.findIndex(({ kind }) => kind !== 'erased');
   const entry = unlessDamaged(() => entryIn(segment, firstSeq + at));
-  const isConfirmed = entry?.hlc === segmentFirstHlc(segment) + BigInt(at);
-  if (isConfirmed || nodeHeadVerifier.verify(segment.head)) return segment;
+  return entry?.hlc === segmentFirstHlc(segment) + BigInt(at) || nodeHeadVerifier.verify(segment.head);
+}
+
+/** Throws `DataDamage` unless the segment has a sound clock value. */
+export function withCheckedClock(segment: Segment): Segment {
+  if (hasSoundClock(segment)) return segment;
+  const { origin, firstSeq } = segment;
   throw damaged(`Segment ${origin}/${firstSeq}: the time in its head is not signed.`, { origin, seq: firstSeq });
 }
 

@@ -438,7 +438,7 @@ export class Views {
         const record = seq >= from && seq < end ? this.record(origin, firstSeq, seq) : undefined;
         if (record !== undefined) yield record;
       }
-      firstSeq = seeker.next(segment.head);
+      firstSeq = seeker.next(segment);
     }
   }
 

@@ -1,7 +1,7 @@
-import { segmentFirstHlc } from '../../../log/segment.ts';
+import { type Segment, segmentFirstHlc } from '../../../log/segment.ts';
 import { unlessDamaged } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
-import { segmentAt } from '../../store/stored-log.ts';
+import { hasSoundClock, segmentAt } from '../../store/stored-log.ts';
 import type { LogEnd } from '../stored-heads.ts';
 
 /**
@@ -11,19 +11,25 @@ import type { LogEnd } from '../stored-heads.ts';
  */
 export function firstEntryAfter(
   reader: KeyValueReader,
-  { origin, size, hlc }: LogEnd,
+  { origin, size }: LogEnd,
   after: bigint,
 ): { readonly hlc: bigint; readonly firstSeq: number } | undefined {
-  // Entries before `low` come too early, and those from `high` on do not. `first` is the clock value at `high`.
-  let [low, high, first] = [0, size, hlc];
-  for (let step = 1; low < high; step *= 2) {
+  // `earlier` is the last segment known to have no such entry, and `found` is the first one known to have one.
+  let earlier: Segment | undefined;
+  let found: Segment | undefined;
+  for (let step = 1; ; step *= 2) {
+    const low = earlier?.head.size ?? 0;
+    const high = found?.firstSeq ?? size;
+    if (low >= high) break;
     const seq = low === 0 ? Math.max(0, high - step) : Math.floor((low + high) / 2);
     const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
     if (segment === undefined) return undefined;
-    const firstHlc = segmentFirstHlc(segment);
-    if (firstHlc > after) [high, first] = [segment.firstSeq, firstHlc];
-    else if (segment.head.hlc > after) return { hlc: after + 1n, firstSeq: segment.firstSeq };
-    else low = segment.head.size;
+    if (segment.head.hlc > after) found = segment;
+    else earlier = segment;
   }
-  return { hlc: first, firstSeq: high };
+  // A check can cost a signature. If these two neighbours are sound, the other segments make no difference.
+  if (found === undefined || !hasSoundClock(found)) return undefined;
+  if (earlier !== undefined && !hasSoundClock(earlier)) return undefined;
+  const firstHlc = segmentFirstHlc(found);
+  return { hlc: firstHlc > after ? firstHlc : after + 1n, firstSeq: found.firstSeq };
 }

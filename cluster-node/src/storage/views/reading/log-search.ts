@@ -44,7 +44,8 @@ export class LogSearch {
   }
 
   /** Returns where to continue in `log` after a segment: the start of another one, or the size of the log. */
-  next(log: LogEnd, { records, head }: Segment, hadMessages: boolean): number {
+  next(log: LogEnd, segment: Segment, hadMessages: boolean): number {
+    const { records, head } = segment;
     this.#budget -= Math.max(records.length, this.#named.size);
     if (hadMessages || head.size === log.size) return head.size;
     this.#missed += records.length;
@@ -54,7 +55,7 @@ export class LogSearch {
     // Records of erasures end a skip too. That limits the work of a reader who then asks what was erased in between.
     if (this.#seeker?.log !== log) this.#seeker = new TopicSeeker(this.#reader, log, [...this.#topics, erasuresTopic]);
     const { steps } = this.#seeker;
-    const next = this.#seeker.next(head);
+    const next = this.#seeker.next(segment);
     this.#budget -= (this.#seeker.steps - steps) / stepsPerEntry;
     return next;
   }

@@ -2,12 +2,12 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { decodeRecord, entryBytesAt, leafOf, type Segment, type SegmentRecord } from '../../../log/segment.ts';
+import { decodeRecord, entryBytesAt, isGap, leafOf, type Segment, type SegmentRecord } from '../../../log/segment.ts';
 import { unlessMalformed } from '../../../log/unless-malformed.ts';
 import { damaged, readStored } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey, tileKey } from '../../store/keys.ts';
-import { segmentAt, segmentFrom, treeOf } from '../../store/stored-log.ts';
+import { segmentAt, segmentFrom, treeOf, withCheckedClock } from '../../store/stored-log.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 import { decodedBytes } from './decoded-bytes.ts';
 
@@ -113,6 +113,9 @@ export class SegmentCache {
   #whole(cached: CachedSegment): Segment {
     if (cached.whole !== undefined) return cached.whole;
     const whole = segmentFrom(this.#reader, cached.origin, cached.firstSeq);
+    // Readers find a segment's messages by the time in its head, and pass a gap by its size. A segment of erased entries
+    // needs neither, and its check would cost a signature.
+    if (isGap(whole) || whole.records.some(({ kind }) => kind !== 'erased')) withCheckedClock(whole);
     cached.whole = whole;
     // A segment may be a view of a larger buffer, which stays in memory as a whole.
     const { bytes, records } = whole;

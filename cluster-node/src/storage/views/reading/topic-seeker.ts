@@ -1,7 +1,9 @@
 /** Lets a reader of some topics skip the parts of a log that have none of their messages, by the topic index. */
+import type { Segment } from '../../../log/segment.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { postingOfKey, postingsBetween } from '../../store/keys.ts';
 import { nextQuarantined } from '../../store/quarantine.ts';
+import { hasSoundClock } from '../../store/stored-log.ts';
 import type { LogEnd } from '../stored-heads.ts';
 import { firstEntryAfter } from './clock-search.ts';
 
@@ -30,10 +32,12 @@ export class TopicSeeker {
   }
 
   /**
-   * Returns where to continue after the segment with the head `after`: the start of a segment, or the size of the log.
-   * No message of the topics lies in between.
+   * Returns where to continue after a segment: the start of another one, or the size of the log. No message of the
+   * topics lies in between.
    */
-  next(after: Pick<LogEnd, 'size' | 'hlc'>): number {
+  next(segment: Segment): number {
+    const after = segment.head;
+    if (after.size === this.log.size || !hasSoundClock(segment)) return after.size;
     let nearest: Bound = { hlc: this.log.hlc + 1n };
     for (const [topic, known] of this.#bounds) {
       const bound = known.hlc > after.hlc ? known : this.#search(topic, after.hlc + 1n);
