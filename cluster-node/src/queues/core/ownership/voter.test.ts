@@ -61,6 +61,18 @@ describe('a voter', () => {
     assert.equal(review(), true);
   });
 
+  it('waits for all others of five, because a paused owner may still count what it endorsed before the loss', () => {
+    const { voter, applied } = voterWith(['node-1', 'node-2', 'node-3', 'node-4', 'node-5'], true);
+    applied.set('a', 10);
+    for (const other of ['node-2', 'node-3', 'node-4']) voter.learn(other, responseWith(10));
+    voter.review();
+    assert.equal(voter.isRecovering, true);
+    voter.learn('node-5', responseWith(11));
+    applied.set('a', 11);
+    voter.review();
+    assert.equal(voter.isRecovering, false);
+  });
+
   it('needs a majority of the others, so that a new fourth voter can replace a dead one', () => {
     const { voter, applied } = voterWith(['node-1', 'node-2', 'node-3', 'node-4'], true);
     applied.set('a', 10);

@@ -35,6 +35,13 @@ export function majorityOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
+/**
+ * An owner may still count what a voter endorsed before it lost its disk, so that voter has to copy from the owner,
+ * which can be any other. Up to this many voters, a majority of the others is enough. Of three, that is both others.
+ * Of four, any two majorities have a second voter in common; so a fourth voter can join in place of a dead one.
+ */
+const maxVotersToRecoverByMajority = 4;
+
 /** The vote of this node. Voters are known by name, so a node that lost its disk is still the same voter. */
 export class Voter {
   readonly #name: string;
@@ -98,15 +105,17 @@ export class Voter {
   }
 
   /**
-   * Ends the recovery when this node has everything that a majority of the other voters had, or when the cluster is
-   * new: then a majority has nothing reliable to remember, and this node has everything that any voter had.
+   * Ends the recovery when this node has everything that the other voters had, of which a majority has lost nothing. It
+   * also ends in a new cluster, in which a majority has nothing reliable to remember.
    */
   review(): void {
     if (this.#required === undefined) return;
     const others = this.#voters.length - 1;
     const covered = [...this.#required].filter(([, vector]) => covers(this.#applied, vector));
+    const coversAll = covered.length === others;
+    if (!coversAll && this.#voters.length > maxVotersToRecoverByMajority) return;
     const reliable = covered.filter(([voter]) => !this.#alsoRecovering.has(voter));
-    const isNew = this.#alsoRecovering.size + 1 >= majorityOf(this.#voters.length) && covered.length === others;
+    const isNew = this.#alsoRecovering.size + 1 >= majorityOf(this.#voters.length) && coversAll;
     if (reliable.length >= majorityOf(others) || isNew) this.#required = undefined;
   }
 
