@@ -26,7 +26,8 @@ function isUnreadableDevice(descriptor: number): boolean {
 
 function isSameFile(descriptor: number, path: string): boolean {
   try {
-    const [open, named] = [fstatSync(descriptor), statSync(path)];
+    const open = fstatSync(descriptor);
+    const named = statSync(path);
     return open.ino === named.ino && open.dev === named.dev;
   } catch {
     return false;

@@ -6,7 +6,8 @@ import { fuzzRest, patienceMs } from './fuzz-rest.ts';
 const { values } = parseArgs({
   options: { runs: { type: 'string', default: '1000' }, seed: { type: 'string', default: String(Date.now()) } },
 });
-const [runs, seed] = [Number(values.runs), Number(values.seed)];
+const runs = Number(values.runs);
+const seed = Number(values.seed);
 const mobile = await startMobile(3, patienceMs);
 try {
   console.log(`seed ${seed}, ${runs} requests to each operation`);

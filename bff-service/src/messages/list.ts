@@ -35,7 +35,8 @@ export async function listMessages(
   const caller = callerOf(context, 'readPage');
   const topic = requireTopicName(request.topic);
   const { limit, key } = parseInput(querySchema, { limit: given(request.limit), key: request.key }, 'request');
-  const [after, before] = [given(request.after), given(request.before)];
+  const after = given(request.after);
+  const before = given(request.before);
   if (after !== undefined && before !== undefined) {
     throw new GrapevineError('INVALID_ARGUMENT', 'Expected after or before, found both.');
   }

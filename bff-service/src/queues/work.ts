@@ -83,7 +83,8 @@ export async function* work(
 
 /** Returns how many of the waiting requests, from the first, fit into one call to the nodes. */
 function callSize(waiting: readonly WorkRequest[]): number {
-  let [settlements, reports] = [0, 0];
+  let settlements = 0;
+  let reports = 0;
   const end = waiting.findIndex((request) => {
     settlements += request.settlements.length;
     reports += request.progress.length;

@@ -110,7 +110,8 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
 
   /** Connect begins to read a body only after `admit`, so the caller is known by then. */
   async function* bodyOf(call: RpcCall, { header, body }: UniversalServerRequest): AsyncGenerator<Uint8Array, void> {
-    const [terms, chunks] = [charged.get(call), body as AsyncIterable<Uint8Array>];
+    const terms = charged.get(call);
+    const chunks = body as AsyncIterable<Uint8Array>;
     try {
       yield* terms === undefined ? chunks : chargedBody(terms, header, chunks);
     } catch (error) {

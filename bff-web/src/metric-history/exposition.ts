@@ -98,7 +98,8 @@ export function quantile(buckets: Buckets, q: number): number | null {
   const sorted = [...buckets].sort(([a], [b]) => a - b);
   const rank = q * (sorted.at(-1)?.[1] ?? 0);
   if (rank === 0) return null;
-  let [lower, below] = [0, 0];
+  let lower = 0;
+  let below = 0;
   for (const [bound, count] of sorted) {
     if (count >= rank) {
       return bound === Number.POSITIVE_INFINITY ? lower : lower + ((bound - lower) * (rank - below)) / (count - below);

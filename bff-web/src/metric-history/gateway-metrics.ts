@@ -27,7 +27,8 @@ export class GatewayMetrics {
     this.#urls = urls;
     this.#cell = cell;
     this.#recent = reused(clock, () => {
-      const [asked, scrapes] = [urls(), this.scrape()];
+      const asked = urls();
+      const scrapes = this.scrape();
       return { scrapes, services: scrapes.then((all) => servicesIn(asked, all, clock.wallMs())) };
     });
   }

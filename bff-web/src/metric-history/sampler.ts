@@ -100,7 +100,8 @@ export class Sampler implements Stoppable {
 
   async #scrape(): Promise<Scrape> {
     const { cluster, clock, gateways: gatewayMetrics } = this.#options;
-    const [atMs, monotonicMs] = [clock.wallMs(), clock.monotonicMs()];
+    const atMs = clock.wallMs();
+    const monotonicMs = clock.monotonicMs();
     const timeout = (): AbortSignal => AbortSignal.any([this.#ended.signal, AbortSignal.timeout(scrapeMs)]);
     const scrape = async (process: string, metrics: Promise<string>): Promise<ProcessScrape[]> => {
       // The consistency report shows which nodes do not respond.

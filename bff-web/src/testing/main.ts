@@ -6,7 +6,8 @@ import { fuzzGraphQL, nodeTimeoutMs } from './fuzz-graphql.ts';
 const { values } = parseArgs({
   options: { runs: { type: 'string', default: '10000' }, seed: { type: 'string', default: String(Date.now()) } },
 });
-const [runs, seed] = [Number(values.runs), Number(values.seed)];
+const runs = Number(values.runs);
+const seed = Number(values.seed);
 const web = await startWeb(3, { requestTimeoutMs: nodeTimeoutMs });
 try {
   console.log(`seed ${seed}, ${runs} valid documents and as many broken ones`);

@@ -61,7 +61,8 @@ export function dataDirOf({ root, host }: Context, options: DataDirOptions): str
 export async function findTarget(context: Context, options: TargetOptions): Promise<Target> {
   const { env } = context.host;
   const dataDir = dataDirOf(context, options);
-  const [givenUrl, givenToken] = [options.url ?? env['GRAPEVINE_URL'], options.token ?? env['GRAPEVINE_TOKEN']];
+  const givenUrl = options.url ?? env['GRAPEVINE_URL'];
+  const givenToken = options.token ?? env['GRAPEVINE_TOKEN'];
   const local = givenUrl === undefined || givenToken === undefined ? await readClusterFile(dataDir) : undefined;
   const url = (givenUrl ?? local?.gateway)?.replace(/\/+$/, '');
   if (url === undefined) {

@@ -110,7 +110,8 @@ async function writeOperatorFile(folder: string, { hosts, gateway }: DeploymentR
   let text =
     (await readIfExists(path)) ?? '# `grapevine init` updates the next three lines. Add your own below them.\n';
   for (const [name, value] of Object.entries(variables)) {
-    const [line, old] = [`export ${name}='${value.replaceAll("'", "'\\''")}'`, new RegExp(`^export ${name}=.*`, 'm')];
+    const line = `export ${name}='${value.replaceAll("'", "'\\''")}'`;
+    const old = new RegExp(`^export ${name}=.*`, 'm');
     text = old.test(text) ? text.replace(old, () => line) : `${text.trimEnd()}\n${line}\n`;
   }
   await writePrivateFile(path, text);

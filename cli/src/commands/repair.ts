@@ -126,9 +126,12 @@ function describe(report: RepairReport, adopt: string | undefined, { stdout }: C
 
 function sentence({ node, dryRun, origins, complete, indexes }: RepairReport): string {
   const sum = (of: (origin: OriginRepair) => number): number => origins.reduce((total, one) => total + of(one), 0);
-  const [damaged, mended, nodes] = [sum((one) => one.damaged), sum((one) => one.mended), sum((one) => one.treeNodes)];
+  const damaged = sum((one) => one.damaged);
+  const mended = sum((one) => one.mended);
+  const nodes = sum((one) => one.treeNodes);
   const inState = (wanted: OriginRepair['state']): number => origins.filter(({ state }) => state === wanted).length;
-  const [forked, adopted] = [inState('forked'), inState('adopted')];
+  const forked = inState('forked');
+  const adopted = inState('adopted');
   const parts = [
     ...(adopted === 0
       ? []

@@ -69,7 +69,8 @@ export class CertificateAuthority {
    * for at least 275 more days. Returns false if it had one already.
    */
   async ensureCertificate(dir: string, hosts: readonly string[]): Promise<boolean> {
-    const [pem, keyPem] = [await readIfExists(`${dir}/tls.pem`), await readIfExists(`${dir}/tls.key`)];
+    const pem = await readIfExists(`${dir}/tls.pem`);
+    const keyPem = await readIfExists(`${dir}/tls.key`);
     if (pem !== undefined && keyPem !== undefined && this.#isUsable(new Certificate(pem), hosts)) return false;
     const { privateKey, publicKey } = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     const authority = new X509Certificate(this.pem);

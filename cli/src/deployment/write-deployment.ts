@@ -244,7 +244,8 @@ function nodeNameOf(host: string, taken: ReadonlySet<string>): string {
 
 function addressesOf(configs: readonly HostConfig[]): Addresses {
   const having = (role: Role): HostConfig[] => configs.filter(({ roles }) => roles.includes(role));
-  const [nodes, bffs] = [having('node'), having('bff')];
+  const nodes = having('node');
+  const bffs = having('bff');
   return {
     gossip: nodes.map(({ host, config }) => `${bracketed(host)}:${config.node.udpPort}`),
     nodes: nodes.map(({ host, config: { node } }) => urlOf(host, { port: node.httpPort, tls: node.tls })),

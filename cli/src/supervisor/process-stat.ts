@@ -19,7 +19,9 @@ export function readProcessStat(pid: number): ProcessStat | undefined {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The second field is the program's name in parentheses, which can contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    const [userTicks, systemTicks, start] = [fields[11], fields[12], fields[19]];
+    const userTicks = fields[11];
+    const systemTicks = fields[12];
+    const start = fields[19];
     return { start: start ?? '', cpuMs: (Number(userTicks) + Number(systemTicks)) * tickMs };
   } catch {
     return undefined;

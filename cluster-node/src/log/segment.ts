@@ -348,7 +348,8 @@ function readRecord(reader: ByteReader): SegmentRecord {
   const kind = reader.u8();
   if (kind === erasedKind) return { kind: 'erased', leafHash: reader.bytes(hashBytes) };
   if (kind === archivedKind) {
-    const [leafHash, bodyLength] = [reader.bytes(hashBytes), reader.u32()];
+    const leafHash = reader.bytes(hashBytes);
+    const bodyLength = reader.u32();
     return requireArchivable({ kind: 'archived', leafHash, bodyLength, fields: reader.bytes(reader.u32()) });
   }
   if (kind !== entryKind) throw new DecodeError(`Expected a record of kind 0, 1 or 2, found ${kind}.`);

@@ -17,7 +17,8 @@ export function areEqualSchemas(
     if (kind === undefined) return canonical(one, effort) === canonical(other, effort);
     if (kind === 'one') return areSame(one as Schema, other as Schema);
     // The keys of a list are its indexes.
-    const [left, right] = [one as Readonly<Record<string, Schema>>, other as Readonly<Record<string, Schema>>];
+    const left = one as Readonly<Record<string, Schema>>;
+    const right = other as Readonly<Record<string, Schema>>;
     const names = namesIn(left, effort);
     return (
       names.length === namesIn(right, effort).length &&

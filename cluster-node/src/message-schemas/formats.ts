@@ -62,7 +62,8 @@ const duration = new RegExp(String.raw`^P(?:${durationDate}(?:${durationTime})?|
 /** RFC 5321, section 4.1.2. */
 function isEmail(text: string): boolean {
   const at = text.lastIndexOf('@');
-  const [local, domain] = [text.slice(0, Math.max(at, 0)), text.slice(at + 1)];
+  const local = text.slice(0, Math.max(at, 0));
+  const domain = text.slice(at + 1);
   const isLocal = local.startsWith('"')
     ? /^"[ !#-[\]-~]*"$/.test(local.replace(/\\[ -~]/g, '_'))
     : /^[\w.!#$%&'*+/=?^`{|}~-]+$/.test(local) && !/^\.|\.\.|\.$/.test(local);

@@ -45,7 +45,9 @@ export const inPlaceKeywords: Keywords = {
       compiler.effort,
     ),
   if(schema, compiler, { then = true, else: otherwise = true }) {
-    const [condition, met, unmet] = [branch(schema, compiler), compiler.checkOf(then), compiler.checkOf(otherwise)];
+    const condition = branch(schema, compiler);
+    const met = compiler.checkOf(then);
+    const unmet = compiler.checkOf(otherwise);
     return (value, evaluated) => (condition(value, evaluated) === undefined ? met : unmet)(value, evaluated);
   },
   dependentSchemas(schemas, compiler) {

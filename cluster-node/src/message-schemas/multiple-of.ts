@@ -7,7 +7,8 @@ import type { Effort } from './effort.ts';
 export function isMultipleOf(value: number, divisor: number, effort: Effort): boolean {
   if (Number.isSafeInteger(value) && Number.isSafeInteger(divisor)) return value % divisor === 0;
   if (!Number.isFinite(value)) return false;
-  const [a, b] = [decimalOf(value), decimalOf(divisor)];
+  const a = decimalOf(value);
+  const b = decimalOf(divisor);
   const shift = a.exponent - b.exponent;
   effort.spend(24 + Math.abs(shift) / 4);
   const scale = 10n ** BigInt(Math.abs(shift));

@@ -54,7 +54,8 @@ export class Search {
    */
   #run(program: Program, start: number | undefined, accepts: (end: number) => boolean): boolean {
     const { instructions, reached } = program;
-    let [waiting, next] = [[program.start], [] as number[]];
+    let waiting = [program.start];
+    let next = [] as number[];
     for (let position = start ?? 0; waiting.length > 0; [waiting, next] = [next, waiting]) {
       const round = ++program.round;
       const codePoint = this.#text.codePointAt(position);
@@ -116,7 +117,8 @@ export class Search {
 }
 
 function conditionsAt(text: string, position: number): number {
-  const [before, after] = [text[position - 1], text[position]];
+  const before = text[position - 1];
+  const after = text[position];
   let conditions: number = isWord(before) === isWord(after) ? condition.noWordBoundary : condition.wordBoundary;
   if (before === undefined) conditions |= condition.textStart | condition.lineStart;
   if (before === '\n') conditions |= condition.lineStart;

@@ -15,7 +15,8 @@ export function observeNode(
   udp: UdpCounts,
 ): void {
   const { replica, integrity } = node;
-  const [damage, forks] = [integrity.scrubber.counts, integrity.forks.counts];
+  const damage = integrity.scrubber.counts;
+  const forks = integrity.forks.counts;
   const { counter, gauge } = scrapedMetrics(registry);
   const counterBy = (name: string, help: string, label: string, values: Readonly<Record<string, number>>): void =>
     exposeCounter(registry, { name, help, labelNames: [label], samples: () => samplesBy(label, values) });

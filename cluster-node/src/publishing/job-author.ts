@@ -46,7 +46,8 @@ export function withoutForbiddenAuthor(identity: Identity, message: Draft): Draf
  */
 export async function withoutFalseAuthor({ views, bodies }: Stored, message: Draft): Promise<Draft> {
   if (!namesJobAuthor(message)) return message;
-  const [id, group] = [redrivenLetterId(message.idempotencyKey), message.headers[groupHeader]];
+  const id = redrivenLetterId(message.idempotencyKey);
+  const group = message.headers[groupHeader];
   if (id === undefined || group === undefined || message.key !== undefined) return withoutAuthor(message);
   const stored = views.message(id);
   // A message of another topic has to look like a missing one, because the caller may be unable to read it.

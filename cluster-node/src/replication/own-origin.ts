@@ -57,7 +57,8 @@ export function openOwnOrigin(parts: OriginParts, heads: readonly SignedHead[], 
  * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
  */
 export function retireCopiedOrigin({ folder, random, logger }: OriginParts): void {
-  const [recorded, identity] = [readOriginDatabase(folder), folder.databaseIdentity()];
+  const recorded = readOriginDatabase(folder);
+  const identity = folder.databaseIdentity();
   if (recorded === identity) return;
   if (isCopy(recorded, identity)) {
     const { origin } = signerFromKey(readOrCreateOriginKey(folder, random));

@@ -28,7 +28,8 @@ export async function evaluate({ expressions: { filter, body }, input }: Evaluat
   let option = filter === undefined ? 'body' : 'filter';
   try {
     fixTimeAndRandomness(input);
-    const [value, variables] = [parse(input), variablesOf(input)];
+    const value = parse(input);
+    const variables = variablesOf(input);
     const run = (expression: string): Promise<unknown> =>
       compiled.getOrInsertComputed(expression, () => jsonata(expression, limits)).evaluate(value, variables);
     if (filter !== undefined && !(await isTrue.evaluate(null, { value: await run(filter) })))

@@ -10,8 +10,11 @@ const checkMs = 10;
  * The cells of the shared memory. `running` has the number of the current evaluation, `idle`, or `ended` once it has
  * reached a limit.
  */
-const [running, timeout] = [0, 1];
-const [idle, ended] = [0, -1];
+const running = 0;
+const timeout = 1;
+/** The values of the cell `running` that are not the number of an evaluation. */
+const idle = 0;
+const ended = -1;
 
 export interface Usage {
   cpuMs(): number;

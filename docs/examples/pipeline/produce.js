@@ -14,7 +14,8 @@ const grapevine = connect({
 const sent = new SentMessages();
 
 for (let number = 1; number <= 20; number++) {
-  const [id, body] = [`order-${number}`, `${number} crates of grapes`];
+  const id = `order-${number}`;
+  const body = `${number} crates of grapes`;
   await grapevine.publish('orders/new', body, { headers: { order: id } });
   sent.add({ id, body });
   if (number % 5 === 0) await grapevine.publish('orders/new', sent.checkpoint());

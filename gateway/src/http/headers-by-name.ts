@@ -9,7 +9,8 @@ Reflect.deleteProperty(Headers.prototype, 'constructor');
 export function headersByName(list: readonly string[]): Record<string, string | string[]> {
   const headers = new Headers();
   for (let index = 0; index < list.length; index += 2) {
-    const [name, value] = [(list[index] ?? '').toLowerCase(), list[index + 1] ?? ''];
+    const name = (list[index] ?? '').toLowerCase();
+    const value = list[index + 1] ?? '';
     const earlier = headers[name];
     if (Array.isArray(earlier)) earlier.push(value);
     else headers[name] = earlier === undefined ? value : [earlier, value];

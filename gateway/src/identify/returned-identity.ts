@@ -89,7 +89,8 @@ export class ReturnedIdentities {
     const { sub: subject, cell, aud: upstream, credential } = claims;
     if (credential === undefined) throw notActing(upstream);
     const words = claims.scope.split(' ').filter((word) => word !== '');
-    const [scopes, ownScopes] = [words.filter(isGrantedScope), words.filter((word) => !isGrantedScope(word))];
+    const scopes = words.filter(isGrantedScope);
+    const ownScopes = words.filter((word) => !isGrantedScope(word));
     const identity = { subject, scopes, ownScopes, cell };
     return { identity, revocable: { ...credential, subject, cell }, expiresMs: claims.exp * 1_000, upstream, key };
   }

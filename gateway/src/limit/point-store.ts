@@ -88,7 +88,8 @@ export class CountedPoints implements PointStore {
   }
 
   async #takeFromSecond(key: string, points: number, spare: number): Promise<PointsTaken> {
-    const [lasting, burst] = [this.#windows.get('second'), this.#windows.get('stock')];
+    const lasting = this.#windows.get('second');
+    const burst = this.#windows.get('stock');
     if (lasting === undefined) return { granted: points, remaining: Infinity, msBeforeNext: 0 };
     const second = await takeFrom(lasting, key, points + spare);
     if (second.granted >= points || burst === undefined) return second;

@@ -11,7 +11,8 @@ import type { EdgeRequest } from '../request/request-context.ts';
 export function withSeparateLines({ headers, rawHeaders }: EdgeRequest): IncomingHttpHeaders {
   const separate = { ...headers };
   for (const [name, value] of Object.entries(headersByName(rawHeaders))) {
-    const [joined, lines] = [headers[name], [value].flat()];
+    const joined = headers[name];
+    const lines = [value].flat();
     if (!isMetadata(name) || joined !== lines.join(', ')) continue;
     if (name.endsWith('-bin')) separate[name] = joined.split(',').map((value) => value.trim());
     else if (lines.length > 1) separate[name] = lines;

@@ -22,7 +22,9 @@ export function echoWebSocket(request: IncomingMessage, socket: Duplex, subproto
   socket.on('data', (chunk: Buffer) => {
     bytes = Buffer.concat([bytes, chunk]);
     for (let end = frameEnd(bytes); end <= bytes.length; end = frameEnd(bytes)) {
-      const [opcode = 0, mask, payload] = [bytes[0], bytes.subarray(2, 6), bytes.subarray(6, end)];
+      const opcode = bytes[0] ?? 0;
+      const mask = bytes.subarray(2, 6);
+      const payload = bytes.subarray(6, end);
       const plain = payload.map((byte, index) => byte ^ (mask[index % 4] ?? 0));
       socket.write(Buffer.concat([Buffer.from([opcode, plain.length]), plain]));
       if (opcode === closeFrame) socket.end();

@@ -19,8 +19,10 @@ let last = { elapsedMs: 0, monotonicMs: performance.now(), wallMs: Date.now() };
 
 /** The monotonic clock can stop while the machine sleeps, and the wall clock can go back. The faster one counts. */
 export function elapsedMs(): number {
-  const [monotonicMs, wallMs] = [performance.now(), Date.now()];
-  const [stepMs, wallStepMs] = [monotonicMs - last.monotonicMs, wallMs - last.wallMs];
+  const monotonicMs = performance.now();
+  const wallMs = Date.now();
+  const stepMs = monotonicMs - last.monotonicMs;
+  const wallStepMs = wallMs - last.wallMs;
   // Smaller differences come from rounding, and would add up.
   last = { elapsedMs: last.elapsedMs + (wallStepMs > stepMs + 100 ? wallStepMs : stepMs), monotonicMs, wallMs };
   return last.elapsedMs;

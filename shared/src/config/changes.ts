@@ -16,7 +16,8 @@ const secretHeaders = /\.requestHeaders\.set\.|\.headers\.(?!accept\.(equals|con
 
 /** Returns every option that differs. Secrets are redacted, because the result is logged and shown to operators. */
 export function configChanges(before: unknown, after: unknown, path = ''): readonly ConfigChange[] {
-  const [left, right] = [membersOf(before), membersOf(after)];
+  const left = membersOf(before);
+  const right = membersOf(after);
   if (left === undefined || right === undefined) {
     return JSON.stringify(before) === JSON.stringify(after) ? [] : [change(path, before, after)];
   }
@@ -43,11 +44,10 @@ function namesOf(list: readonly unknown[]): readonly string[] | undefined {
 /** Reports a list with a new order: the first matching route wins, so their order matters. */
 function changedOrder(path: string, before: unknown, after: unknown): readonly ConfigChange[] {
   if (!Array.isArray(before) || !Array.isArray(after)) return [];
-  const [left = [], right = []] = [namesOf(before), namesOf(after)];
-  const [keptBefore, keptAfter] = [
-    left.filter((name) => right.includes(name)),
-    right.filter((name) => left.includes(name)),
-  ];
+  const left = namesOf(before) ?? [];
+  const right = namesOf(after) ?? [];
+  const keptBefore = left.filter((name) => right.includes(name));
+  const keptAfter = right.filter((name) => left.includes(name));
   return keptBefore.join() === keptAfter.join() ? [] : [{ path: `${path} (order)`, before: left, after: right }];
 }
 

@@ -65,7 +65,8 @@ const checks: readonly Check[] = [
 export function queueProblems(groups: readonly GroupFacts[], nowMs: number): Problem[] {
   return checks.flatMap(({ find, runbook }) => {
     const found = groups.flatMap((group): Problem[] => {
-      const [words, { name }] = [find(group, nowMs), group];
+      const words = find(group, nowMs);
+      const { name } = group;
       return words === false
         ? []
         : [{ sentence: `the queue ${name} ${words}`, place: { page: 'queue', name }, runbook }];

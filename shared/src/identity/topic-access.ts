@@ -50,7 +50,8 @@ export class TopicAccess {
   }
 
   allows(topic: string): boolean {
-    let [low, high] = [0, this.ranges.length];
+    let low = 0;
+    let high = this.ranges.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const range = this.ranges[middle];

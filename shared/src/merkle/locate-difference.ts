@@ -50,7 +50,8 @@ export async function locateDifference(
     throw new WrongTree(`Its peaks at ${size} do not match its root.`);
   }
   const first = places.findIndex((id, i) => !equalBytes(tree.node(id.level, id.index), theirs[i] ?? other.root));
-  const [id, expected] = [places[first], theirs[first]];
+  const id = places[first];
+  const expected = theirs[first];
   if (id === undefined || expected === undefined)
     throw new RangeError(`Expected two different trees of ${size} leaves.`);
   let found: DifferentNode = { ...id, other: expected };
@@ -89,7 +90,8 @@ function firstBelow(
   if (below.length !== 2 ** depth * hashLength || !equalBytes(foldLevels(hash, below), parent.other)) {
     throw new WrongTree(`Its hashes below node ${parent.level}/${parent.index} do not match that node.`);
   }
-  const [level, first] = [parent.level - depth, parent.index * 2 ** depth];
+  const level = parent.level - depth;
+  const first = parent.index * 2 ** depth;
   let place = 0;
   // Skip the last one: the parents differ, so it must differ if no other one does.
   while (place < 2 ** depth - 1 && equalBytes(tree.node(level, first + place), hashAt(below, place))) place++;

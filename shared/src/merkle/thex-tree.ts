@@ -116,7 +116,8 @@ function parentsOf(children: readonly Uint8Array[]): Uint8Array[] {
 
 /** Adler-32 (RFC 1950, section 8.2) of both signatures, as eight bytes of which the first four are 0. */
 function adler32(left: Uint8Array, right: Uint8Array): Uint8Array {
-  let [a, b] = [1, 0];
+  let a = 1;
+  let b = 0;
   for (const signature of [left, right]) {
     for (const byte of signature) {
       a = (a + byte) % 65_521;

@@ -42,7 +42,8 @@ export function verifySubtree({ hash, node: subtree, id, size, path, root }: Sub
   if (![subtree, root, ...path].every(isHash)) return false;
   let computed = subtree;
   // `node` is the position of `computed` on its level, and `last` that of the level's last node.
-  let [node, last] = [id.index, Math.floor((size - 1) / 2 ** id.level)];
+  let node = id.index;
+  let last = Math.floor((size - 1) / 2 ** id.level);
   for (const sibling of path) {
     if (last === 0) return false;
     if (node % 2 === 1 || node === last) {
@@ -77,13 +78,15 @@ export function verifyConsistency({ hash, from, to, path, fromRoot, toRoot }: Co
   if (!isSize(from) || !isSize(to) || from > to || ![fromRoot, toRoot, ...path].every(isHash)) return false;
   if (from === to) return path.length === 0 && equalBytes(fromRoot, toRoot);
   if (from === 0) return path.length === 0 && equalBytes(fromRoot, emptyRoot());
-  let [node, last] = [from - 1, to - 1];
+  let node = from - 1;
+  let last = to - 1;
   while (node % 2 === 1) [node, last] = [half(node), half(last)];
   // If the old tree is one complete subtree of the new one, its root is not part of the path, because the verifier
   // knows it.
   const [first, ...rest] = node === 0 ? [fromRoot, ...path] : path;
   if (first === undefined) return false;
-  let [older, newer] = [first, first];
+  let older = first;
+  let newer = first;
   for (const sibling of rest) {
     if (last === 0) return false;
     if (node % 2 === 1 || node === last) {

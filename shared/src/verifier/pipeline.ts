@@ -115,7 +115,8 @@ export class ReceivedMessages {
    * if (result?.valid === false) show(result.problem, result.reason);
    */
   compare(checkpoint: Uint8Array): PipelineResult {
-    const [received, expected] = [this.#leaves, this.#nextNumber];
+    const received = this.#leaves;
+    const expected = this.#nextNumber;
     this.#leaves = [];
     this.#nextNumber = undefined;
     try {
@@ -175,7 +176,8 @@ function compareLeaves(sent: readonly Uint8Array[], received: readonly Uint8Arra
 
 /** Takes the ids from the first difference on. At least one of the lists is not empty. */
 function classify(sent: readonly string[], received: readonly string[]): [MessageDifference['problem'], string] {
-  const [[expected], [found = '']] = [sent, received];
+  const [expected] = sent;
+  const [found = ''] = received;
   if (expected === undefined) return ['unexpected', found];
   if (expected === found) return ['altered', expected];
   if (!received.includes(expected)) return ['missing', expected];

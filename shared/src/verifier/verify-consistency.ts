@@ -57,7 +57,8 @@ export function verifyForkProof(document: unknown): ProvenFork | Refused {
 
 /** Throws a `Refusal` unless both heads are signed, and the newer log had `root` at the size of the older one. */
 function requirePrefix(proof: ConsistencyProof, root: string): ProvenGrowth {
-  const [older, newer] = [signedHeadOf(proof.older), signedHeadOf(proof.newer)];
+  const older = signedHeadOf(proof.older);
+  const newer = signedHeadOf(proof.newer);
   if (older.origin !== newer.origin) {
     throw new Refusal('position', `Expected heads of one origin, found ${older.origin} and ${newer.origin}.`);
   }
@@ -67,7 +68,10 @@ function requirePrefix(proof: ConsistencyProof, root: string): ProvenGrowth {
   requireSigned(older, 'older head');
   requireSigned(newer, 'newer head');
   const path = proof.path.map(fromHex);
-  const [from, to, fromRoot, toRoot] = [older.size, newer.size, fromHex(root), newer.root];
+  const from = older.size;
+  const to = newer.size;
+  const fromRoot = fromHex(root);
+  const toRoot = newer.root;
   if (!verifyConsistency({ hash, from, to, path, fromRoot, toRoot })) {
     throw new Refusal('path', `The path does not prove that the log of ${to} entries begins with the one of ${from}.`);
   }

@@ -99,8 +99,8 @@ export const pruningMutants: readonly Mutant[] = [
   mutant(
     'lets earlier releases open data with gaps',
     'storage/store/schema.ts',
-    'versionWithGaps] = [1, 2]',
-    'versionWithGaps] = [1, 1]',
+    'versionWithGaps = 2',
+    'versionWithGaps = 1',
     store,
   ),
   mutant(

@@ -23,7 +23,8 @@ function flawOfSide({ origin, size }: Fork, side: ForkSide, name: string): strin
   if (!checked.valid) return checked.reason;
   const { head } = checked;
   if (head.origin !== origin) return `The head of ${name} is of another origin.`;
-  const [fromRoot, path] = [fromHex(side.root), side.path.map(fromHex)];
+  const fromRoot = fromHex(side.root);
+  const path = side.path.map(fromHex);
   const claim = { hash, from: size, to: head.size, path, fromRoot, toRoot: head.root };
   return verifyConsistency(claim) ? undefined : `The head of ${name} does not continue its root.`;
 }

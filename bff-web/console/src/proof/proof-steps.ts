@@ -18,7 +18,8 @@ export interface ProofStep {
 export function proofSteps(leaf: string, index: number, size: number, path: readonly string[]): ProofStep[] {
   let hash = fromHex(leaf);
   // No bit shifts, because indexes may have more than 32 bits.
-  let [place, last] = [index, size - 1];
+  let place = index;
+  let last = size - 1;
   const steps: ProofStep[] = [];
   for (const sibling of path) {
     const isRight = place % 2 === 1 || place === last;

@@ -37,7 +37,8 @@ export function ProofTree({ steps, leaf, root, seq, size, valid }: ProofTreeProp
       aria-label={`Entry ${seq} is ${steps.length} levels below the root of ${size} entries.`}
     >
       {levels.map((step, level) => {
-        const [parent, own] = [placeOf(level), placeOf(level + 1)];
+        const parent = placeOf(level);
+        const own = placeOf(level + 1);
         const other = { x: widthPx - own.x, y: own.y };
         return (
           <g key={step.sibling}>

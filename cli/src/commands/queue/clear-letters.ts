@@ -76,7 +76,8 @@ export async function clearSelection(
   const mutation = `mutation ($group: String!, $ids: [ID!]!) {
     cleared: ${field}(group: $group, ids: $ids) { count refused { id detail } }
   }`;
-  let [done, stayed] = [0, 0];
+  let done = 0;
+  let stayed = 0;
   try {
     for (let start = 0; start < ids.length; start += limits.leasedJobs) {
       const variables = { group, ids: ids.slice(start, start + limits.leasedJobs) };

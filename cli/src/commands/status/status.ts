@@ -106,7 +106,8 @@ async function snapshotsOf(context: Context, options: StatusOptions, stop?: Abor
 }
 
 function snapshotOf(status: Status, stdout: Output, options: StatusOptions): Snapshot {
-  const [paint, width] = [painter(stdout), stdout.columns];
+  const paint = painter(stdout);
+  const width = stdout.columns;
   const { nodes, services, processes, consistency, cell, cells, finding, proofAgeMs } = status;
   const { verdict, pairs } = consistency;
   const health = healthOf(status);

@@ -89,7 +89,8 @@ async function fetchProofs(
   const head = safeParse(messageProofSchema, proof).data?.head;
   const log = state?.logs.find((one) => one.head.origin === head?.origin);
   if (head === undefined || log === undefined || log.head.size === head.size) return { proof };
-  const [from, to] = [Math.min(head.size, log.head.size), Math.max(head.size, log.head.size)];
+  const from = Math.min(head.size, log.head.size);
+  const to = Math.max(head.size, log.head.size);
   for (const node of log.nodes) {
     const consistency = await client.audit((audit) => audit.proof(node, head.origin, from, to)).catch(() => undefined);
     if (consistency !== undefined) return { proof, consistency };

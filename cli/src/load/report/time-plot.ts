@@ -38,7 +38,8 @@ export function timePlot(
   const values = series.flatMap(({ points }) => points.flatMap(({ y }) => y ?? []));
   const ticks = isLogarithmic ? decades(values) : steps(Math.max(1, ...values));
   const scale = isLogarithmic ? Math.log10 : (value: number): number => value;
-  const [least = 0, most = 1] = [ticks[0], ticks.at(-1)];
+  const least = ticks[0] ?? 0;
+  const most = ticks.at(-1) ?? 1;
   const x = (at: number): number => round((100 * Math.min(at, seconds)) / seconds);
   const y = (value: number): number => {
     const share = (scale(Math.max(value, least)) - scale(least)) / (scale(most) - scale(least));

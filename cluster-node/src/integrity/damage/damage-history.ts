@@ -17,7 +17,8 @@ export function readDamageHistory(reader: KeyValueReader): DamageHistory {
   const value = reader.get('meta', damageHistoryKey);
   if (value?.length !== recordBytes || value[0] !== version) return { records: 0, lastFoundMs: null };
   const fields = new ByteReader(value.subarray(1));
-  const [records, lastFoundMs] = [fields.u48(), fields.u48()];
+  const records = fields.u48();
+  const lastFoundMs = fields.u48();
   return { records, lastFoundMs };
 }
 

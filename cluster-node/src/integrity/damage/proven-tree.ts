@@ -47,7 +47,8 @@ export class ProvenTree {
 
   /** Proves that the log of `to` entries begins with the log of `from` entries. */
   consistency(from: number, to: number): Uint8Array[] {
-    const [fromRoot, toRoot] = [this.rootAt(from), this.rootAt(to)];
+    const fromRoot = this.rootAt(from);
+    const toRoot = this.rootAt(to);
     const path = consistencyProof(this.#tree, this.#hash, from, to);
     this.#require(verifyConsistency({ hash: this.#hash, from, to, path, fromRoot, toRoot }), to);
     return path;

@@ -159,7 +159,8 @@ export class Repairer {
   /** Each write stores the total, so the next one makes up for one that fails. */
   #remember(found: number): void {
     const { store, clock, logger } = this.#parts;
-    const [records, lastFoundMs] = [this.counts.history.records + found, Math.floor(clock.wallMs())];
+    const records = this.counts.history.records + found;
+    const lastFoundMs = Math.floor(clock.wallMs());
     this.counts.history = { records, lastFoundMs };
     store
       .maintain((batch) => writeDamageHistory(batch, records, lastFoundMs))

@@ -44,8 +44,10 @@ export interface ScrubberParts {
 
 /** The least that a segment counts against the rate, in bytes: even a short one needs its signature checked. */
 const minCost = 16 * 1024;
-/** What one lookup of an entry in the views, and counting one message of a topic, count against the rate, in bytes. */
-const [lookUpCost, countCost] = [4_096, 64];
+/** Looking up an entry in the views counts against the rate like reading this many bytes. */
+const lookUpCost = 4_096;
+/** Counting one message of a topic counts against the rate like reading this many bytes. */
+const countCost = 64;
 /**
  * In each pass, the entries of one in this many segments are looked up in the indexes, a different one each time,
  * because a lookup takes many times as long as hashing. After damage to an index, all entries are looked up.
@@ -56,8 +58,10 @@ const pageCost = 4_096;
 /** Shorter pauses, in milliseconds, are added up to one, because checks in a row profit from the processor's caches. */
 const minPauseMs = 500;
 const maxSlowdown = 4;
-/** Commits per second above which the scrub slows down, and from which it runs at its slowest. */
-const [busyRate, saturatedRate] = [20, 500];
+/** Commits per second above which the scrub slows down. */
+const busyRate = 20;
+/** Commits per second from which the scrub runs at its slowest. */
+const saturatedRate = 500;
 /** Time between two notes of how far a pass has come, in milliseconds. */
 const savePositionMs = 60_000;
 /** Reported places that wait for a check. The next pass would find any others. */

@@ -46,7 +46,8 @@ export function checkLog(
   onSegment: (found: FoundSegment) => void,
 ): OriginReport {
   const scrub = new OriginScrub(data, origin, checks, 0, endOf(data, origin));
-  let [segments, unread] = [0, 0];
+  let segments = 0;
+  let unread = 0;
   let newest: SignedHead | undefined;
   for (let at = scrub.next, step = scrub.checkNext(); step !== undefined; at = scrub.next, step = scrub.checkNext()) {
     for (const finding of step.findings) describeFinding(data, finding, problems);

@@ -23,7 +23,8 @@ export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions[
   requireDatabase(databaseFolder(dataDir));
   using held = new DisposableStack();
   held.adopt(lockFolder(dataDir), (lock) => lock.release());
-  const [unfinished, file] = [unfinishedFolder(dataDir), dataFile(databaseFolder(dataDir))];
+  const unfinished = unfinishedFolder(dataDir);
+  const file = dataFile(databaseFolder(dataDir));
   const original = statSync(file);
   removeUnfinishedRebuild(dataDir);
   mkdirSync(unfinished, { mode: 0o700 });

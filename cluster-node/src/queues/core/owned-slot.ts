@@ -110,7 +110,8 @@ export class OwnedSlot {
    */
   erased(group: string, place: Place, now: Now): void {
     if (this.#changes.isBlocked(group)) return;
-    const [queue, state] = [this.#queues.get(group), this.#ports.known.groups.find(group)];
+    const queue = this.#queues.get(group);
+    const state = this.#ports.known.groups.find(group);
     if (queue?.backlog.get(place) !== undefined) queue.waiting.erased(place, now);
     else if (state?.failure(place) !== undefined) this.#write(state, [settlementOf(state, [place])], [], () => {});
   }

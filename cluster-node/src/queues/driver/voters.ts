@@ -162,7 +162,8 @@ export class Voters {
   /** What this node says in each vote about itself and the others. */
   assessment(): Pick<Vote, 'doubts' | 'rank'> {
     const { name } = this.#parts;
-    const [doubts, rank] = [this.#ownDoubts(), this.#parts.rank()];
+    const doubts = this.#ownDoubts();
+    const rank = this.#parts.rank();
     return rank === 'fit' || doubts.includes(name) ? { doubts } : { doubts, rank };
   }
 

@@ -120,7 +120,9 @@ export class FlushedLog {
 
   #aboutClosed(closing: NewestClosing): ClosedPart {
     if (this.#closed?.closing !== closing) {
-      let [messages, latest, latestHlc] = [0, '', -1n];
+      let messages = 0;
+      let latest = '';
+      let latestHlc = -1n;
       for (const [origin, size] of this.#closedLogs.closed) {
         messages += size;
         const hlc = this.#heads.get(origin)?.hlc ?? -1n;
@@ -147,7 +149,8 @@ export class FlushedLog {
     }
     const { nodes, indexes } = this.#tree;
     for (const origin of this.#grown) {
-      const [head, index] = [this.#heads.get(origin), indexes.get(origin)];
+      const head = this.#heads.get(origin);
+      const index = indexes.get(origin);
       if (head !== undefined && index !== undefined) nodes.set(index, this.#leafOf(head));
     }
     this.#grown.clear();

@@ -29,7 +29,8 @@ export class RootTree {
 
   /** Replaces leaf number `index`. */
   set(index: number, leaf: Uint8Array): void {
-    let [node, at] = [leaf, index];
+    let node = leaf;
+    let at = index;
     for (const level of this.#levels) {
       level.set(node, at * hashLength);
       const left = at - (at % 2);

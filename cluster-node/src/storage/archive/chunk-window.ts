@@ -3,8 +3,10 @@ import type { OnProgress } from './archive.ts';
 
 /** A chunk that takes longer shrinks the window, in milliseconds. Far less than the time limit of a request. */
 const promptMs = 500;
-/** The window's size lies between that of a usual chunk and that of a large object. */
-const [minBytes, maxBytes] = [512 * 1024, 16 * 1024 * 1024];
+/** The smallest window holds a usual chunk. */
+const minBytes = 512 * 1024;
+/** The largest window holds a large object. */
+const maxBytes = 16 * 1024 * 1024;
 
 /** The call to the archive that chunks belong to. */
 export interface ChunkCall {

@@ -54,7 +54,8 @@ async function createMissingLocks(dataDir: string): Promise<void> {
 
 async function copyAndReplace(dataDir: string, ports: CompactionPorts): Promise<CompactionResult> {
   const { onProgress, measure = diskSpace } = ports;
-  const [folder, copy] = [databaseFolder(dataDir), compactCopy(dataDir)];
+  const folder = databaseFolder(dataDir);
+  const copy = compactCopy(dataDir);
   const original = lstatSync(dataFile(folder));
   if (!original.isFile()) {
     const message = `Expected a regular file in ${dataFile(folder)}. To use another disk, make ${folder} the link.`;

@@ -47,7 +47,8 @@ export async function copyDatabase(folder: string, path: string, beforeBatch: Be
         else if (!contains(to, batch)) throw damaged(`The table ${name} differs from its copy.`);
         done += batch.length;
       }
-      const [expected, found] = [countOf(from), countOf(to)];
+      const expected = countOf(from);
+      const found = countOf(to);
       if (found !== expected) throw damaged(`Expected ${expected} records in the table ${name}, found ${found}.`);
     }
   }

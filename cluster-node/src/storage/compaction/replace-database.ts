@@ -25,7 +25,8 @@ function noteFile(dataDir: string): string {
 
 /** Makes the complete copy the database. `finishCompaction` must follow. */
 export async function replaceDatabase(dataDir: string): Promise<void> {
-  const [copy, file] = [compactCopy(dataDir), dataFile(databaseFolder(dataDir))];
+  const copy = compactCopy(dataDir);
+  const file = dataFile(databaseFolder(dataDir));
   await flushPath(copy);
   await createLike(statSync(file), noteFile(dataDir), fileIdentity(dataDir, file) + fileIdentity(dataDir, copy));
   await flushPath(databaseFolder(dataDir));

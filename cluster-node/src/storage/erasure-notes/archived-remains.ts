@@ -94,7 +94,8 @@ export function noteUrgent(batch: Batch, place: LogPosition): void {
 export function notePruned(batch: Batch, segment: Segment): void {
   if (isGap(segment) || !usesArchive(batch)) return;
   const place = { origin: segment.origin, seq: segment.firstSeq };
-  const [start, endSeq] = [blockStart(place.seq), segment.head.size];
+  const start = blockStart(place.seq);
+  const endSeq = segment.head.size;
   const names = urgentAt(batch, place)?.mayBeLarge === true ? [largeName(segment)] : [];
   let firstSeq = place.seq;
   if (endSeq >= start + blockEntries) {

@@ -58,7 +58,9 @@ export function firstErasedBlock(reader: KeyValueReader): ErasedBlock | undefine
   const [pair] = reader.range('meta', keysUnder(queuePrefix));
   if (pair === undefined) return undefined;
   const fields = new ByteReader(pair[0].subarray(queuePrefix.length));
-  const [sinceMs, origin, start] = [fields.u48(), toHex(fields.bytes(originLength)), fields.u48()];
+  const sinceMs = fields.u48();
+  const origin = toHex(fields.bytes(originLength));
+  const start = fields.u48();
   return { origin, start, sinceMs, next: Math.max(start, decodeNote(pair[1])) };
 }
 

@@ -40,7 +40,8 @@ export class HoleNotes {
   /** The stretch of a log whose holes need the check; undefined if there is none. */
   stretchIn(reader: KeyValueReader, origin: string): Stretch | undefined {
     if (!this.isListed(reader)) return { origin, firstSeq: 0, endSeq: sizeOf(reader, origin) };
-    const [fresh, taken] = [read(reader, this.#new, origin), read(reader, this.#taken, origin)];
+    const fresh = read(reader, this.#new, origin);
+    const taken = read(reader, this.#taken, origin);
     return fresh === undefined ? taken : spanning(fresh, taken);
   }
 
@@ -93,7 +94,8 @@ export class HoleNotes {
 
 /** The shortest stretch that contains both. */
 export function spanning(one: Stretch, other: Stretch = one): Stretch {
-  const [firstSeq, endSeq] = [Math.min(one.firstSeq, other.firstSeq), Math.max(one.endSeq, other.endSeq)];
+  const firstSeq = Math.min(one.firstSeq, other.firstSeq);
+  const endSeq = Math.max(one.endSeq, other.endSeq);
   return { origin: one.origin, firstSeq, endSeq };
 }
 

@@ -37,7 +37,8 @@ export function shortenSegment(batch: Batch, rewrite: Rewrite): void {
   const { before, after } = rewrite;
   const block = { origin: after.origin, firstSeq: after.firstSeq - (after.firstSeq % blockEntries) };
   const lost = Math.max(0, before.bytes.length - after.bytes.length);
-  const [dueKey, waitingKey] = [keyOf(due, block), keyOf(waiting, block)];
+  const dueKey = keyOf(due, block);
+  const waitingKey = keyOf(waiting, block);
   const wasDue = batch.get('meta', dueKey);
   // A damaged count is 0, because it must not keep a message from being erased.
   const bytes = decodeNote(wasDue ?? batch.get('meta', waitingKey)) + lost;
@@ -65,10 +66,8 @@ export function forgetBlock(batch: Batch, block: LooseBlock): void {
 }
 
 export function forgetBlocksIn(batch: Batch, { origin, firstSeq, head }: Gap): void {
-  const [first, end] = [
-    { origin, firstSeq },
-    { origin, firstSeq: head.size - blockEntries + 1 },
-  ];
+  const first = { origin, firstSeq };
+  const end = { origin, firstSeq: head.size - blockEntries + 1 };
   if (end.firstSeq <= firstSeq) return;
   for (const prefix of [waiting, due])
     batch.deleteRange('meta', { from: keyOf(prefix, first), to: keyOf(prefix, end) });

@@ -55,7 +55,8 @@ export class ChangeMap {
 
   /** How many of the sorted keys are less than `key`. */
   #sortedBefore(key: Uint8Array): number {
-    let [low, high] = [0, this.#sorted.length];
+    let low = 0;
+    let high = this.#sorted.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (compareBytes(this.#at(this.#sorted[middle] ?? -1).key, key) < 0) low = middle + 1;

@@ -5,8 +5,10 @@ import { readHeads } from './head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from './key-value.ts';
 import { metaKey } from './keys.ts';
 
-/** Versions of the layout that `keys.ts` describes. Data gets the second one with its first gap. */
-const [schemaVersion, versionWithGaps] = [1, 2];
+/** The version of the layout that `keys.ts` describes. */
+const schemaVersion = 1;
+/** Data gets this version with its first gap. */
+const versionWithGaps = 2;
 const schemaKey = metaKey('schema');
 
 /**

@@ -163,7 +163,8 @@ export function idAt(reader: KeyValueReader, origin: string, seq: number): Uint8
 
 /** The id of an entry by the tree. Throws `DataDamage` if its segment can be read, and contradicts that id. */
 export function checkedIdAt(reader: KeyValueReader, { origin, seq }: LogPosition): string {
-  const [id, segment] = [treeOf(reader, origin).node(0, seq), unlessDamaged(() => segmentAt(reader, origin, seq))];
+  const id = treeOf(reader, origin).node(0, seq);
+  const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
   const record = segment?.records[seq - segment.firstSeq];
   if (record === undefined || equalBytes(leafOf(nodeTreeHash, record), id)) return toHex(id);
   throw leafMismatch({ origin, seq });

@@ -26,7 +26,8 @@ export function pruneTiles(batch: Batch, { origin, firstSeq: from, head: { size:
   const size = sizeOf(batch, origin);
   for (let group = 0; tileWidth ** group <= to; group++) {
     const leaves = tileWidth ** (group + 1);
-    const [first, end] = [Math.ceil(from / leaves), Math.floor(to / leaves)];
+    const first = Math.ceil(from / leaves);
+    const end = Math.floor(to / leaves);
     if (first < end)
       batch.deleteRange('tiles', { from: tileKey(origin, group, first), to: tileKey(origin, group, end) });
     for (const edge of [from, to].filter((seq) => seq % leaves !== 0)) {

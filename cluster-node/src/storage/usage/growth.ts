@@ -35,7 +35,8 @@ export class Growth {
 
   /** Undefined until two periods are complete. */
   get bytesPerDay(): number | undefined {
-    const [first, last] = [this.#complete[0], this.#complete.at(-1)];
+    const first = this.#complete[0];
+    const last = this.#complete.at(-1);
     if (first === undefined || last === undefined || first === last) return undefined;
     return Math.round(((last.leastBytes - first.leastBytes) * dayMs) / (last.startMs - first.startMs));
   }

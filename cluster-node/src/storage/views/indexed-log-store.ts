@@ -241,7 +241,8 @@ function erasedIn(postingKey: Uint8Array, before: KeyValueReader, after: KeyValu
   // The scrub deletes malformed keys.
   if (!isPostingKey(postingKey)) return [];
   const { origin, firstSeq } = postingOfKey(postingKey);
-  const [old, left] = [segmentFrom(before, origin, firstSeq), segmentAt(after, origin, firstSeq)];
+  const old = segmentFrom(before, origin, firstSeq);
+  const left = segmentAt(after, origin, firstSeq);
   if (left === undefined) return [];
   const seqs = old.records.map((_, i) => firstSeq + i);
   return seqs.filter((seq) => entryIn(left, seq) === undefined).flatMap((seq) => entryIn(old, seq) ?? []);

@@ -36,7 +36,9 @@ export interface KeyOfTopic {
 
 export const keyHashBytes = 16;
 const placeBytes = 8 + 16 + 6;
-const [newestKind, shownKind, olderKind] = [1, 2, 3] as const;
+const newestKind = 1;
+const shownKind = 2;
+const olderKind = 3;
 const maxBytes = 1 + 200 + 1 + keyHashBytes + placeBytes;
 const writer = new ByteWriter(maxBytes, maxBytes);
 
@@ -142,7 +144,8 @@ export function encodeNewest(message: KeyedMessage): Uint8Array {
 export function decodeNewest(value: Uint8Array): KeyedMessage {
   return readStored('Newest message of a key', () => {
     const reader = new ByteReader(value);
-    const [hlc, origin] = [reader.u64(), toHex(reader.bytes(16))];
+    const hlc = reader.u64();
+    const origin = toHex(reader.bytes(16));
     return { hlc, origin, ...readRest(reader) };
   });
 }
@@ -158,7 +161,9 @@ export function encodeRest(message: KeyedMessage): Uint8Array {
 export function decodePlaced(key: Uint8Array, value: Uint8Array): KeyedMessage {
   return readStored('Message with a key', () => {
     const place = new ByteReader(key.subarray(-placeBytes));
-    const [hlc, origin, seq] = [place.u64(), toHex(place.bytes(16)), place.u48()];
+    const hlc = place.u64();
+    const origin = toHex(place.bytes(16));
+    const seq = place.u48();
     const rest = readRest(new ByteReader(value));
     if (rest.seq !== seq) throw new DecodeError(`Expected a record about entry ${seq}, found ${rest.seq}.`);
     return { hlc, origin, ...rest };

@@ -41,7 +41,8 @@ export function settleGap(batch: Batch, gap: Gap): void {
  * that this has pruned. Throws `DataDamage` without any change.
  */
 export function pruneSegments(batch: Batch, checks: LogChecks, segments: readonly Segment[]): number {
-  const [first, last] = [segments[0], segments.at(-1)];
+  const first = segments[0];
+  const last = segments.at(-1);
   if (first === undefined || last === undefined || (first === last && isGap(first))) return 0;
   const gap = provenGap(batch, checks, first.firstSeq, last.head);
   replaceSegments(batch, { kind: 'prune', before: segments, after: gap });

@@ -417,7 +417,8 @@ export class Views {
    * are as for `since`.
    */
   erasures(since: Vector, until: Vector, topics: ReadonlySet<string>, access = everyTopic): ErasedMessage[] {
-    const [read, reached] = [this.#closedLogs.withNewest(since), this.#closedLogs.withNewest(until)];
+    const read = this.#closedLogs.withNewest(since);
+    const reached = this.#closedLogs.withNewest(until);
     const isShort = read !== undefined && reached !== undefined;
     const readTo = this.#readTo(isShort ? read : this.expand(since), isShort);
     const erased = [...(isShort ? reached : this.expand(until))].flatMap(([origin, end]) =>

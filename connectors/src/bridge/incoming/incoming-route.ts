@@ -32,7 +32,8 @@ export interface IncomingReport {
  * Time for a route that stops to finish its batch, and to save its position, in milliseconds. Otherwise its successor
  * would apply changed expressions to messages that were handled already.
  */
-const [finishMs, saveMs] = [3_000, 2_000];
+const finishMs = 3_000;
+const saveMs = 2_000;
 
 /**
  * Publishes the messages of another system in their order, until it is stopped. Each message has an idempotency key

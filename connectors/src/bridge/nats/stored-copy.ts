@@ -46,7 +46,9 @@ export function copyIn(
     const headers = headersOf();
     const get = (name: string): string => headers?.get(name) ?? '';
     const [copyId] = get('Nats-Msg-Id').split(separator);
-    const [messageId, digest, maker] = [get(copyHeaders.id), get(copyHeaders.digest), get(copyHeaders.maker)];
+    const messageId = get(copyHeaders.id);
+    const digest = get(copyHeaders.digest);
+    const maker = get(copyHeaders.maker);
     if (!copyId || !messageId) return undefined;
     return { copyId, subject: get(copyHeaders.subject) || subject, messageId, digest, maker, storedMs };
   } catch {

@@ -21,7 +21,8 @@ export function subjectsFor(template: string, topics: readonly string[]): string
 
 /** Whether a subject with wildcards matches everything that another one does. */
 export function covers(filter: string, subject: string): boolean {
-  const [wanted, found] = [filter.split('.'), subject.split('.')];
+  const wanted = filter.split('.');
+  const found = subject.split('.');
   const isOpen = wanted.at(-1) === '>';
   if (isOpen ? found.length < wanted.length : found.length !== wanted.length) return false;
   return wanted.every((part, i) => part === '>' || part === found[i] || (part === '*' && found[i] !== '>'));

@@ -35,7 +35,8 @@ const channel = 'grapevine_outbox';
  * Nothing announces the end of a transaction that rows wait for. The pauses between reads grow from the first to the
  * second, in milliseconds.
  */
-const [minPollMs, maxPollMs] = [10, 1_000];
+const minPollMs = 10;
+const maxPollMs = 1_000;
 /** Longest pause behind a pooler, where nothing announces a commit either, in milliseconds. */
 const pooledPollMs = 500;
 /** A busy route reads its receipts at this interval, in milliseconds, and skips what another instance has published. */

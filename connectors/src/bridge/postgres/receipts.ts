@@ -25,8 +25,9 @@ export interface Receipt {
  * limits the topic to some tens of megabytes.
  */
 const rememberedRows = 100_000;
-/** Receipts in a page. The first one is nearly always enough, and covers the batches of two instances. */
-const [firstPage, laterPages] = [10, 100];
+/** Receipts in the first page. It is nearly always enough, and covers the batches of two instances. */
+const firstPage = 10;
+const laterPages = 100;
 
 /** The record of published rows. Unlike their messages, it is not erased or replaced, and has none of their content. */
 export class Receipts {

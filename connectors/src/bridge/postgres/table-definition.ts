@@ -15,7 +15,8 @@ interface Definition {
 }
 
 /** Bits of `pg_trigger.tgtype`. A trigger that also ran on updates would give a published row a second turn. */
-const [beforeEachInsertedRow, onUpdate] = [7, 16];
+const beforeEachInsertedRow = 7;
+const onUpdate = 16;
 
 /** The policies that apply when the bridge reads or deletes. The role 0 is `PUBLIC`. */
 const ownPolicies = `SELECT FROM pg_policy, unnest(polroles) role

@@ -65,7 +65,8 @@ async function post(bff: Bff, call: BffCall<unknown>): Promise<{ status: number;
   signal.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const chunks: Buffer[] = [];
-  let [status, bytes] = [0, 0];
+  let status = 0;
+  let bytes = 0;
   const headers = ['content-type', 'application/json', identityHeader, call.signIdentity()];
   const outgoing: OutgoingRequest = bff.probe(
     { method: 'POST', path, headers, body: JSON.stringify(call.body), upgrade: false },

@@ -42,7 +42,9 @@ export class Provider {
   async begin(
     ofPage: Readonly<Record<string, string>>,
   ): Promise<{ readonly url: URL } & Pick<PendingLogin, 'state' | 'nonce' | 'codeVerifier'>> {
-    const [state, nonce, codeVerifier] = [oidc.randomState(), oidc.randomNonce(), oidc.randomPKCECodeVerifier()];
+    const state = oidc.randomState();
+    const nonce = oidc.randomNonce();
+    const codeVerifier = oidc.randomPKCECodeVerifier();
     const parameters = {
       ...ofPage,
       ...this.#config.parameters,

@@ -42,7 +42,8 @@ export class Http2Request implements EdgeRequest {
     const lines: string[] = [];
     let hasCookie = false;
     for (let index = 0; index < received.length; index += 2) {
-      const [name = '', value = ''] = [received[index], received[index + 1]];
+      const name = received[index] ?? '';
+      const value = received[index + 1] ?? '';
       const isSameHost = name === 'host' && value === this.headers.host && received.includes(':authority');
       if (name === ':authority') lines.push('host', value);
       else if (name === 'cookie') {

@@ -104,6 +104,7 @@ async function storedCertificate(config: AcmeConfig): Promise<X509Certificate | 
 /** Authorities recommend a renewal once a third of the lifetime is left. */
 function isDue(certificate: X509Certificate | undefined, domains: readonly string[], nowMs: number): boolean {
   if (certificate === undefined) return true;
-  const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  const fromMs = certificate.validFromDate.getTime();
+  const toMs = certificate.validToDate.getTime();
   return toMs - nowMs < (toMs - fromMs) / 3 || domains.some((name) => certificate.checkHost(name) === undefined);
 }

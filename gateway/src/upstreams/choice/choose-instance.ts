@@ -91,7 +91,8 @@ export function chooseInstance<Instance extends Candidate>(
   if (byWeight !== undefined) return byWeight;
   // Two different ones: the second lies 1 to n - 1 places before the first, in a circle.
   const at = random.below(candidates.length);
-  const [first, second] = [candidates[at], candidates.at(at - 1 - random.below(candidates.length - 1))];
+  const first = candidates[at];
+  const second = candidates.at(at - 1 - random.below(candidates.length - 1));
   if (first === undefined || second === undefined) return undefined;
   // By chance, so that an instance that is only a little worse keeps a good share: a third if it is twice as slow.
   return random.float() * (1 + costRatio(first, second, request, peers, nowMs)) < 1 ? first : second;
@@ -112,9 +113,11 @@ export function tierOf({ health, host }: Candidate): number {
 /** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */
 function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, peers: Peers, nowMs: number): number {
   const { route } = request;
-  const [rampA, rampB] = [a.health.rampAt(peers, nowMs), b.health.rampAt(peers, nowMs)];
+  const rampA = a.health.rampAt(peers, nowMs);
+  const rampB = b.health.rampAt(peers, nowMs);
   // A small share has few open requests, which must not attract more.
-  const [loadA, loadB] = [a.loadFor(request) / rampA, b.loadFor(request) / rampB];
+  const loadA = a.loadFor(request) / rampA;
+  const loadB = b.loadFor(request) / rampB;
   const ignored = a.health.isWarmingUp || b.health.isWarmingUp ? clamp(loadA - loadB, -coldLoad, coldLoad) : 0;
   const load = ((loadA - Math.max(0, ignored) + 1) / (loadB + Math.min(0, ignored) + 1)) ** 2 * (rampB / rampA);
   const slowness = a.health.recordOf(route).slownessAgainst(b.health.recordOf(route));

@@ -134,7 +134,8 @@ export function returnedHeaders(
     else append(returned, name, name === 'set-cookie' ? withoutOwnSetCookies(headers[name]) : headers[name]);
   }
   for (let index = 0; index < gatewayHeaders.length; index += 2) {
-    const [name = '', value] = [gatewayHeaders[index], gatewayHeaders[index + 1]];
+    const name = gatewayHeaders[index] ?? '';
+    const value = gatewayHeaders[index + 1];
     // `Vary` and `Link` may have several lines, which are combined.
     const isMissing = headers[name] === undefined || isWithheld(name, rules) || name === 'vary' || name === 'link';
     if (isMissing && rules?.dropped.has(name) !== true) append(returned, name, value);

@@ -74,7 +74,8 @@ function unwrapField(field: string, cycle: Cycle | undefined): string {
   const numberOf = (text: string): number => (names.includes(text) ? first + names.indexOf(text) : Number(text));
   const ranges = /(?<=^|[,+])(\d+|[a-z]+)-(\d+|[a-z]+)(?:\/([1-9]\d*))?(?=,|$)/gi;
   const list = field.replace(ranges, (range, start: string, end: string, step = '1') => {
-    const [from, to] = [numberOf(start.toLowerCase()), numberOf(end.toLowerCase())];
+    const from = numberOf(start.toLowerCase());
+    const to = numberOf(end.toLowerCase());
     if (!(first <= to && to < from && from <= last)) return range;
     const values: number[] = [];
     for (let value = from; value <= to + length; value += Number(step)) values.push(first + ((value - first) % length));

@@ -41,7 +41,8 @@ const defaultGraceMs = 86_400_000;
 export async function runAudit(source: AuditSource, options: AuditOptions, ports: AuditPorts): Promise<AuditReport> {
   const { state = { version: 1, logs: [] }, allowUnsigned = source.statement === undefined } = options;
   const before = decodeState(state);
-  const [known, pinned] = [knownLogs(before, options), pinnedKeys(before, options)];
+  const known = knownLogs(before, options);
+  const pinned = pinnedKeys(before, options);
   const nodes = await AuditedNodes.read(source, ports, pinned);
   const { keys, trusted, removed, findings: ofKeys } = compareKeys(nodes.statements, pinned, options.acceptKeys ?? []);
   for (const node of removed) nodes.remove(node);

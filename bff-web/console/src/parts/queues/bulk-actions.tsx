@@ -80,7 +80,8 @@ async function clearAll(
   find: BulkActionsProps['find'],
   stop: AbortSignal,
 ): Promise<string> {
-  let [done, stayed] = [0, 0];
+  let done = 0;
+  let stayed = 0;
   let reason: string | undefined;
   let after: string | null = null;
   let hasMore = true;

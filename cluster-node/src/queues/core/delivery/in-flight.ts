@@ -71,7 +71,8 @@ export class InFlight {
 
   /** Gives a waiting message a new lease, which has not started yet. */
   reserve(message: Message, call: string | undefined, { monotonicMs: sinceMs }: Now): Message {
-    const [token, attempt] = [this.#ports.nextToken(), message.failures + 1];
+    const token = this.#ports.nextToken();
+    const attempt = message.failures + 1;
     this.suspects.leased(message);
     this.withhold(message);
     message.lease = { token, attempt, sinceMs, untilMs: sinceMs + this.#ports.options.leaseMs, call };

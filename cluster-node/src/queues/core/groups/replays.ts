@@ -48,7 +48,8 @@ export class Replays {
   /** The places for which `isUnsettled` is true. */
   unsettled(): Pick<PlaceSet, 'firstAt' | 'ranges'> {
     if (this.#unsettled !== undefined) return this.#unsettled;
-    const [unsettled, settledSince] = [new PlaceSet(), new PlaceSet()];
+    const unsettled = new PlaceSet();
+    const settledSince = new PlaceSet();
     for (const { places, settled } of this.#all) {
       settledSince.add(settled.ranges());
       unsettled.add(places.without(settledSince));
@@ -82,7 +83,8 @@ export class Replays {
   #trim(): void {
     const later = new PlaceSet();
     this.#all = this.#all.flatMap((replay, i) => {
-      const [places, settled] = [replay.places.without(later), replay.settled.without(later)];
+      const places = replay.places.without(later);
+      const settled = replay.settled.without(later);
       later.add(places);
       if (i > 0 && places.length + settled.length === 0) return [];
       return [{ token: replay.token, places: new PlaceSet(places), settled: new PlaceSet(settled) }];

@@ -13,7 +13,8 @@ export class LatestPlans {
       const ofKind = plan.role === 'renewal' ? this.#renewals : this.#latest;
       const latest = ofKind.get(slot);
       if (latest === undefined || isLater(plan, latest)) ofKind.set(slot, plan);
-      const [previous, confirmed] = [{ epoch, number: number - 1 }, this.#confirmed.get(slot)];
+      const previous = { epoch, number: number - 1 };
+      const confirmed = this.#confirmed.get(slot);
       if (number > 1 && (confirmed === undefined || compareRanks(previous, confirmed) > 0))
         this.#confirmed.set(slot, previous);
     }
@@ -26,7 +27,8 @@ export class LatestPlans {
 
   /** The plan or the renewal that ends the time in which the messages of a slot's latest plan can be appended. */
   limitOf(slot: number): StoredPlan | undefined {
-    const [plan, renewal] = [this.of(slot), this.#renewals.get(slot)];
+    const plan = this.of(slot);
+    const renewal = this.#renewals.get(slot);
     if (plan?.role !== 'renewable') return plan;
     if (renewal === undefined || compareRanks(renewal, plan) !== 0) return { ...plan, validMs: 0 };
     return ceilingOf(renewal) < ceilingOf(plan) ? renewal : plan;

@@ -52,7 +52,10 @@ export function planIn({ topic, hlc, headers, body }: LocalEntry): StoredPlan | 
   // A view would keep the whole segment in memory.
   const reader = new ByteReader(new Uint8Array(body.subarray(2)));
   return unlessMalformed(() => {
-    const [slot, epoch, number, validMs] = [reader.u8(), reader.u48(), reader.u48(), reader.u32()];
+    const slot = reader.u8();
+    const epoch = reader.u48();
+    const number = reader.u48();
+    const validMs = reader.u32();
     const messages: EntryDraft[] = [];
     while (reader.remaining > 0) {
       const { origin: _origin, seq: _seq, hlc: _hlc, ...message } = decodeEntry(reader.bytes(reader.u32()));

@@ -126,7 +126,8 @@ export class WaitingMessages {
   #readUnheld(place: Place, now: Now): Message | undefined {
     const { state, inherited } = this.#ports;
     if (inherited.leaseOf(state.hold(place), now.monotonicMs) !== undefined) return undefined;
-    const [message, failure] = [this.#backlog.find(place), state.failure(place)];
+    const message = this.#backlog.find(place);
+    const failure = state.failure(place);
     if (message !== undefined && failure !== undefined) applyFailure(message, failure, now);
     return message;
   }

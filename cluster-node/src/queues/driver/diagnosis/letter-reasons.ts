@@ -48,7 +48,8 @@ export async function summarizeLetters(
 ): Promise<LetterSummary> {
   const vector = parts.views.vector();
   const reasons = new Map<string, LetterReason>();
-  let [count, isComplete] = [0, true];
+  let count = 0;
+  let isComplete = true;
   let last: TopicPlace | undefined;
   for await (const place of lettersIn(parts, state, { vector })) {
     isComplete = count < limits.summarizedLetters && (count === 0 || !reads.isLate);

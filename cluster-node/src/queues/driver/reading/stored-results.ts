@@ -33,7 +33,8 @@ export class StoredResults implements ResultReader {
 
   /** Throws `DataDamage`. */
   draftOf(result: JobResult, author: string): EntryDraft {
-    const [key, body] = [this.#idOf(result), encodeResult(result)];
+    const key = this.#idOf(result);
+    const body = encodeResult(result);
     return { topic: resultsTopic, key, author, contentType: 'application/octet-stream', headers: {}, body };
   }
 

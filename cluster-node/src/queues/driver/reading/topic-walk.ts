@@ -131,7 +131,8 @@ function checkedIfGap(segment: Segment): Segment {
 }
 
 function searchByClock(segmentFrom: (seq: number) => Segment | undefined, size: number, hlc: bigint): number {
-  let [low, high] = [0, size];
+  let low = 0;
+  let high = size;
   while (low < high) {
     const seq = Math.floor((low + high) / 2);
     const segment = segmentFrom(seq);

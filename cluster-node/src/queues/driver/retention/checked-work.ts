@@ -85,7 +85,8 @@ export class CheckedWork implements UnfinishedWork {
 
   async #ask(): Promise<Check> {
     const { clock, flushed, survey, isUsed } = this.#parts;
-    const [askedMs, messages] = [clock.monotonicMs(), new Map(flushed())];
+    const askedMs = clock.monotonicMs();
+    const messages = new Map(flushed());
     const { vectors, needed } = await survey();
     // In a cluster without work queues, the voters that respond are enough.
     if (vectors.length >= needed || !isUsed()) return { askedMs, messages, vectors, needed };

@@ -232,7 +232,8 @@ export class CatchUpCoordinator {
   }
 
   #count(stream: Stream, segment: Segment): void {
-    const [entries, bytes] = [segment.head.size - segment.firstSeq, segment.bytes.length];
+    const entries = segment.head.size - segment.firstSeq;
+    const bytes = segment.bytes.length;
     stream.entries += entries;
     stream.bytes += bytes;
     this.counts.entries += entries;

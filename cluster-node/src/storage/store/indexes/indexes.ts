@@ -22,7 +22,8 @@ export const recentMessages = 4096;
 const checkpointKey = metaKey('checkpoint');
 
 /** The numbers of the two indexes in the table `runs`. */
-export const [idsIndex, keysIndex] = [0, 1];
+export const idsIndex = 0;
+export const keysIndex = 1;
 export const indexNumbers = [idsIndex, keysIndex];
 
 /** The two indexes from hashes to places: by message id, and by author and idempotency key. */
@@ -83,11 +84,13 @@ export class Indexes {
   /** Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. */
   load(reader: KeyValueReader): void {
     // Read first: if the database is closed, the records in memory have to stay for later reads.
-    const [checkpoint, heads] = [readCheckpoint(reader), readHeads(reader)];
+    const checkpoint = readCheckpoint(reader);
+    const heads = readHeads(reader);
     this.ids.clear();
     this.keys.clear();
     this.ordinals.load(reader);
-    let [ids, keys] = [0, 0];
+    let ids = 0;
+    let keys = 0;
     for (const { ordinal, head } of heads) {
       const indexed = checkpoint.get(head.origin) ?? 0;
       for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {

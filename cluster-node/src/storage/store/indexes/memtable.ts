@@ -47,7 +47,8 @@ export class Memtable {
   /** All records in order, concatenated. */
   sorted(): Uint8Array {
     const sorted = new Uint8Array(this.#size * recordBytes);
-    const [from, to] = [new Uint32Array(this.#records.buffer), new Uint32Array(sorted.buffer)];
+    const from = new Uint32Array(this.#records.buffer);
+    const to = new Uint32Array(sorted.buffer);
     let count = 0;
     for (let slot = 0; slot < this.#slots.length; slot++) {
       const number = (this.#slots[slot] ?? 0) - 1;

@@ -61,8 +61,10 @@ function rememberLast(read: ReadNumber): ReadNumber {
 /** Number of the first chunk whose last record is not less than `prefix`; `run.end` if there is none. */
 function firstChunkWith(read: ReadNumber, run: SortedRun, prefix: Uint8Array): number {
   const wanted = proportionOf(prefix, 0);
-  let [low, high] = [run.first, run.end];
-  let [lowest, highest] = [0, 1];
+  let low = run.first;
+  let high = run.end;
+  let lowest = 0;
+  let highest = 1;
   for (let step = 0; low < high; step++) {
     const share = step < maxGuesses && lowest < highest ? (wanted - lowest) / (highest - lowest) : 0.5;
     const number = Math.min(high - 1, low + Math.floor(Math.max(0, share) * (high - low)));

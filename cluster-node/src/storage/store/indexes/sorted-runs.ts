@@ -155,7 +155,8 @@ function mergeStep(
   const merged = new Uint8Array(begun.length + limit * recordBytes);
   merged.set(begun);
   const words = wordsOf(merged);
-  let [moved, kept] = [0, begun.length / recordBytes];
+  let moved = 0;
+  let kept = begun.length / recordBytes;
   for (let least = leastOf(cursors); least !== undefined && moved < limit; least = leastOf(cursors), moved++) {
     if (keeps?.(least.chunk, least.at) !== false) copyRecord(least.words, least.at / recordBytes, words, kept++);
     least.advance();

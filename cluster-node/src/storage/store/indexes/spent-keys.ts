@@ -25,7 +25,8 @@ import { afterPrefix, keysUnder, metaKey, originKey, seqKey, seqOfKey } from '..
  */
 export const spentMs = 11 * 60_000;
 /** So many bytes of the two hashes are kept. */
-export const [keyHashBytes, targetBytes] = [16, 8];
+export const keyHashBytes = 16;
+export const targetBytes = 8;
 
 const format = 1;
 const checksumBytes = 4;

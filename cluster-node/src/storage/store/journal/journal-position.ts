@@ -50,7 +50,8 @@ export function readPosition(database: KeyValueReader): JournalPosition | undefi
 
 /** Whether release 0.1.0 wrote to the database last. It does not update the views that were added later. */
 export function isWrittenByOldRelease(database: KeyValueReader): boolean {
-  const [position, copy] = [database.get('meta', positionKey), database.get('meta', copyKey)];
+  const position = database.get('meta', positionKey);
+  const copy = database.get('meta', copyKey);
   return position !== undefined && (copy === undefined || !equalBytes(position, copy));
 }
 

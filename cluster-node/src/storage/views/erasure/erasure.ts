@@ -131,7 +131,8 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
   if (!lostAny) return;
   noteUnseen(batch, segment);
   for (const [key] of [...batch.range('hidden', everything)]) {
-    const [owner, seq] = [toHex(key.subarray(0, originLength)), seqOfKey(key)];
+    const owner = toHex(key.subarray(0, originLength));
+    const seq = seqOfKey(key);
     const hidden = unlessDamaged(() => findEntry(batch, owner, seq)?.entry);
     if (hidden?.idempotencyKey !== undefined) settleKey(batch, indexes, hidden.author, hidden.idempotencyKey);
   }

@@ -61,7 +61,8 @@ export class InstanceLinks implements LinkOwner {
     if (maxMessageBytes === undefined || body !== undefined) return undefined;
     const headers: Record<string, string> = {};
     for (let at = 0; at < lines.length; at += 2) {
-      const [name = '', value = ''] = [lines[at], lines[at + 1]];
+      const name = lines[at] ?? '';
+      const value = lines[at + 1] ?? '';
       if (passedHeaders.includes(name)) headers[name] = value;
     }
     const link = this.#links.values().find((one) => isUsable(one) && one.size < socketsPerLink) ?? this.#connect();

@@ -128,7 +128,8 @@ export class Link implements SocketCarrier {
     const encode = (prefix: string): Buffer[] =>
       rest === undefined ? [Buffer.from(prefix + shared + suffix)] : [Buffer.from(prefix), rest];
     for (const [i, id] of ids.entries()) {
-      const [socket, prefix = ''] = [this.#sockets.get(id), prefixes[i]];
+      const socket = this.#sockets.get(id);
+      const prefix = prefixes[i] ?? '';
       if (socket === undefined) continue;
       if (socket.cork()) corked.push(socket);
       socket.send(encoded.getOrInsertComputed(prefix, encode), prefix.length + shared.length + suffix.length);

@@ -30,7 +30,8 @@ export class Rewrite {
       .join('/', replacement)
       .split('/')
       .filter((segment) => segment !== '');
-    const [from, to] = [joined(this.#from), joined(this.#to)];
+    const from = joined(this.#from);
+    const to = joined(this.#to);
     const removed = from.slice(0, from.length - to.length);
     this.prefix = from.endsWith(to) && /^[^{]*[^{/]$/.test(removed) ? removed : undefined;
   }
