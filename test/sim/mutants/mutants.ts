@@ -249,7 +249,7 @@ export const mutants: readonly Mutant[] = [
     name: 'lets a token skip late messages',
     patches: [
       {
-        file: `${views}/views.ts`,
+        file: `${views}/log-sync.ts`,
         find: '      if (seq > 0) vector.set(origin, seq);',
         replace: '      vector.set(origin, head.size);',
       },
@@ -260,7 +260,7 @@ export const mutants: readonly Mutant[] = [
     name: "returns messages that the reader's token covers",
     patches: [
       {
-        file: `${views}/views.ts`,
+        file: `${views}/log-sync.ts`,
         find: '.filter((place) => place >= seq)',
         replace: '.filter((place) => place >= segment.firstSeq)',
       },

@@ -11,7 +11,7 @@ import {
 import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
 import { placeOf, positionOf, type TopicPlace } from '../../storage/views/postings.ts';
 import { type Clocks, ReadProgress } from '../../storage/views/reading/read-progress.ts';
-import type { Page, PageQuery } from '../../storage/views/views.ts';
+import type { Page, PageQuery } from '../../storage/views/topic-pages.ts';
 
 interface PageParameters {
   readonly after?: string | undefined;

@@ -94,7 +94,7 @@ export class StreamHub {
   /** Sends keep-alives to idle streams, and closes those whose clients do not read. */
   beat(): void {
     for (const stream of this.#streams) stream.beat();
-    // The streams of quiet topics move on too, so that their next message is not behind a long search.
+    // No commit wakes the stream of a quiet topic. It catches up now, or finding its next message would take long.
     this.#wake(this.#streams);
   }
 
@@ -201,8 +201,8 @@ export class StreamHub {
       }
       complete.push(ready);
     }
-    // Pages that end early leave a position that names each closed log. A read of no entries summarises them.
-    const start = since.size > found.vector.size ? views.since(since, topics, 0).vector : since;
+    // After a page that ended early, the stream's position can name each closed log, which would make every token long.
+    const start = since.size > found.vector.size ? this.#service.views.summarise(since) : since;
     const parts = messageParts(complete, start);
     if (next === undefined) return { parts, vector: found.vector, token: encodeToken(found.vector), more: found.more };
     const last = parts.at(-1);
@@ -212,7 +212,10 @@ export class StreamHub {
   }
 }
 
-/** Requested erasures are records in a topic of the nodes, whose changes are not announced. */
+/**
+ * The topic whose changes wake a stream, or undefined if every commit does. Streams of erasures need every commit,
+ * because erasures are records in an internal topic, and `onTopics` does not report those.
+ */
 function wakingTopic({ topic, ofErasures }: EventStream): string | undefined {
   return ofErasures ? undefined : topic;
 }

@@ -91,7 +91,7 @@ export function openQueues({
   const recent = new RecentMessages((id) => store.erasures.has(id));
   store.erasures.onForgotten = () => recent.clear();
   const keys = storedKeys(views, queueNode.suspect);
-  const readEntry: EntryReader = (origin, firstSeq, seq) => views.readable(origin, firstSeq, seq)?.entry;
+  const readEntry: EntryReader = (origin, firstSeq, seq) => views.entryInSegment(origin, firstSeq, seq)?.entry;
   const reader = new MessagePositions(store.log.flushed, readEntry, recent, queueNode.suspect);
   const driver = new QueueDriver({
     options: {

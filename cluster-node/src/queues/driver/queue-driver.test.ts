@@ -135,7 +135,7 @@ test('no job is skipped in a log that is shorter after a failed adoption', async
   // The disk had this segment until the log was cut.
   driver.committed([new OriginLog('b').segment([{}, {}, {}])]);
   driver.logReplaced(origin.id, []);
-  const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, recent);
+  const reader = new MessagePositions(log.flushed, (...at) => log.views.entryInSegment(...at)?.entry, recent);
   const read = (after) => reader.read(topics, after, 100, ({ seq }) => seq);
   const { reached } = read(read(new Map()).reached);
   await commit(origin.segment([{ topic: 'jobs' }]));

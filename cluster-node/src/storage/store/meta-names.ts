@@ -3,7 +3,7 @@
  * `views/state-records.ts` have no name: their keys begin with a byte from 1 to 3.
  */
 export type MetaName =
-  | 'archive ' // The start of the next names, which a rebuild copies together.
+  | 'archive ' // Only a prefix: a rebuild uses it to copy all records of the archive.
   | 'archive broken ' // archive/broken-objects.ts
   | 'archive until ' // archive/archiving/progress.ts
   | `archive ${'used' | 'without ' | 'expired ' | 'pruned '}` // erasure-notes/archived-remains.ts
@@ -24,7 +24,7 @@ export type MetaName =
 
 /** What follows "pruning " in the notes of pruning and of the comparison with other members. */
 export type PruningName =
-  | '' // The start of all these names, which a rebuild copies together.
+  | '' // Only a prefix: a rebuild uses it to copy all of these notes.
   | 'confirmed settings' // erasure-notes/confirmed-settings.ts
   | 'dead' // erasure-notes/dead-records.ts
   | `${'holes' | 'doubts'} ${'listed' | 'new ' | 'taken '}` // erasure-notes/hole-notes.ts

@@ -74,7 +74,7 @@ export class IndexedLogStore implements LogStore {
         return () => {
           headsFlushed();
           this.#indexes.settle(flushes, data);
-          this.views.announce(batch.changesTo('topics'));
+          this.views.topicListeners.announce(batch.changesTo('topics'));
         };
       },
       startOver: () => {

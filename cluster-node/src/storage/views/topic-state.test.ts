@@ -7,7 +7,7 @@ import type { CheckedSegment } from '../store/log-store.ts';
 import { segmentFrom } from '../store/stored-log.ts';
 import { eraseEntries } from './erasure/erasure.ts';
 import { MemoryLogStore } from './memory-log-store.fixture.ts';
-import type { PageQuery } from './views.ts';
+import type { PageQuery } from './topic-pages.ts';
 
 async function storeWith(...segments: readonly CheckedSegment[]): Promise<MemoryLogStore> {
   const store = await MemoryLogStore.open(nodeTreeHash);

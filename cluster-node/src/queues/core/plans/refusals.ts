@@ -43,7 +43,8 @@ export class Refusals {
   }
 
   apply({ atMs, refused }: RefusalsRecord): void {
-    // A node that starts or catches up reads the records of an hour at once. One wrong clock drops none early.
+    // A node that starts or catches up reads the records of an hour at once, so old periods have to go here too.
+    // Their age is measured from the earlier of two times, so that one clock that is ahead cannot drop them early.
     const oldMs = Math.min(atMs, this.#usualMs()) - refusalMs;
     for (const untilMs of this.#periods.keys()) if (untilMs <= oldMs) this.#periods.delete(untilMs);
     const period = this.#periods.getOrInsertComputed(Math.ceil(atMs / periodMs) * periodMs, newPeriod);
@@ -63,7 +64,10 @@ export class Refusals {
     }
   }
 
-  /** Whether a record can be erased. A node whose own clock is ahead would lack it after its next start. */
+  /**
+   * Whether a record is old enough to be erased, by the time of most members. If a node went by its own clock and that
+   * were ahead, it would erase the record early, and would not know these refusals after its next start.
+   */
   isObsolete({ atMs }: RefusalsRecord): boolean {
     return this.#usualMs() > atMs + refusalMs;
   }

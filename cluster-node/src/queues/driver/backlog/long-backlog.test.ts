@@ -24,7 +24,7 @@ async function longBacklog() {
   let reads = 0;
   const readEntry = (...at) => {
     reads++;
-    return log.views.readable(...at)?.entry;
+    return log.views.entryInSegment(...at)?.entry;
   };
   const state = new GroupState('jobs');
   const backlog = new Backlog(state, new MessagePositions(log.flushed, readEntry, recent));

@@ -6,5 +6,5 @@ import type { JobViews } from '../requests/job-statuses.ts';
 export interface DiagnosisParts {
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
-  readonly views: JobViews & Pick<Views, 'vector' | 'expand' | 'record'>;
+  readonly views: JobViews & Pick<Views, 'vector' | 'expand' | 'internalEntry'>;
 }

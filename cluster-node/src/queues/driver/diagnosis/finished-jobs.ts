@@ -49,7 +49,7 @@ function isRestated({ store, views }: DiagnosisParts, id: string, place: TopicPl
   const previous = unlessDamaged(() => {
     for (const other of resultPlaces(store, id)) {
       if (compareMessages(other, place) >= 0) continue;
-      const body = views.record(other.origin, other.firstSeq, other.seq)?.body;
+      const body = views.internalEntry(other.origin, other.firstSeq, other.seq)?.body;
       const earlier = body && decodeResult(other, body);
       if (earlier?.group === result.group) return earlier;
     }

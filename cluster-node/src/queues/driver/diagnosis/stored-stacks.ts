@@ -68,7 +68,7 @@ export class StackWriter {
 export function stacksOf({ store, views }: DiagnosisParts, group: string, id: string): (StackRecord & FailedAttempt)[] {
   const places = unlessDamaged(() => [...resultPlaces(store, id)]) ?? [];
   return places.flatMap(({ origin, firstSeq, seq, hlc }) => {
-    const body = unlessDamaged(() => views.record(origin, firstSeq, seq)?.body);
+    const body = unlessDamaged(() => views.internalEntry(origin, firstSeq, seq)?.body);
     const record = body && decodeStack(body);
     return record?.group === group ? [{ ...record, failedMs: hlcMs(hlc) }] : [];
   });

@@ -16,7 +16,7 @@ const [a, b] = [new OriginLog('a'), new OriginLog('b', startHlc + 1_000n)];
 const store = await MemoryLogStore.open(nodeTreeHash);
 const messages = new MessagePositions(
   store.log.flushed,
-  (origin, firstSeq, seq) => store.log.views.readable(origin, firstSeq, seq)?.entry,
+  (origin, firstSeq, seq) => store.log.views.entryInSegment(origin, firstSeq, seq)?.entry,
   new RecentMessages(() => false),
 );
 const [jobs, other] = [{ topic: 'jobs' }, { topic: 'other' }];
@@ -78,7 +78,7 @@ describe('the messages of a group', () => {
     };
     const reader = new MessagePositions(
       log.flushed,
-      (...at) => log.views.readable(...at)?.entry,
+      (...at) => log.views.entryInSegment(...at)?.entry,
       new RecentMessages(() => false),
     );
     const { positions } = reader.read(['jobs'], new Map(), 100, settledUntil);
@@ -96,7 +96,7 @@ describe('the messages of a group', () => {
     await log.commit([new OriginLog('e').segment([{ topic: 'jobs', headers: only }, letter])]);
     const reader = new MessagePositions(
       log.flushed,
-      (...at) => log.views.readable(...at)?.entry,
+      (...at) => log.views.entryInSegment(...at)?.entry,
       new RecentMessages(() => false),
     );
     const onlyGroups = ['jobs', 'jobs.dead'].map(
@@ -121,7 +121,7 @@ describe('the messages of a group', () => {
     const reported = new Set();
     const reader = new MessagePositions(
       log.flushed,
-      (...at) => log.views.readable(...at)?.entry,
+      (...at) => log.views.entryInSegment(...at)?.entry,
       new RecentMessages(() => false),
       ({ place }) => reported.add(place.seq),
     );
@@ -195,7 +195,7 @@ describe('the messages of a group', () => {
       log.flushed,
       (...at) => {
         reads++;
-        return log.views.readable(...at)?.entry;
+        return log.views.entryInSegment(...at)?.entry;
       },
       recent,
     );
@@ -220,7 +220,7 @@ describe('the messages of a group', () => {
       await commit(...segments);
       const onDisk = new MessagePositions(
         log.flushed,
-        (...at) => log.views.readable(...at)?.entry,
+        (...at) => log.views.entryInSegment(...at)?.entry,
         new RecentMessages(() => false),
       );
       const expected = onDisk.read(topics, after, 100, ({ seq }) => seq);
@@ -243,7 +243,7 @@ describe('the messages of a group', () => {
   it('are read from the disk once there are too many for memory', async () => {
     const { log } = await MemoryLogStore.open(nodeTreeHash);
     const recent = new RecentMessages(() => false);
-    const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, recent);
+    const reader = new MessagePositions(log.flushed, (...at) => log.views.entryInSegment(...at)?.entry, recent);
     const topics = ['jobs'];
     const { reached } = reader.read(topics, new Map(), 9_999, ({ seq }) => seq);
     const origin = new OriginLog('c');

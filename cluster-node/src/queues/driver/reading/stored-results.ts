@@ -19,7 +19,7 @@ import { decodeResult, encodeResult } from '../../core/records/result-bytes.ts';
 export interface StoredResultsParts {
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
-  readonly views: Pick<Views, 'entry' | 'page' | 'record'>;
+  readonly views: Pick<Views, 'entry' | 'page' | 'internalEntry'>;
   readonly onDamage: (damage: DataDamage) => void;
 }
 
@@ -48,7 +48,7 @@ export class StoredResults implements ResultReader {
     return orDamaged(() => {
       const results: JobResult[] = [];
       for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {
-        const body = views.record(origin, firstSeq, seq)?.body;
+        const body = views.internalEntry(origin, firstSeq, seq)?.body;
         const result = body && decodeResult(job, body);
         if (result?.group !== group) continue;
         // One owner writes its results in the order of their tokens.

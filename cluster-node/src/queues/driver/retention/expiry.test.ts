@@ -47,7 +47,7 @@ async function ownerOfRetriedJob(t) {
     views,
     store,
     recent,
-    reader: new MessagePositions(store, (...at) => views.readable(...at)?.entry, recent),
+    reader: new MessagePositions(store, (...at) => views.entryInSegment(...at)?.entry, recent),
     results: new StoredResults({ store, views }),
     logger: { warn: ({ err }) => assert.ifError(err) },
     clock: { ...systemClock, wallMs: () => startMs },

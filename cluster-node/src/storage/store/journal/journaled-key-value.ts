@@ -114,21 +114,19 @@ export class JournaledKeyValue implements KeyValueStore {
     const found = readPosition(database);
     if (found === undefined) requireNewFolder(folder);
     const before = found ?? newPosition();
-    const records = readJournal(folder, before);
+    const { state, applied } = replayJournal(database, folder, before);
     const outdated = isWrittenByOldRelease(database) ? [outdatedViews] : [];
-    const batch = new Batch(database);
-    for (const { payload } of records) for (const change of decodeRecord(payload)) batch.add(change);
     removeUnfinishedJournal(folder);
     if (before.salt === undefined && !hasJournal(folder, before.id)) await createJournal(folder, before.id);
-    const position = withNewSalt({ ...before, applied: before.applied + records.length });
+    const position = withNewSalt({ ...before, applied });
     try {
-      await database.write([...batch.changes(), ...positionChanges(position), ...outdated]);
+      await database.write([...state.changes(), ...positionChanges(position), ...outdated]);
     } catch (error) {
       // New and outdated databases cannot be read before more has been written.
       if (found === undefined || outdated.length > 0) throw error;
       const store = new JournaledKeyValue(database, folder, position, observer);
       store.#position = { ...position, applied: before.applied };
-      store.#waiting = batch;
+      store.#waiting = state;
       store.#fail(error);
       return store;
     }
@@ -210,8 +208,9 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   /**
-   * The parity learns from a changed position that an earlier release has written. On a full disk, that release writes
-   * past the journal and changes only the salt, so there must be one.
+   * The position to store at a clean stop. It has no salt, unless the disk is nearly full. The reason is the parity,
+   * which notices the writes of an earlier release only by a changed position. On a full disk, such a release writes
+   * past the journal, so the salt is the only part of the position that it changes.
    */
   #closingPosition(): JournalPosition {
     const keepsSalt = this.#database.spareBytes < fileBytes && hasJournal(this.#folder, this.#position.id);
@@ -423,18 +422,30 @@ export class JournaledKeyValue implements KeyValueStore {
  * in the database.
  */
 export function readJournaled(database: KeyValueReader, folder: string): KeyValueReader {
-  const state = new Batch(database);
   const position = readPosition(database);
   if (position === undefined) {
     requireNewFolder(folder);
-    return state;
+    return database;
   }
-  const records = readJournal(folder, position);
-  for (const { payload } of records) for (const change of decodeRecord(payload)) state.add(change);
-  const applied = position.applied + records.length;
+  const { state, applied } = replayJournal(database, folder, position);
   for (const change of positionChanges({ ...position, applied, salt: undefined })) state.add(change);
   if (isWrittenByOldRelease(database)) state.add(outdatedViews);
   return state;
+}
+
+/**
+ * Lays the journal's records after `position` over the database, in memory. `applied` is the number of the last record
+ * that `state` includes.
+ */
+function replayJournal(
+  database: KeyValueReader,
+  folder: string,
+  position: JournalPosition,
+): { readonly state: Batch; readonly applied: number } {
+  const records = readJournal(folder, position);
+  const state = new Batch(database);
+  for (const { payload } of records) for (const change of decodeRecord(payload)) state.add(change);
+  return { state, applied: position.applied + records.length };
 }
 
 function requireNewFolder(folder: string): void {

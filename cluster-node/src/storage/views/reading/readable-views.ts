@@ -3,7 +3,8 @@ import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { TopicAccess, TopicRange } from '@grapevine/shared/identity/topic-access.ts';
 import type { StoredEntry } from '../stored-entry.ts';
-import type { Page, PageQuery, Views } from '../views.ts';
+import type { Page, PageQuery } from '../topic-pages.ts';
+import type { Views } from '../views.ts';
 import type { ReadProgress } from './read-progress.ts';
 
 /** What a caller can read. */

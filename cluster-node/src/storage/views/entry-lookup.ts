@@ -1,0 +1,29 @@
+import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { RequestedErasures } from './erasure/requested-erasures.ts';
+import type { SegmentCache } from './reading/segment-cache.ts';
+import type { StoredEntry } from './stored-entry.ts';
+
+/**
+ * Finds an entry by its place. It is *stored* until it is erased. It is *readable* if clients may see it too: nobody
+ * has requested its erasure, and it is no record of the nodes. A caller that knows `firstSeq`, the start of the entry's
+ * segment, saves the search for it.
+ */
+export class EntryLookup {
+  readonly #segments: SegmentCache;
+  readonly #erasures: RequestedErasures;
+
+  constructor(segments: SegmentCache, erasures: RequestedErasures) {
+    this.#segments = segments;
+    this.#erasures = erasures;
+  }
+
+  stored(origin: string, seq: number, firstSeq = this.#segments.startOf(origin, seq)): StoredEntry | undefined {
+    return firstSeq === undefined ? undefined : this.#segments.entry(origin, firstSeq, seq);
+  }
+
+  readable(origin: string, seq: number, firstSeq?: number): StoredEntry | undefined {
+    const stored = this.stored(origin, seq, firstSeq);
+    if (stored === undefined || this.#erasures.has(stored.id) || isInternalTopic(stored.entry.topic)) return undefined;
+    return stored;
+  }
+}
