@@ -23,7 +23,7 @@ export const clockMutants: readonly Mutant[] = [
   ),
   mutant(
     'notices a pause only at its next roll call',
-    [['pausedHost'], ['messages', 'jobs']],
+    [['pausedHost']],
     'start/create-members.ts',
     'if (!gossip.insecure) listenForTimes',
     'if (false) listenForTimes',

@@ -3,6 +3,7 @@ import { maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import { trueWallMs } from '../../node-clock.ts';
 import { clocksOf } from '../machine/host-clocks.ts';
 import type { Disturbance } from '../machine/links.ts';
+import { expectRefusal } from '../model/wrong-clock.ts';
 import { cutOff } from './disturb.ts';
 import type { Fault, Occurrence } from './fault.ts';
 import { lastingAtLeast } from './waiting.ts';
@@ -127,7 +128,9 @@ async function stayWrong({ world, node, last, isAlone }: Occurrence, aheadMs: nu
   const isNoticed = Math.abs(aheadMs) > noticedMs;
   using _harm = isNoticed ? undefined : world.excuses.begin('inexact clock');
   if (isNoticed && isAlone && world.nodes.length > 1) node.contradictedSinceMs = world.time.nowMs;
+  const cancelCheck = world.time.after(hearingMs, () => void expectRefusal(world));
   await last(`the clock of ${node.name} is ahead by ${Math.round(aheadMs / 1_000)} s`);
+  cancelCheck();
   node.contradictedSinceMs = Number.POSITIVE_INFINITY;
 }
 
