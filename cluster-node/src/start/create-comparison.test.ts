@@ -8,7 +8,8 @@ import { askingToVouch, fillingHoles } from './create-comparison.ts';
 
 for (const search of [askingToVouch, fillingHoles]) {
   test(`${search.name} slows down, and is back within a second when a roll call makes holes doubted`, async () => {
-    const [clock, times] = [new ManualClock(), []];
+    const clock = new ManualClock();
+    const times = [];
     const round = async () => {
       times.push(clock.monotonicMs());
       return false;

@@ -7,18 +7,12 @@ import { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
 import { observeComparison } from '../storage/lifecycle/comparison/comparison-metrics.ts';
 import { hasHoles } from '../storage/lifecycle/comparison/holes-in.ts';
 import { LeftoverFile } from '../storage/lifecycle/comparison/leftover-file.ts';
+import { RoundPace, usualPauseMs } from '../storage/lifecycle/comparison/round-pace.ts';
 import type { Members } from '../storage/lifecycle/members/members.ts';
 import { DataDamage } from '../storage/store/damage.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
-/**
- * Limits of the time between two rounds of a search, in milliseconds. Within them, rounds that leave something
- * undecided again take a tenth of the time, because they repeat for as long as a member is down.
- */
-const betweenRoundsMs = { min: 1_000, max: 60_000 };
-/** After so many rounds that have left nothing undecided, a search slows down, to save an idle node's CPU time. */
-const calm = { afterRounds: 10, everyMs: 5_000 };
 /** Pause after each part of a log, in milliseconds: about as long as reading it takes. */
 const pauseMs = 2;
 
@@ -63,7 +57,7 @@ export function fillingHoles(comparison: Comparison, node: ClusterNode): Task {
   return inRounds('fetching messages that were erased too early', node, (stop) => comparison.fillHoles(stop));
 }
 
-/** Until its rounds end, the node's slots pause. So it starts at once whenever there may be something to ask. */
+/** A node with doubted holes pauses its slots. So this task starts at once whenever there may be such holes. */
 export function askingToVouch(comparison: Comparison, node: ClusterNode): Task {
   return inRounds('asking other members to vouch for holes', node, (stop) => comparison.vouch(stop), 0);
 }
@@ -76,14 +70,12 @@ function inRounds(
   name: string,
   node: ClusterNode,
   round: (stop: AbortSignal) => Promise<boolean>,
-  soonMs = betweenRoundsMs.min,
+  soonMs = usualPauseMs,
 ): Task {
-  const { min, max } = betweenRoundsMs;
-  let [undecidedRounds, calmRounds] = [0, 0];
-  const isCalm = (): boolean => calmRounds > calm.afterRounds;
+  const pace = new RoundPace();
   return {
     name,
-    everyMs: min,
+    everyMs: usualPauseMs,
     firstMs: soonMs,
     async step(stop, tookMs) {
       const isUndecided = await round(stop).catch((error: unknown) => {
@@ -91,19 +83,18 @@ function inRounds(
         throw error;
       });
       node.fitness.events.emit('compared');
-      [undecidedRounds, calmRounds] = isUndecided ? [undecidedRounds + 1, 0] : [0, calmRounds + 1];
-      if (isCalm()) return calm.everyMs;
-      return undecidedRounds < 2 ? min : Math.max(min, Math.min(max, 9 * tookMs()));
+      pace.noteRound(isUndecided);
+      return pace.pauseAfter(tookMs());
     },
     hurryWith(hurry) {
       const wake = (): void => {
-        calmRounds = 0;
+        pace.endCalm();
         hurry(soonMs);
       };
       node.driver.events.on('membersChanged', wake);
       node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && wake());
       // A roll call can make holes doubted too, for example when the agreed time has gone back.
-      node.fitness.events.on('compared', () => isCalm() && node.fitness.comparison?.hasDoubtedHoles && wake());
+      node.fitness.events.on('compared', () => pace.isCalm && node.fitness.comparison?.hasDoubtedHoles && wake());
     },
   };
 }

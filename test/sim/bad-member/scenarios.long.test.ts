@@ -165,7 +165,8 @@ test('a message whose erasure was requested is not fetched from a node that has 
   const [a, b, c] = scenario.nodes;
   const id = await eraseByMistake(scenario);
   const { origin } = c;
-  const [segments, holdings] = [a.segments(origin), a.node.comparison.holdings(origin, 0)];
+  const segments = a.segments(origin);
+  const holdings = a.node.comparison.holdings(origin, 0);
   await scenario.erase(b, id);
   await scenario.run(2_000);
   a.node.log.segmentsFrom = () => segments;

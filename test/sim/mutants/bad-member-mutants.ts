@@ -45,22 +45,17 @@ export const badMemberMutants: readonly Mutant[] = [
   ),
   mutant(
     'takes a member that has missed erasures for a witness',
-    'lifecycle/members/verdicts.ts',
-    ['hasSameRules && isReconciled && isCurrent', 'hasSameRules && isCurrent'],
+    'lifecycle/members/vote.ts',
+    ['isWitnessOnceCurrent(vote) && ', 'vote.hasSameRules && '],
     scenarios,
   ),
-  mutant(
-    'counts members that have to compare',
-    'lifecycle/members/verdicts.ts',
-    ['=> hasCompared && isCurrent', '=> isCurrent'],
-    scenarios,
-  ),
+  mutant('counts members that have to compare', 'lifecycle/members/verdicts.ts', [' && hasCompared', ''], scenarios),
   mutant('empties the archive by itself', 'archive/archiving/erasable-bodies.ts', [
     'await erasedEverywhere(origin, erased)',
     'new Set(erased)',
   ]),
   mutant('leaves expired bodies in the archive', 'lifecycle/members/verdicts.ts', [
-    "votes.every(({ copy, isOfOwnBranch }) => isOfOwnBranch && (copy === 'erased' || copy === 'hole'))",
+    "votes.every((vote) => hasHole(vote) && vote.branch !== 'unproven')",
     'false',
   ]),
   mutant(

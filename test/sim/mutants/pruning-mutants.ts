@@ -80,8 +80,8 @@ export const pruningMutants: readonly Mutant[] = [
   mutant(
     'believes a single witness',
     'storage/lifecycle/members/verdicts.ts',
-    'isMajority(counting.length, members)',
-    'counting.length > 0',
+    'isMajorityOfAll(votes, countsForGivingUp)',
+    'votes.some(countsForGivingUp)',
     'test/sim/pruning/reconciliation.long.test.ts',
   ),
   mutant(

@@ -142,7 +142,8 @@ test('a member that lacks the newest gap is no witness, although it had everythi
   let reported = a.node.comparison.state();
   await scenario.publishExpiring(a, 1);
   await scenario.run();
-  const [stale, held] = [a.node.comparison.state(), a.node.comparison.holdings(a.origin, 0)];
+  const stale = a.node.comparison.state();
+  const held = a.node.comparison.holdings(a.origin, 0);
   await scenario.erase(b, id);
   await scenario.run();
   Object.assign(a.node.comparison, { state: () => reported, holdings: () => held });

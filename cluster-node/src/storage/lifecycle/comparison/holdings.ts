@@ -29,7 +29,8 @@ export function holdingsFrom(reader: KeyValueReader, origin: string, from: numbe
 /** Some segments in a row, starting with the one that contains entry `from`. Throws `DataDamage`. */
 export function nextSegments(reader: KeyValueReader, origin: string, from: number): Segment[] {
   const segments: Segment[] = [];
-  let [entries, length] = [0, 0];
+  let entries = 0;
+  let length = 0;
   for (const bytes of segmentBytesFrom(reader, origin, from)) {
     const segment = decodeStoredSegment(origin, segmentFirstSeq(bytes), bytes);
     segments.push(segment);

@@ -5,7 +5,8 @@ import { uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
-import { isWitness, verdictOnHole, withCopy } from '../members/verdicts.ts';
+import { verdictOnHole } from '../members/verdicts.ts';
+import { isWitness, keepsMessage } from '../members/vote.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';
 import { hasHoles, holesIn } from './holes-in.ts';
 import type { OpenCases } from './open-cases.ts';
@@ -65,9 +66,9 @@ export class HoleSearch {
 
   async #decide(part: PolledPart, openCases: OpenCases): Promise<number[]> {
     const { origin, poll } = part;
-    const open = new Set(holesIn(part).filter((seq) => verdictOnHole(poll.votesOn(seq)) !== 'leave'));
+    const open = new Set(holesIn(part).filter((seq) => verdictOnHole(poll.votesOn(seq)) !== 'confirm'));
     const bySource = Map.groupBy(open, (seq) => {
-      const witnesses = withCopy(poll.votesOn(seq), 'kept').filter(isWitness);
+      const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isWitness);
       return witnesses[this.#rounds % witnesses.length]?.name;
     });
     for (const [name, seqs] of bySource) {

@@ -15,7 +15,8 @@ export function holesIn(part: PolledPart): number[] {
   const holes = part.segments.flatMap((segment) => {
     const { firstSeq, head, records } = segment;
     if (!isGap(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
-    const [first, last] = [Math.max(firstSeq, part.firstSeq), Math.min(head.size, part.endSeq) - 1];
+    const first = Math.max(firstSeq, part.firstSeq);
+    const last = Math.min(head.size, part.endSeq) - 1;
     return first > last ? [] : [first, ...kept.filter((seq) => seq > first && seq < last), last];
   });
   return holes.filter((seq) => contains(part, seq));

@@ -30,7 +30,8 @@ export class LeftoverFile {
   async append(messages: readonly CompleteEntry[], kind: LeftoverKind): Promise<boolean> {
     const { folder, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
-    const [bytes, count] = [Buffer.byteLength(lines), { messages: messages.length }];
+    const bytes = Buffer.byteLength(lines);
+    const count = { messages: messages.length };
     // Routine messages can be very many, and must leave room for the others.
     const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (kind === 'routine' ? 4 : 2);
     if (this.#bytes + bytes > maxBytes) {

@@ -1,4 +1,5 @@
-import { type Vote, verdictOnMessage, withCopy } from '../members/verdicts.ts';
+import { verdictOnMessage } from '../members/verdicts.ts';
+import { hasHole, isSilent, isWitnessOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
 
 /** What one round of a search for leftovers or holes has left undecided, for the report to operators. */
 export class OpenCases {
@@ -17,21 +18,27 @@ export class OpenCases {
   }
 
   /** Adds `count` messages that this node keeps, and on which the members have voted alike. */
-  addMessages(votes: readonly Vote[], count: number, isDisputed = verdictOnMessage(votes) === 'disputed'): void {
-    this.#add(votes, [...withCopy(votes, 'erased'), ...withCopy(votes, 'hole')], count);
-    if (isDisputed) this.disputed += count;
+  addMessages(votes: readonly Vote[], count: number): void {
+    if (verdictOnMessage(votes) === 'disputed') this.addDisputed(votes, count);
+    else this.#add(votes, votes.filter(hasHole), count);
+  }
+
+  /** Adds `count` messages that need an operator, whatever the votes say. */
+  addDisputed(votes: readonly Vote[], count: number): void {
+    this.#add(votes, votes.filter(hasHole), count);
+    this.disputed += count;
   }
 
   /** Adds an entry of which this node has only the hash. */
   addHole(votes: readonly Vote[]): void {
-    this.#add(votes, withCopy(votes, 'kept'), 1);
+    this.#add(votes, votes.filter(keepsMessage), 1);
   }
 
   #add(votes: readonly Vote[], differing: readonly Vote[], count: number): void {
     if (differing.length > 0) this.messages += count;
     for (const { name } of differing) this.differing.add(name);
-    for (const { name, copy, hasSameRules, isReconciled } of votes) {
-      if (copy === 'unknown' || !hasSameRules || !isReconciled) this.awaited.add(name);
+    for (const vote of votes) {
+      if (isSilent(vote) || !isWitnessOnceCurrent(vote)) this.awaited.add(vote.name);
     }
   }
 }

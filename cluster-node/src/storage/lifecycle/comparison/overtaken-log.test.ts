@@ -28,9 +28,10 @@ async function overtakenNode(settings = {}, knowsErasures = true) {
   const texts = () => ['kept', 'gone', 'large'].filter((text) => archive.has(text));
   assert.deepEqual(texts(), ['kept', 'gone', 'large']);
 
-  const vote = { copy: 'erased', hasSameRules: true };
+  const vote = { copy: 'confirmed-hole', hasSameRules: true };
   const poll = async () => ({ prunedFrom: 256, votesOn: () => [vote, vote] });
-  const [rules, erasures] = [new RetentionRules([]), { has: () => knowsErasures, onDue: () => {} }];
+  const rules = new RetentionRules([]);
+  const erasures = { has: () => knowsErasures, onDue: () => {} };
   const leftovers = new Leftovers({ store: log, rules, erasures, checks, clock, setAside: async () => true });
   const parts = { store: log, archive, checks, leftovers, members: { newRollCall: () => ({ poll }) } };
   const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);

@@ -22,7 +22,7 @@ import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/st
 import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
 import type { RollCall } from '../members/roll-call.ts';
-import { type Vote, verdictOnMessage } from '../members/verdicts.ts';
+import { asVoteOnGap, verdictOnMessage } from '../members/verdicts.ts';
 import { rewindProgress } from '../retention/progress.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
@@ -48,29 +48,38 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   const { origin } = gap;
   const size = sizeOf(store.flushed, origin);
   const poll = await members.newRollCall().poll(origin, size);
+  // A member that has pruned less than the sender of the gap can supply the entries before its own gap.
   const from = Math.max(gap.firstSeq, poll.prunedFrom ?? size);
   if (from >= size) return;
   requireSameBranch(parts, gap);
-  // A member's vote on the entry after the log's end holds for its whole gap. A gap is final, so the vote counts at
-  // once. Waiting could last for ever: the member may need this node to catch up first.
-  const votes = poll.votesOn(size).map((vote): Vote => ({ ...vote, isCurrent: true, hasCompared: true, fork: 'none' }));
+  // A member's vote on the entry after the log's end holds for its whole gap.
+  const votes = poll.votesOn(size).map(asVoteOnGap);
+  const isOutvoted = verdictOnMessage(votes) === 'give-up';
+
+  // Each step prunes some segments, from the end of the log backwards.
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
     const step = { origin, firstSeq: segments[0]?.firstSeq ?? size, endSeq: size };
-    if (segments.length <= 1 && segments.every(isGap)) {
-      const damaged = step.firstSeq > from ? quarantinedAt(store.flushed, origin, step.firstSeq - 1) : undefined;
-      // The repair refuses to prune such damage, so only an operator can help.
-      if (damaged && archivedNamedBy(store.flushed, damaged, gap).length > 0) openCases.addMessages(votes, 1, true);
+    const isPruned = segments.length <= 1 && segments.every(isGap);
+    if (isPruned) {
+      const isStuck = step.firstSeq > from && damageHidesBodies(store.flushed, gap, step.firstSeq - 1);
+      if (isStuck) openCases.addDisputed(votes, 1);
       return;
     }
-    const archived = archivedNamedBy(store.flushed, step, gap);
+
+    // 1. Messages need a majority, unless this node would erase them anyway.
     const left = segments.map(leftIn);
     const kept = left.flatMap((one) => leftovers.keptAmong(one));
     const lasting = kept.filter(({ entry }) => !leftovers.endsKey(entry)).length;
-    if (lasting > 0 && verdictOnMessage(votes) !== 'give-up') return openCases.addMessages(votes, lasting);
-    // The log may have forked inside the gap without anyone noticing. If so, this node may have the only copies.
-    const isSaved = !(await mayBeInArchive(parts, gap, segments)) && (await leftovers.saveAll(kept.filter(isComplete)));
-    if (!isSaved) return openCases.addMessages(votes, Math.max(1, kept.length), true);
+    if (lasting > 0 && !isOutvoted) return openCases.addMessages(votes, lasting);
+
+    // 2. They must be saved. If the log has forked inside the gap, this node may have the only copies.
+    const archived = archivedNamedBy(store.flushed, step, gap);
+    const lacksBodies = await mayBeInArchive(parts, gap, segments);
+    const isSaved = !lacksBodies && (await leftovers.saveAll(kept.filter(isComplete)));
+    if (!isSaved) return openCases.addDisputed(votes, Math.max(1, kept.length));
+
+    // 3. They are erased, and their segments are pruned.
     await leftovers.erase(left, kept);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, step);
@@ -84,6 +93,15 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
       rewindProgress(batch, origin, from);
     });
   }
+}
+
+/**
+ * Whether entry `seq` is in a damaged segment that names an object with bodies inside the gap. The repair refuses to
+ * prune such a segment, so only an operator can help.
+ */
+function damageHidesBodies(reader: KeyValueReader, gap: Gap, seq: number): boolean {
+  const damaged = quarantinedAt(reader, gap.origin, seq);
+  return damaged !== undefined && archivedNamedBy(reader, damaged, gap).length > 0;
 }
 
 /**
@@ -112,16 +130,21 @@ function leftIn(segment: Segment): Leftover {
  * Throws unless the gap continues the entries that this node has before it. Otherwise the log has forked, and this node
  * could not accept the gap even after pruning its own end.
  */
-function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap): void {
-  const isDamaged = isQuarantined(store.flushed, gap.origin, gap.firstSeq);
-  const own = isDamaged ? undefined : segmentAt(store.flushed, gap.origin, gap.firstSeq);
-  const rootBefore = (): Uint8Array => rootAt(treeOf(store.flushed, gap.origin), hash, gap.firstSeq);
-  const isSame = isGap(own)
-    ? own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined
-    : (isDamaged || own?.firstSeq === gap.firstSeq) && equalBytes(rootBefore(), treeBeforeGap(hash, gap).root());
-  if (isSame) return;
+function requireSameBranch(parts: OvertakenParts, gap: Gap): void {
+  if (continuesOwnLog(parts, gap)) return;
   const found = `The log of origin ${gap.origin} cannot continue: it forked before a part that is pruned.`;
   throw new GrapevineError('UNAVAILABLE', `${found} Start this node with an empty data folder.`);
+}
+
+function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, gap: Gap): boolean {
+  const { origin, firstSeq } = gap;
+  if (!isQuarantined(store.flushed, origin, firstSeq)) {
+    const own = segmentAt(store.flushed, origin, firstSeq);
+    if (isGap(own)) return own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined;
+    // In one branch, segments begin at the same entries on all nodes.
+    if (own?.firstSeq !== firstSeq) return false;
+  }
+  return equalBytes(rootAt(treeOf(store.flushed, origin), hash, firstSeq), treeBeforeGap(hash, gap).root());
 }
 
 /**
@@ -130,7 +153,9 @@ function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap
  */
 function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
   const segments: Segment[] = [];
-  for (let [end, bytes] = [endSeq, 0]; end > firstSeq && bytes < stepBytes; ) {
+  let end = endSeq;
+  let bytes = 0;
+  while (end > firstSeq && bytes < stepBytes) {
     if (isQuarantined(reader, origin, end - 1)) break;
     const segment = requireSegment(reader, origin, end - 1);
     segments.push(segment);

@@ -40,6 +40,7 @@ export async function askToVouch(parts: VouchingParts, openCases: OpenCases, sto
 
 function overlap(one: Stretch, other: Stretch | undefined): Stretch | undefined {
   if (other === undefined) return undefined;
-  const [firstSeq, endSeq] = [Math.max(one.firstSeq, other.firstSeq), Math.min(one.endSeq, other.endSeq)];
+  const firstSeq = Math.max(one.firstSeq, other.firstSeq);
+  const endSeq = Math.min(one.endSeq, other.endSeq);
   return { origin: one.origin, firstSeq, endSeq };
 }

@@ -98,7 +98,9 @@ export class AgreedClock implements Clock {
 
   /** The median of all clocks. Of two in the middle, the one that is nearer to this machine's counts. */
   usualMs(): number {
-    const [ownMs, nowMs, count] = [this.#own.wallMs(), this.monotonicMs(), this.#sorted.length];
+    const ownMs = this.#own.wallMs();
+    const nowMs = this.monotonicMs();
+    const count = this.#sorted.length;
     const latestMs = nowMs + (this.#sorted[Math.floor(count / 2) - 1] ?? Number.POSITIVE_INFINITY);
     const earliestMs = nowMs + (this.#sorted[Math.ceil(count / 2)] ?? Number.NEGATIVE_INFINITY);
     return Math.floor(Math.max(earliestMs, Math.min(ownMs, latestMs)));

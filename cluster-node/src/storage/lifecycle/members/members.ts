@@ -171,7 +171,8 @@ export class Members {
 
   async #takeRoll(): Promise<void> {
     const { clock } = this;
-    const [reachable, askedMs] = [this.#reachable(), clock.monotonicMs()];
+    const reachable = this.#reachable();
+    const askedMs = clock.monotonicMs();
     const { hasJoined } = this.#parts.replica;
     const compareClocks = this.clocks.beginComparison();
     const statuses = await this.#rollCall.take();

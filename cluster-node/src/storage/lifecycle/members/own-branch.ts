@@ -1,3 +1,8 @@
+/**
+ * After a fork, a member can have a hole at the place where this node has a message of the other branch. That hole says
+ * nothing about the message. Gossip can take some rounds to find a fork, and never finds one that a gap hides. So each
+ * poll needs a proof: if two copies of a log have the same Merkle root at some size, they are equal up to there.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
@@ -13,31 +18,60 @@ export interface BranchParts {
   readonly onDamage: (damage: DataDamage) => void;
 }
 
-export type AskAgain = (size: number) => Promise<[rootAtSize: string | undefined, afterwards: Holdings] | undefined>;
+/** Asks the member for its root at `size`, and then for its holdings again. Returns undefined if a request fails. */
+export type AskAgain = (size: number) => Promise<{ root: string | undefined; holdings: Holdings } | undefined>;
 
-/**
- * Returns the entry before which Merkle roots prove that a member's holdings are of this node's branch; 0 without a
- * proof. Gossip is not enough: it can take some rounds to find a fork, and never finds one that a gap hides.
- */
+const nothingProven = 0;
+
+/** Returns the entry before which a member's holdings are proven to be of this node's branch; 0 without a proof. */
 export async function provenEnd(
-  { store, hash, onDamage }: BranchParts,
+  parts: BranchParts,
   origin: string,
   holdings: Holdings,
   askAgain: AskAgain,
 ): Promise<number> {
-  const outsideGap = (size: number): number => gapAt(store.flushed, origin, size - 1)?.head.size ?? size;
-  const isOwnRoot = (size: number, root: string | undefined): boolean =>
-    size <= sizeOf(store.flushed, origin) &&
-    size === outsideGap(size) &&
-    unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size).toHex() === root, onDamage) === true;
-  if (holdings.roots.some(({ size, root }) => isOwnRoot(size, root))) return holdings.endSeq;
-  // A node that lags cannot check the roots that it gets. Gaps have none inside.
-  const ownSize = sizeOf(store.flushed, origin);
-  const theirGap = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
-  const end = ownSize < holdings.endSeq ? (theirGap?.firstSeq ?? ownSize) : holdings.endSeq;
-  const size = end === 0 ? 0 : outsideGap(end);
-  const [root, again] = size > 0 ? ((await askAgain(size)) ?? []) : [];
-  // A member that votes otherwise after telling its root may have changed its branch between the responses.
-  const votes = (one: Holdings) => [one.endSeq >= end, one.held.filter((seq) => seq < end), one.unchecked, one.doubted];
-  return again && isOwnRoot(size, root) && isDeepStrictEqual(votes(again), votes(holdings)) ? end : 0;
+  // Each root that comes with the holdings covers all of them.
+  if (holdings.roots.some(({ size, root }) => isOwnRoot(parts, origin, size, root))) return holdings.endSeq;
+
+  // This node may lag, or have a gap at those sizes. So it asks for a root that it can compute too.
+  const endSeq = comparableEnd(holdings, sizeOf(parts.store.flushed, origin));
+  if (endSeq === 0) return nothingProven;
+  const size = nextSizeWithRoot(parts, origin, endSeq);
+  const second = await askAgain(size);
+  if (second === undefined || !isOwnRoot(parts, origin, size, second.root)) return nothingProven;
+
+  // The member may have adopted this node's branch only after its first response.
+  return hasSameVotes(holdings, second.holdings, endSeq) ? endSeq : nothingProven;
+}
+
+/** Returns false also if this node cannot compute its root at that size. */
+function isOwnRoot(parts: BranchParts, origin: string, size: number, root: string | undefined): boolean {
+  const { store, hash, onDamage } = parts;
+  if (size > sizeOf(store.flushed, origin)) return false;
+  if (size !== nextSizeWithRoot(parts, origin, size)) return false;
+  const ownRoot = unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size), onDamage);
+  return ownRoot !== undefined && ownRoot.toHex() === root;
+}
+
+/** Returns the end of the part of the holdings that this node has received, and for which the member has a root. */
+function comparableEnd(holdings: Holdings, ownSize: number): number {
+  if (holdings.endSeq <= ownSize) return holdings.endSeq;
+  const gapAroundOwnEnd = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
+  return gapAroundOwnEnd?.firstSeq ?? ownSize;
+}
+
+/** A log has no roots inside a gap. Returns the end of this node's gap if `size` lies in one, and otherwise `size`. */
+function nextSizeWithRoot({ store }: BranchParts, origin: string, size: number): number {
+  return gapAt(store.flushed, origin, size - 1)?.head.size ?? size;
+}
+
+/** Whether two responses say the same about the entries before `endSeq`. */
+function hasSameVotes(first: Holdings, second: Holdings, endSeq: number): boolean {
+  const heldIn = ({ held }: Holdings): number[] => held.filter((seq) => seq < endSeq);
+  return (
+    second.endSeq >= endSeq &&
+    isDeepStrictEqual(heldIn(first), heldIn(second)) &&
+    isDeepStrictEqual(first.unchecked, second.unchecked) &&
+    isDeepStrictEqual(first.doubted, second.doubted)
+  );
 }

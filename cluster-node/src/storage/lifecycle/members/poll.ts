@@ -1,9 +1,11 @@
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { contains } from '../../store/quarantine.ts';
-import type { Vote } from './verdicts.ts';
+import type { MemberBranch, MemberCopy, Vote } from './vote.ts';
 
 /** What one member has said about a part of a log. */
-export interface PollResponse extends Omit<Vote, 'copy' | 'isFinal' | 'isUndoubted' | 'fork'> {
+export interface PollResponse extends Omit<Vote, 'copy' | 'branch' | 'isFinal'> {
+  /** Whether a Merkle root proves that its holdings are of this node's branch of the log. */
+  readonly isOfOwnBranch: boolean;
   /** Undefined if it has not responded. */
   readonly holdings: Holdings | undefined;
 }
@@ -35,20 +37,25 @@ export class Poll {
   }
 
   votesOn(seq: number): Vote[] {
-    return this.#responses.map(({ holdings, held, ...member }) => ({
+    return this.#responses.map(({ holdings, held, isOfOwnBranch, ...member }) => ({
       ...member,
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
-      isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? true,
-      isUndoubted: holdings !== undefined && (holdings.doubted === null || !contains(holdings.doubted, seq)),
-      fork: member.isOfOwnBranch ? (holdings?.fork ?? 'none') : 'this-log',
+      branch: isOfOwnBranch ? sameBranchWith(holdings?.fork) : 'unproven',
+      isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? false,
     }));
   }
 }
 
-function absenceOf(seq: number, holdings: Holdings | undefined, hasSameRules: boolean): Vote['copy'] {
-  if (holdings === undefined) return 'unknown';
-  const { endSeq, unchecked } = holdings;
+function absenceOf(seq: number, holdings: Holdings | undefined, hasSameRules: boolean): MemberCopy {
+  if (holdings === undefined) return 'no-response';
+  const { endSeq, unchecked, doubted } = holdings;
   if (seq >= endSeq) return 'not-received';
-  const isUnchecked = unchecked !== undefined && contains(unchecked, seq);
-  return hasSameRules && !isUnchecked ? 'erased' : 'hole';
+  if (!hasSameRules) return 'doubted-hole';
+  if (unchecked === undefined || !contains(unchecked, seq)) return 'confirmed-hole';
+  return doubted !== null && contains(doubted, seq) ? 'doubted-hole' : 'unchecked-hole';
+}
+
+function sameBranchWith(fork: Holdings['fork']): MemberBranch {
+  if (fork === undefined) return 'same';
+  return fork === 'this-log' ? 'same-with-fork-here' : 'same-with-fork-elsewhere';
 }

@@ -30,7 +30,7 @@ for (const [what, change, isProven] of [
     };
     const rollCall = new RollCall({ store: log, hash: nodeTreeHash, peerNamed: () => peer });
     rollCall.take = async () => [{ name: 'other', response: 'same-rules' }];
-    const [{ isOfOwnBranch }] = (await rollCall.poll(origin, 0)).votesOn(1);
-    assert.equal(isOfOwnBranch, isProven);
+    const [{ branch }] = (await rollCall.poll(origin, 0)).votesOn(1);
+    assert.equal(branch, isProven ? 'same' : 'unproven');
   });
 }

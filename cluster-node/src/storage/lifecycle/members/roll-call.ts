@@ -1,12 +1,13 @@
-import type { Holdings, RollCallResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import type { Holdings, PruningState, RollCallResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../../views/views.ts';
 import type { AgreedClock } from './agreed-clock.ts';
 import { otherSettingsIn, type SettingDigests } from './erasing-settings.ts';
 import { type AskAgain, type BranchParts, provenEnd } from './own-branch.ts';
-import { Poll } from './poll.ts';
+import { Poll, type PollResponse } from './poll.ts';
 import type { Roster } from './roster.ts';
+import type { ComparisonState } from './vote.ts';
 
 /** Another member. Its methods reject with a `GrapevineError` if it cannot be reached. */
 export interface Peer {
@@ -42,9 +43,8 @@ export interface PeerStatus {
   readonly vector?: Vector;
   /** The names of the `ErasingSettings` in which it differs from this node. Absent if it has not responded. */
   readonly otherSettings?: readonly string[];
-  readonly isReconciled: boolean;
-  /** Whether the member has missed no erasure, or has compared its logs and only waits for some votes. */
-  readonly hasCompared: boolean;
+  /** `due` if the member does not respond. */
+  readonly comparison: ComparisonState;
   /** As in `PruningState`. Infinite if the member does not respond. */
   readonly keptSinceMs: number;
   /**
@@ -100,19 +100,26 @@ export class RollCall {
 
   /** Takes the roll, and asks the members which entries of a log they have, from entry `from` on. */
   async poll(origin: string, from: number): Promise<Poll> {
-    const responses = await askEach(await this.take(), async (status) => {
-      const { name, response, isReconciled, hasCompared, common } = status;
-      const responds = response === 'same-rules' || response === 'other-rules';
-      const holdings = responds ? await this.#call(name, (peer) => peer.holdings(origin, from)) : undefined;
-      const askAgain: AskAgain = (size) =>
-        this.#call(name, async (peer) => [await peer.rootAt(origin, size), await peer.holdings(origin, from)]);
-      const endSeq = holdings === undefined ? 0 : await provenEnd(this.#parts, origin, holdings, askAgain);
-      const isOfOwnBranch = endSeq > from;
-      if (holdings !== undefined && isOfOwnBranch) holdings.endSeq = endSeq;
-      const [hasSameRules, isCurrent] = [response === 'same-rules', common !== undefined];
-      return { name, hasSameRules, isReconciled, hasCompared, isCurrent, isOfOwnBranch, holdings };
-    });
-    return new Poll(from, responses);
+    const statuses = await this.take();
+    return new Poll(from, await askEach(statuses, (status) => this.#askForHoldings(status, origin, from)));
+  }
+
+  async #askForHoldings(status: PeerStatus, origin: string, from: number): Promise<PollResponse> {
+    const { name, response, comparison, common } = status;
+    const member = { name, comparison, hasSameRules: response === 'same-rules', isCurrent: common !== undefined };
+    const responds = response === 'same-rules' || response === 'other-rules';
+    const holdings = responds ? await this.#call(name, (peer) => peer.holdings(origin, from)) : undefined;
+    if (holdings === undefined) return { ...member, holdings, isOfOwnBranch: false };
+
+    const askAgain: AskAgain = (size) =>
+      this.#call(name, async (peer) => {
+        const root = await peer.rootAt(origin, size);
+        return { root, holdings: await peer.holdings(origin, from) };
+      });
+    const endSeq = await provenEnd(this.#parts, origin, holdings, askAgain);
+    if (endSeq <= from) return { ...member, holdings, isOfOwnBranch: false };
+    // The entries after the proven ones are left to the next poll.
+    return { ...member, holdings: { ...holdings, endSeq }, isOfOwnBranch: true };
   }
 
   /** Adds the names on the member's roster to `mentioned`. */
@@ -129,12 +136,19 @@ export class RollCall {
       const reported = views.expand(decodeToken(state.token));
       const isBehind = !covers(reported, exchange.ours);
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
-      const response = state.rules === settings.rulesDigest ? 'same-rules' : 'other-rules';
-      const { isReconciled, keptSinceMs, rules, voters } = state;
-      const hasCompared = isReconciled || state.hasCompared;
-      const otherSettings = otherSettingsIn(state, settings.digests);
-      const told = { hasToldTime, otherSettings, rules, voters, vector: reported };
-      return { ...told, name, response, isReconciled, hasCompared, keptSinceMs, common: exchange.common, isBehind };
+      return {
+        name,
+        response: state.rules === settings.rulesDigest ? 'same-rules' : 'other-rules',
+        hasToldTime,
+        rules: state.rules,
+        voters: state.voters,
+        vector: reported,
+        otherSettings: otherSettingsIn(state, settings.digests),
+        comparison: comparisonIn(state),
+        keptSinceMs: state.keptSinceMs,
+        common: exchange.common,
+        isBehind,
+      };
     });
     return status ?? unreachable(name);
   }
@@ -157,8 +171,20 @@ export class RollCall {
 }
 
 function unreachable(name: string): PeerStatus {
-  const unknown = { isReconciled: false, hasCompared: false, keptSinceMs: Number.POSITIVE_INFINITY };
-  return { ...unknown, name, response: 'unreachable', hasToldTime: false, common: undefined, isBehind: false };
+  return {
+    name,
+    response: 'unreachable',
+    hasToldTime: false,
+    comparison: 'due',
+    keptSinceMs: Number.POSITIVE_INFINITY,
+    common: undefined,
+    isBehind: false,
+  };
+}
+
+function comparisonIn({ isReconciled, hasCompared }: PruningState): ComparisonState {
+  if (isReconciled) return 'done';
+  return hasCompared ? 'awaiting-votes' : 'due';
 }
 
 async function askEach<Member, Result>(members: readonly Member[], ask: (member: Member) => Promise<Result>) {

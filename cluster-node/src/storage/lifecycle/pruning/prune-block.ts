@@ -91,7 +91,8 @@ function groupNeighbours(segments: readonly Segment[]): Segment[][] {
 }
 
 function withGapsAround(reader: KeyValueReader, neighbours: readonly Segment[]): Segment[] {
-  const [first, last] = [neighbours[0], neighbours.at(-1)];
+  const first = neighbours[0];
+  const last = neighbours.at(-1);
   if (first === undefined || last === undefined) return [];
   const before = first.firstSeq === 0 ? undefined : gapAt(reader, first.origin, first.firstSeq - 1);
   return [before, ...neighbours, gapAt(reader, last.origin, last.head.size)].filter((one) => one !== undefined);

@@ -239,7 +239,8 @@ test('a node whose archive was turned off prunes, and keeps no notes for the arc
 });
 
 test('for entries that were erased while pruning was off, the period begins when it is on again', async () => {
-  const [own, clock] = [new OriginLog('own'), new ManualClock()];
+  const own = new OriginLog('own');
+  const clock = new ManualClock();
   const { log } = await MemoryLogStore.open(hash);
   const segment = keyed(own, 1);
   await log.commit([segment]);

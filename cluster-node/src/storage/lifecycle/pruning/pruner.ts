@@ -112,7 +112,8 @@ function queueBlocks(slice: Slice, from: Uint8Array, nowMs: number): Uint8Array 
   while (!slice.isFull) {
     const [pair] = batch.range('segments', { from: next, to: lastKey });
     if (pair === undefined) return undefined;
-    const [origin, start] = [toHex(pair[0].subarray(0, originLength)), blockStart(seqOfKey(pair[0]))];
+    const origin = toHex(pair[0].subarray(0, originLength));
+    const start = blockStart(seqOfKey(pair[0]));
     slice.spend(noteCost + pair[1].length);
     if (!isQueued(batch, { origin, start }, nowMs)) noteErasure(batch, origin, start);
     next = seqKey(origin, start + blockEntries);

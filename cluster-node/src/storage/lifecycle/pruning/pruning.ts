@@ -96,11 +96,11 @@ export class Pruning implements CommonHistory {
     const members = await this.#rollCall.take();
     const forks = openForks(store.flushed);
     const blocking = members.flatMap((member): Obstacle | [] => {
-      const { name: node, response, isReconciled, common } = member;
+      const { name: node, response, common } = member;
       if (response !== 'same-rules') return { node, reason: response };
       if (differs(member)) return { node, reason: 'other-rules' };
       if (forks.some(({ peer }) => peer === node)) return { node, reason: 'forked' };
-      return isReconciled && common !== undefined ? [] : { node, reason: 'behind' };
+      return member.comparison === 'done' && common !== undefined ? [] : { node, reason: 'behind' };
     });
     const hasToCompare = members.length > 0 && !comparison.isReconciled;
     if (hasToCompare || !replica.mayWrite) blocking.push({ node: replica.membership.self.name, reason: 'behind' });

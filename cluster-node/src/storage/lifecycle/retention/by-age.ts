@@ -121,7 +121,8 @@ function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'un
  * Throws `DataDamage`.
  */
 function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): UnfinishedMessage[] {
-  const [needed, due]: [UnfinishedMessage[], number[]] = [[], []];
+  const needed: UnfinishedMessage[] = [];
+  const due: number[] = [];
   for (const entry of entriesLeftIn(segment)) {
     if (!hasExpired(entry, segment, expiry)) continue;
     const jobs = slice.unfinishedFor(entry, () => entry);

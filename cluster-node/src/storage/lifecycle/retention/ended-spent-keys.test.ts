@@ -20,8 +20,10 @@ import { noWork } from './unfinished-work.ts';
 const checks = { hash, verifier: nodeHeadVerifier };
 
 async function openNode() {
-  const [disk, clock] = [new MemoryKeyValue(), new ManualClock(hlcMs(startHlc))];
-  const [log, own] = [await IndexedLogStore.open(disk, hash, clock), new OriginLog('a')];
+  const disk = new MemoryKeyValue();
+  const clock = new ManualClock(hlcMs(startHlc));
+  const log = await IndexedLogStore.open(disk, hash, clock);
+  const own = new OriginLog('a');
   /** Stores a message for each idempotency key. */
   const add = async (keys, origin = own) => {
     const drafts = keys.map((idempotencyKey) => ({ topic: 'orders', key: 'secret', idempotencyKey }));

@@ -301,7 +301,8 @@ test('a job is erased before the next ones are copied to the dead letters', asyn
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   for (let i = 0; i < 4; i++) await log.commit([origin.segment([{ topic: 'jobs', body: 'x'.repeat(200_000) }])]);
-  const [moved, stored] = [new Set(), []];
+  const moved = new Set();
+  const stored = [];
   const work = { isKnown: true, isNeeded: (_topic, { seq }) => !moved.has(seq), expire: async () => false };
   const { run } = retentionOf(log, [{ topics: '*', maxAgeSeconds: 1 }], new ManualClock(1_800_000_000_000), work);
   await run();

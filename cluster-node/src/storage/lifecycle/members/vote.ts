@@ -1,0 +1,73 @@
+/** What another member says about one entry. `poll.ts` collects votes, and `verdicts.ts` decides by them. */
+export interface Vote {
+  readonly name: string;
+  readonly copy: MemberCopy;
+  readonly branch: MemberBranch;
+  readonly comparison: ComparisonState;
+  /** Whether the member has this node's `retention` and `pruneAfterSeconds`. */
+  readonly hasSameRules: boolean;
+  /**
+   * Whether the member and this node have received each other's entries since this node began to ask. A member that was
+   * just restored from a backup notices only then that it has missed erasures.
+   */
+  readonly isCurrent: boolean;
+  /** Whether the member has pruned the entry or erased it on request. It never takes such a message back. */
+  readonly isFinal: boolean;
+}
+
+/** What the member has of the entry. An entry in a gap counts as a hole. */
+export type MemberCopy =
+  | 'kept'
+  /** It has this node's rules, and no reason to think that it lacks the message by mistake. */
+  | 'confirmed-hole'
+  /** It has this node's rules and does not doubt the hole, but has yet to check it with all members. */
+  | 'unchecked-hole'
+  /** It doubts the hole itself, or has other rules than this node. */
+  | 'doubted-hole'
+  /** Its copy of the log ends before the entry. */
+  | 'not-received'
+  | 'no-response';
+
+/** Whether the member speaks of the same entry as this node. After a fork, two entries can have one place. */
+export type MemberBranch =
+  /** A Merkle root proves that it has this node's branch of the log, and it knows of no open fork. */
+  | 'same'
+  /** It has this node's branch, but another log is forked. A message of that log may have displaced this one. */
+  | 'same-with-fork-elsewhere'
+  /** It has this node's branch, but knows of an open fork in this log. */
+  | 'same-with-fork-here'
+  | 'unproven';
+
+/** How far the member is with the search for its own leftovers, which are messages whose erasure it has missed. */
+export type ComparisonState =
+  /** It may have missed erasures, and has not gone through its logs yet. */
+  | 'due'
+  /** It has gone through its logs, but some of its messages are still undecided. */
+  | 'awaiting-votes'
+  /** It has no leftovers. */
+  | 'done';
+
+export function keepsMessage({ copy }: Vote): boolean {
+  return copy === 'kept';
+}
+
+export function hasHole({ copy }: Vote): boolean {
+  return copy === 'confirmed-hole' || copy === 'unchecked-hole' || copy === 'doubted-hole';
+}
+
+export function hasConfirmedHole({ copy }: Vote): boolean {
+  return copy === 'confirmed-hole';
+}
+
+export function isSilent({ copy }: Vote): boolean {
+  return copy === 'no-response';
+}
+
+/** A *witness* has carried out every erasure. So a message that it keeps is rightly kept. */
+export function isWitness(vote: Vote): boolean {
+  return isWitnessOnceCurrent(vote) && vote.isCurrent;
+}
+
+export function isWitnessOnceCurrent({ hasSameRules, comparison }: Vote): boolean {
+  return hasSameRules && comparison === 'done';
+}
