@@ -36,6 +36,7 @@ export class OwnFitness implements FitnessFacts {
   }
 
   whyUnfit(duty: 'accept' | 'own'): Unfitness | undefined {
+    if (this.outOfService === undefined) this.members?.reviewStart(duty);
     return whyUnfit(duty, this);
   }
 

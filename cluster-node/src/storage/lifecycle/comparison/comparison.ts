@@ -109,13 +109,13 @@ export class Comparison {
     const { store, views, members, replica } = this.#parts;
     return {
       token: encodeToken(views.vector()),
-      rules: members.rulesDigest,
+      rules: members.settings.rulesDigest,
       settings: members.settings.digests,
       isReconciled: this.isReconciled,
       hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
       keptSinceMs: keptSinceMs(store.flushed),
       members: members.roster.names,
-      voters: members.voters,
+      voters: members.settings.own.voters,
       reads: Object.values(newForms),
     };
   }

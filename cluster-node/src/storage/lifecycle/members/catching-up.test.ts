@@ -19,7 +19,8 @@ function startWith(voters) {
   return (sizes) => {
     statuses = Object.entries(sizes).map(([name, size]) => ({ name, hasToldTime: true, vector: having(size) }));
     first.note(statuses, Object.keys(sizes), 0, 0);
-    return catchingUp.review(Object.keys(sizes));
+    catchingUp.review(Object.keys(sizes));
+    return catchingUp.ahead;
   };
 }
 

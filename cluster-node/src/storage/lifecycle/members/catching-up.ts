@@ -21,6 +21,7 @@ export class CatchingUp {
   readonly #parts: CatchingUpParts;
   readonly #first: FirstResponses;
   #hasCaughtUp = false;
+  #ahead: readonly string[] = [];
   /**
    * Whether gossip shows that this node lacks entries. Only the first such period counts, because under load a node
    * keeps lacking the newest entries for a moment.
@@ -32,22 +33,28 @@ export class CatchingUp {
     this.#first = first;
   }
 
-  /**
-   * Returns the reachable members that had entries at their first response which this node still lacks, until it has
-   * caught up. `members` are the names of all others.
-   */
-  review(members: readonly string[]): string[] {
-    if (this.#hasCaughtUp) return [];
-    if (!this.#first.hasAny) return this.#aheadByGossip();
+  /** The reachable members whose entries this node had yet to copy at the last `review`. */
+  get ahead(): readonly string[] {
+    return this.#hasCaughtUp ? [] : this.#ahead;
+  }
+
+  /** `members` are the names of all others. */
+  review(members: readonly string[]): void {
+    if (this.#hasCaughtUp) return;
+    if (this.#first.hasAny) this.#reviewByResponses(members);
+    else this.#reviewByGossip();
+  }
+
+  #reviewByResponses(members: readonly string[]): void {
     const { replica, settings } = this.#parts;
-    const owed = this.#first.aheadOf(() => this.#ownVector());
-    const ahead = replica.membership.reachable().flatMap(({ name }) => (owed.includes(name) ? name : []));
+    this.#first.noteCopied(() => this.#ownVector());
+    const owed = this.#first.ahead;
+    this.#ahead = replica.membership.reachable().flatMap(({ name }) => (owed.includes(name) ? name : []));
     // A sole voter is its own majority. If it has lost its disk, any member may have the only copy of a decision.
     this.#hasCaughtUp =
       settings.voters.length > 1
         ? this.#isLevelWithMostOf(settings.voters)
-        : ahead.length === 0 && this.#isLevelWithMostOf([replica.membership.self.name, ...members]);
-    return this.#hasCaughtUp ? [] : ahead;
+        : this.#ahead.length === 0 && this.#isLevelWithMostOf([replica.membership.self.name, ...members]);
   }
 
   #isLevelWithMostOf(names: readonly string[]): boolean {
@@ -60,14 +67,15 @@ export class CatchingUp {
    * Takes the place of the first responses until there is one. Requests can fail while gossip works: behind a
    * firewall, with a wrong clock, or to a member that starts slowly.
    */
-  #aheadByGossip(): string[] {
-    if (this.#lagByGossip === 'over') return [];
+  #reviewByGossip(): void {
+    this.#ahead = [];
+    if (this.#lagByGossip === 'over') return;
     const { replica } = this.#parts;
     const reachable = replica.membership.reachable();
     const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.lackingOf(origin)));
     if (ahead.length > 0) this.#lagByGossip = 'lasting';
     else if (this.#lagByGossip === 'lasting' && reachable.length > 0) this.#lagByGossip = 'over';
-    return ahead.map(({ name }) => name);
+    this.#ahead = ahead.map(({ name }) => name);
   }
 
   /** A forked log counts as complete, because this node cannot copy the other branch. */

@@ -7,7 +7,10 @@ const response = (size) => [{ name: 'b', hasToldTime: true, vector: having(size)
 
 test('a node is behind until it has what a member first reported, however much that writes meanwhile', () => {
   const first = new FirstResponses();
-  const aheadAt = (size) => first.aheadOf(() => having(size));
+  const aheadAt = (size) => {
+    first.noteCopied(() => having(size));
+    return first.ahead;
+  };
   for (const size of [10, 20]) first.note(response(size), ['b'], 0, 0);
   assert.deepEqual([aheadAt(9), aheadAt(10)], [['b'], []]);
   first.note(response(30), ['b'], 0, 0);
@@ -17,10 +20,8 @@ test('a node is behind until it has what a member first reported, however much t
 test('a node does not wait for entries that the member has lost', () => {
   const first = new FirstResponses();
   for (const size of [10, 5]) first.note(response(size), ['b'], 0, 0);
-  assert.deepEqual(
-    first.aheadOf(() => having(5)),
-    [],
-  );
+  first.noteCopied(() => having(5));
+  assert.deepEqual(first.ahead, []);
 });
 
 test('a member that gossips is awaited for two seconds', () => {

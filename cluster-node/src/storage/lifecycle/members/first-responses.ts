@@ -34,7 +34,7 @@ export class FirstResponses {
     }
   }
 
-  /** Whether this node had all of a member's first response at the last `aheadOf`. */
+  /** Whether this node had all of a member's first response at the last `noteCopied`. */
   hasCopied(name: string): boolean {
     return this.#copied.has(name);
   }
@@ -43,15 +43,19 @@ export class FirstResponses {
     return this.#askedMs.get(name) !== Number.NEGATIVE_INFINITY;
   }
 
-  /** Returns the members whose first response listed entries that this node lacks. `own` is called only if needed. */
-  aheadOf(own: () => Vector): string[] {
-    if (this.#owed.size === 0) return [];
+  /** The members whose first response listed entries that this node lacked at the last `noteCopied`. */
+  get ahead(): string[] {
+    return [...this.#owed.keys()];
+  }
+
+  /** `own` returns this node's vector, and is called only if needed. */
+  noteCopied(own: () => Vector): void {
+    if (this.#owed.size === 0) return;
     const vector = own();
     for (const [name, owed] of this.#owed) {
       if (!covers(vector, owed)) continue;
       this.#owed.delete(name);
       this.#copied.add(name);
     }
-    return [...this.#owed.keys()];
   }
 }

@@ -82,7 +82,7 @@ test('what a node has erased by its own clock is doubted once a member is back, 
   await cutOff.members.watch();
   assert.deepEqual([...areNoted(), cutOff.members.isAsking], [true, false, false]);
   const { members, respondWith } = await startOneOfTwo(log);
-  respondWith(members.rulesDigest);
+  respondWith(members.settings.rulesDigest);
   await members.watch();
   assert.deepEqual(areNoted(), [true, true]);
   await log.maintain((batch) => doubtedHoles.take(batch));
@@ -92,10 +92,14 @@ test('what a node has erased by its own clock is doubted once a member is back, 
 
 test('a node to which no member responds is behind until it has copied what gossip reports', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const { members, other } = await startOneOfTwo(log);
+  const { members, clock, other } = await startOneOfTwo(log);
   other.gossips = true;
+  await members.watch();
+  clock.advance(2_000);
+  await members.watch();
   const aheadWith = (size) => {
     other.lacking = new Map(size === 0 ? [] : [[new OriginLog('other').id, size]]);
+    members.reviewStart('own');
     return members.ahead;
   };
   assert.deepEqual([0, 10, 10, 0, 20].map(aheadWith), [[], ['other'], ['other'], [], []]);

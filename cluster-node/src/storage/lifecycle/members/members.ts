@@ -1,12 +1,12 @@
 import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
 import type { AgreedClock } from './agreed-clock.ts';
 import { CatchingUp } from './catching-up.ts';
 import { FirstResponses } from './first-responses.ts';
 import { MemberClocks } from './member-clocks.ts';
 import { type PeerStatus, RollCall, type RollCallParts } from './roll-call.ts';
+import { RollCallSchedule } from './roll-call-schedule.ts';
 import { Roster } from './roster.ts';
 import { otherVotersAmong } from './settings.ts';
 import { SharedSettings, type SharedSettingsParts } from './shared-settings.ts';
@@ -22,37 +22,23 @@ export interface MembersParts
 }
 
 /**
- * Time between two roll calls while no member starts or stops, in milliseconds. Each costs one request to every member,
- * and operators learn of a wrong clock this much later.
- */
-const rollCallMs = 10_000;
-/** While a member gossips but does not respond, as in its first moments, roll calls come sooner. */
-const retryMs = { firstMs: 100, maxMs: rollCallMs };
-
-/**
  * What this node knows about the other members before it destroys or decides anything: who they are, their time and
- * their settings. It has no timers: its user calls `watch` about once a second, and when members change.
+ * their settings. Each of these has a class of its own; this one takes the roll calls and passes the responses on.
+ * It has no timers: its user calls `watch` about once a second, and when members change.
  */
 export class Members {
   readonly roster: Roster;
   readonly clocks: MemberClocks;
   readonly clock: AgreedClock;
   readonly settings: SharedSettings;
-  /** This node's `PruningState.rules`. */
-  readonly rulesDigest: string;
-  readonly voters: readonly string[];
   readonly peerNamed: RollCallParts['peerNamed'];
   readonly #parts: MembersParts;
   readonly #first = new FirstResponses();
+  readonly #catchingUp: CatchingUp;
+  readonly #rollCall: RollCall;
+  readonly #schedule: RollCallSchedule;
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
-  readonly #catchingUp: CatchingUp;
-  /** Roll calls in a row at which a reachable member has not responded. */
-  #retries = 0;
-  readonly #rollCall: RollCall;
-  #nextRollCallMs = Number.NEGATIVE_INFINITY;
-  /** The processes that were reachable at the last roll call. Rules change only with a restart. */
-  #processes = '';
   /** From the last roll call. */
   #statuses: readonly PeerStatus[] = [];
 
@@ -60,14 +46,14 @@ export class Members {
     const { replica } = parts;
     this.#parts = parts;
     this.peerNamed = parts.peerNamed;
-    this.voters = parts.settings.voters;
     this.settings = new SharedSettings(parts, () => this.isAlone);
-    this.rulesDigest = this.settings.rulesDigest;
     this.#catchingUp = new CatchingUp(parts, this.#first);
     this.roster = new Roster({ ...parts, membership: replica.membership });
     const isAlone = (): boolean => replica.hasJoined && this.isAlone;
-    this.clocks = new MemberClocks({ ...parts, self: replica.membership.self.name, voters: this.voters, isAlone });
+    const { voters } = parts.settings;
+    this.clocks = new MemberClocks({ ...parts, self: replica.membership.self.name, voters, isAlone });
     this.clock = this.clocks.agreed;
+    this.#schedule = new RollCallSchedule(parts.clock);
     this.#rollCall = this.newRollCall();
   }
 
@@ -77,7 +63,6 @@ export class Members {
 
   /** Whether this node's clock has yet to be compared with those of the reachable members. */
   get isComparingClock(): boolean {
-    this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
     return !this.#hasAsked || (this.clocks.own.hasJumped && this.#reachable().length > 0);
   }
 
@@ -106,16 +91,16 @@ export class Members {
 
   /** The members whose lists of voters conflict with this node's; see `otherVotersAmong`. */
   get otherVoters(): string[] {
-    return this.settings.prevail ? [] : otherVotersAmong(this.voters, this.#statuses);
+    return this.settings.prevail ? [] : otherVotersAmong(this.settings.own.voters, this.#statuses);
   }
 
-  get ahead(): string[] {
-    return this.#catchingUp.review(this.roster.names);
+  get ahead(): readonly string[] {
+    return this.#catchingUp.ahead;
   }
 
   /** Time until the next roll call is due, in milliseconds. */
   get nextRollCallInMs(): number {
-    return this.#nextRollCallMs - this.clock.monotonicMs();
+    return this.#schedule.dueInMs;
   }
 
   /**
@@ -126,17 +111,24 @@ export class Members {
     return new RollCall({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, settings });
   }
 
+  /**
+   * Notes how far this node has come since its start. Call it before reading `isComparingClock` or `ahead`. A step that
+   * is done stays done, so a member that comes later does not stop this node again.
+   */
+  reviewStart(duty: 'accept' | 'own'): void {
+    // 1. To accept messages, it has to hear from the reachable members.
+    this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
+    // 2. To own slots, it also has to copy what they had. It knows all of that only after their responses.
+    if (duty === 'own' && !this.isComparingClock && !this.isAsking) this.#catchingUp.review(this.roster.names);
+  }
+
   /** Keeps the roster, the agreed clock and `differences` up to date. */
   async watch(): Promise<void> {
     const { replica } = this.#parts;
     const { clock } = this;
-    const processes = String(replica.membership.reachable().map(({ name, bootEpoch }) => `${name} ${bootEpoch}`));
+    this.#schedule.noteReachable(replica.membership.reachable());
     const cannotWait = this.clocks.needsRollCall || !this.settings.hasFoundMajority;
-    if (processes !== this.#processes) this.#retries = 0;
-    if (processes !== this.#processes || cannotWait || this.nextRollCallInMs <= 0) {
-      await this.#takeRoll();
-      this.#processes = processes;
-    }
+    if (cannotWait || this.#schedule.dueInMs <= 0) await this.#takeRoll();
     await this.settings.save(clock.wallMs());
     await this.roster.save();
     await this.clocks.earlyExpiry.review(clock, this.clocks.own);
@@ -180,9 +172,8 @@ export class Members {
     this.#first.note(statuses, reachable, askedMs, clock.monotonicMs());
     compareClocks(statuses);
     this.settings.note(statuses, hasJoined);
-    const isMissing = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
-    this.#nextRollCallMs = clock.monotonicMs() + (isMissing ? backoffMs(retryMs, this.#retries) : rollCallMs);
-    this.#retries = isMissing ? this.#retries + 1 : 0;
+    const lacksResponse = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
+    this.#schedule.noteRollCall(lacksResponse);
   }
 
   #awaitsResponse(): boolean {
