@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import type { BffRequest } from '@grapevine/bff-core/http/bff-server.ts';
-import { compress, encodingFor, minCompressedBytes } from '@grapevine/bff-core/http/compress.ts';
 import { clientHas, etagOf } from '@grapevine/bff-core/http/etag.ts';
+import { compress, encodingFor, minCompressedBytes } from '@grapevine/shared/http/compress.ts';
 import { clientCacheHeaders } from './cache-headers.ts';
 
 /** Names are in lower case. */

@@ -39,6 +39,7 @@ import { chooseCell } from './upstreams/choice/steps/choose-cell.ts';
 import type { Forwarder } from './upstreams/forwarding/forwarder.ts';
 import { forward } from './upstreams/forwarding/steps/forward.ts';
 import { respond } from './upstreams/forwarding/steps/respond.ts';
+import { restoreTags } from './upstreams/forwarding/steps/restore-tags.ts';
 
 /** What the steps work with, built for one configuration. */
 interface PipelineParts {
@@ -118,6 +119,7 @@ export function pipeline(
     ...admission,
     respond(routes),
     compose(routes, config.deadlineMs, { app: partApp, failures: requestMetrics.failedParts }),
+    restoreTags(routes),
     ...forwarding,
   ];
   const app = createEdgeApp(steps, onError);

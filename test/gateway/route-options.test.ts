@@ -216,8 +216,8 @@ for (const engine of engines) {
       assert.equal(await response.text(), text);
       return ['content-encoding', 'etag', 'vary'].map((name) => response.headers.get(name));
     };
-    assert.deepEqual(await read('/', 'gzip, br'), ['br', 'W/"1"', 'accept-encoding']);
-    assert.deepEqual(await read('/', 'gzip, br;q=0'), ['gzip', 'W/"1"', 'accept-encoding']);
+    assert.deepEqual(await read('/', 'gzip, br'), ['br', '"1-gv-br"', 'accept-encoding']);
+    assert.deepEqual(await read('/', 'gzip, br;q=0'), ['gzip', '"1-gv-gzip"', 'accept-encoding']);
     assert.deepEqual(await read('/', 'identity'), [null, '"1"', 'accept-encoding']);
     assert.equal(gateway.web.started(), 1);
     assert.deepEqual(

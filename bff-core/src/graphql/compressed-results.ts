@@ -1,6 +1,6 @@
+import { compress, type Encoding, encodingFor, minCompressedBytes } from '@grapevine/shared/http/compress.ts';
 import type { ExecutionResult } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
-import { compress, type Encoding, encodingFor, minCompressedBytes } from '../http/compress.ts';
 import { eventStream } from './accepted-types.ts';
 import type { HttpContext, Transport } from './transport.ts';
 

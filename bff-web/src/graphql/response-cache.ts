@@ -3,9 +3,9 @@ import type { CachedResult, CompressedCopies } from '@grapevine/bff-core/graphql
 import { type CheckedContext, type Cost, withCost } from '@grapevine/bff-core/graphql/operation-checks.ts';
 import { standsWithTopics } from '@grapevine/bff-core/graphql/operation-cost.ts';
 import type { HttpContext, Transport } from '@grapevine/bff-core/graphql/transport.ts';
-import { minCompressedBytes } from '@grapevine/bff-core/http/compress.ts';
 import { isDeeperThan } from '@grapevine/shared/contracts/input/json-depth.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { minCompressedBytes } from '@grapevine/shared/http/compress.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import {
   type DocumentNode,

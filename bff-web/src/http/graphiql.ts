@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { preferredType } from '@grapevine/bff-core/graphql/accepted-types.ts';
 import type { Middleware } from '@grapevine/bff-core/http/bff-server.ts';
-import { compress, type Encoding, encodingFor } from '@grapevine/bff-core/http/compress.ts';
 import { clientHas, etagOf } from '@grapevine/bff-core/http/etag.ts';
+import { compress, type Encoding, encodingFor } from '@grapevine/shared/http/compress.ts';
 
 /** The page contains all of its scripts and styles. The policy allows requests to this server only. */
 const policy = [

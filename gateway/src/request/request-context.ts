@@ -65,6 +65,8 @@ export class RequestContext {
   longUpload: { readonly complete: boolean } | undefined = undefined;
   /** Charges the caller's rate limit with the cost that the upstream reported. */
   chargeCost: ((context: RequestContext, cost: number) => Promise<void>) | undefined = undefined;
+  /** `If-None-Match` as the client sent it, with the tags of compressed responses. Set only if a route compresses. */
+  originalIfNoneMatch: string | undefined = undefined;
   /** What the cache did for the request, on routes with a cache. */
   cache: CacheVerdict | undefined = undefined;
   /** Called with the upstream's response before the client gets it. */

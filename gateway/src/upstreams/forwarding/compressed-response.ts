@@ -1,38 +1,81 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Transform } from 'node:stream';
-import { constants, createBrotliCompress, createGzip } from 'node:zlib';
-import compressible from 'compressible';
-import Negotiator from 'negotiator';
+import {
+  createCompressor,
+  type Encoding,
+  encodingFor,
+  isCompressible,
+  minCompressedBytes,
+} from '@grapevine/shared/http/compress.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
 import { hasRpcMessages } from '../../rpc/rpc-protocol.ts';
 import { isEventStream } from '../engines/attempt.ts';
 import { isWebSocket, type ResponseStream, type UpstreamResponse } from '../engines/upstream-response.ts';
+import { confirmedTag, encodedTag } from './encoded-tags.ts';
 
-/** Shorter responses fit into one packet anyway. */
-const minBytes = 1_024;
-/** Each chunk is sent at once. With this quality and window, Brotli takes about the time and memory of gzip. */
-const brotli = { [constants.BROTLI_PARAM_QUALITY]: 4, [constants.BROTLI_PARAM_LGWIN]: 17 };
-const compressors = {
-  br: () => createBrotliCompress({ flush: constants.BROTLI_OPERATION_FLUSH, params: brotli }),
-  gzip: () => createGzip({ flush: constants.Z_SYNC_FLUSH }),
-};
+/** The headers of RFC 9530 and their predecessors. Compression would make them wrong. */
+const digests = ['content-digest', 'repr-digest', 'digest', 'content-md5'];
 
-/** Returns the response in the best coding that the client accepts, if it is text that may be changed. */
+/** Returns the response in the encoding that the client prefers, if it may be changed and gains from that. */
 export function compressed(response: UpstreamResponse, request: EdgeRequest): UpstreamResponse {
   const { status, headers, body } = response;
-  const isFixed = headers['content-encoding'] !== undefined || /no-transform/i.test(headers['cache-control'] ?? '');
-  if (isFixed || isWebSocket(body) || isEventStream(headers) || hasRpcMessages(headers)) return response;
-  const varying = { ...headers, vary: [headers.vary ?? [], 'accept-encoding'].flat().join(', ') };
-  // Its `Vary` replaces that of the response which a cache has stored.
-  if (status === 304) return { ...response, headers: varying };
-  if (status !== 200 || !compressible(headers['content-type'] ?? '')) return response;
-  const accepted = new Negotiator(request).encodings(['br', 'gzip']);
-  const coding = (['br', 'gzip'] as const).find((one) => accepted.includes(one));
-  const bytes = Buffer.isBuffer(body) ? body.length : Number(headers['content-length'] ?? minBytes);
-  if (coding === undefined || bytes < minBytes) return { ...response, headers: varying };
-  // The tag and the ranges of the upstream describe other bytes.
-  const { 'content-length': _length, 'accept-ranges': _ranges, etag, ...others } = varying;
-  const changed = { ...others, 'content-encoding': coding, etag: etag?.replace(/^"/, 'W/"') };
-  return { status, headers: changed, body: through(compressors[coding](), body, request) };
+  if (isWebSocket(body) || mustStayUnchanged(headers)) return response;
+  if (status === 304) return { ...response, headers: confirmingHeaders(headers, request) };
+  if ((status !== 200 && status !== 206) || !isCompressible(headers['content-type'])) return response;
+  const encoding = status === 200 && !isShort(response, request) ? wantedEncoding(request) : undefined;
+  if (encoding === undefined) return { ...response, headers: withVary(headers) };
+  return {
+    status,
+    headers: encodedHeaders(headers, encoding),
+    body: request.method === 'HEAD' ? body : through(createCompressor(encoding), body, request),
+  };
+}
+
+/** Returns the encoding that the client wants from the gateway; undefined for none. */
+export function wantedEncoding(request: EdgeRequest): Encoding | undefined {
+  return forbidsTransform(request.headers) ? undefined : encodingFor(request);
+}
+
+function forbidsTransform(headers: IncomingHttpHeaders): boolean {
+  return /no-transform/i.test(headers['cache-control'] ?? '');
+}
+
+function mustStayUnchanged(headers: IncomingHttpHeaders): boolean {
+  // A download needs its length to show progress, and its ranges to resume.
+  const isDownload = /^attachment\b/i.test(headers['content-disposition'] ?? '');
+  const isEncoded = headers['content-encoding'] !== undefined;
+  const hasDigest = digests.some((name) => headers[name] !== undefined);
+  return (
+    isDownload ||
+    isEncoded ||
+    hasDigest ||
+    forbidsTransform(headers) ||
+    isEventStream(headers) ||
+    hasRpcMessages(headers)
+  );
+}
+
+/** A body of unknown length counts as long. */
+function isShort({ headers, body }: UpstreamResponse, { method }: EdgeRequest): boolean {
+  const bytes = Buffer.isBuffer(body) && method !== 'HEAD' ? body.length : headers['content-length'];
+  return bytes !== undefined && Number(bytes) < minCompressedBytes;
+}
+
+function withVary(headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  return { ...headers, vary: [headers.vary ?? [], 'accept-encoding'].flat().join(', ') };
+}
+
+function encodedHeaders(headers: IncomingHttpHeaders, encoding: Encoding): IncomingHttpHeaders {
+  // The length, the ranges and the tag of the upstream describe the plain bytes.
+  const { 'content-length': _length, 'accept-ranges': _ranges, etag, ...others } = withVary(headers);
+  return { ...others, 'content-encoding': encoding, etag: etag && encodedTag(etag, encoding) };
+}
+
+/** The headers of a 304 replace those that the client has stored, so they need the same `Vary` and the same tag. */
+function confirmingHeaders(headers: IncomingHttpHeaders, request: EdgeRequest): IncomingHttpHeaders {
+  const encoding = wantedEncoding(request);
+  if (encoding === undefined || headers.etag === undefined) return withVary(headers);
+  return { ...withVary(headers), etag: confirmedTag(headers.etag, encoding, request.context.originalIfNoneMatch) };
 }
 
 function through(compressor: Transform, body: Buffer | ResponseStream, { context }: EdgeRequest): ResponseStream {

@@ -154,7 +154,7 @@ const routeSchema = z
       .union([z.literal('upstream'), corsRules])
       .optional()
       .describe('Replaces gateway.cors. upstream: the service gets preflight requests, and its own headers apply.'),
-    compress: z.boolean().default(false).describe('Compresses responses with text by Brotli or gzip.'),
+    compress: z.boolean().default(false).describe('Compresses responses with text by Brotli, gzip or deflate.'),
     rawPaths: z
       .boolean()
       .default(false)

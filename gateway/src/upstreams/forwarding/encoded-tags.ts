@@ -1,0 +1,29 @@
+/**
+ * A strong entity tag stands for exact bytes, so a compressed response needs a tag of its own (RFC 9110 section
+ * 8.8.3.3). A weak one would not do, because it never passes `If-Match`. So the gateway adds a suffix to the upstream's
+ * tag, and removes it from the conditions of requests.
+ */
+import type { Encoding } from '@grapevine/shared/http/compress.ts';
+
+/** Includes the closing quote. A mere `-gzip` could be the suffix of an upstream that compresses by itself. */
+function suffixOf(encoding: Encoding): string {
+  return `-gv-${encoding}"`;
+}
+
+/** Returns the tag of a response after its compression. A weak tag holds for all encodings, and stays. */
+export function encodedTag(etag: string, encoding: Encoding): string {
+  return /^"[^"]*"$/.test(etag) ? etag.slice(0, -1) + suffixOf(encoding) : etag;
+}
+
+/** Returns a condition, such as `If-Match`, with the upstream's tags instead of those for these encodings. */
+export function withUpstreamTags(condition: string, encodings: readonly Encoding[]): string {
+  return encodings.reduce((text, encoding) => text.replaceAll(suffixOf(encoding), '"'), condition);
+}
+
+/**
+ * Returns the tag for a 304, which must be that of the response that it confirms (section 15.4.5). Only the client's
+ * `If-None-Match` tells whether that one was compressed. Release 0.6.0 marked this by making the tag weak.
+ */
+export function confirmedTag(etag: string, encoding: Encoding, ifNoneMatch = ''): string {
+  return [encodedTag(etag, encoding), `W/${etag}`].find((tag) => ifNoneMatch.includes(tag)) ?? etag;
+}

@@ -1,0 +1,36 @@
+import { type Encoding, encodings } from '@grapevine/shared/http/compress.ts';
+import type { EdgeRequest, Step } from '../../../request/request-context.ts';
+import type { RouteTable } from '../../../routes/route-table.ts';
+import { wantedEncoding } from '../compressed-response.ts';
+import { withUpstreamTags } from '../encoded-tags.ts';
+
+/** `If` is the condition of WebDAV (RFC 4918 section 10.4). */
+const conditions = ['if-match', 'if-none-match', 'if'];
+
+/**
+ * Replaces the tags of compressed responses in a request's conditions by those that the upstream and the cache know.
+ * Returns undefined if no route compresses.
+ */
+export function restoreTags({ routes }: RouteTable): Step | undefined {
+  if (!routes.some(({ config }) => config.compress)) return undefined;
+  return (request, _response, next) => {
+    const { headers, context } = request;
+    context.originalIfNoneMatch = headers['if-none-match'];
+    for (const name of conditions) {
+      const condition = headers[name];
+      if (typeof condition === 'string') headers[name] = withUpstreamTags(condition, matchingEncodings(request));
+    }
+    next();
+  };
+}
+
+/** Returns the encodings whose tags may match in the conditions of this request. */
+function matchingEncodings(request: EdgeRequest): readonly Encoding[] {
+  const { method, headers, context } = request;
+  // A write is about the version of a resource, in whichever encoding and by whichever route the client has read it.
+  if (method !== 'GET' && method !== 'HEAD') return encodings;
+  // A read is about the bytes that it would get. Those of a range are plain, and must not continue compressed ones.
+  if (headers.range !== undefined || context.route?.config.compress !== true) return [];
+  const encoding = wantedEncoding(request);
+  return encoding === undefined ? [] : [encoding];
+}

@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+
+const text = 'a line of text\n'.repeat(200);
+const encodings = ['br', 'gzip', 'deflate', 'identity'];
+
+/** Starts a service with one document, which compares tags literally. The query names further response headers. */
+async function start(t: TestContext, options = {}) {
+  const common = { upstream: 'web', scopes: 'public' };
+  const routes = [
+    { name: 'plain', path: '/plain', ...common },
+    { name: 'compressed', path: '/**', compress: true, ...common, ...options },
+  ];
+  const gateway = await startRunningGateway({ standalone: true, routes });
+  t.after(() => gateway.stop());
+  let version = 1;
+  gateway.web.respondWith(({ method, url, headers }, response) => {
+    const etag = `"v${version}"`;
+    const further = Object.fromEntries(new URLSearchParams(url.split('?')[1]));
+    const head = {
+      etag,
+      'content-type': 'text/plain',
+      'accept-ranges': 'bytes',
+      'cache-control': 'max-age=60',
+      ...further,
+    };
+    if ((headers['if-match'] ?? etag) !== etag) response.writeHead(412).end();
+    else if (method === 'PUT') response.writeHead(204, { etag: `"v${++version}"` }).end();
+    else if (headers['if-none-match']?.includes(etag)) response.writeHead(304, { etag }).end();
+    else if (headers.range !== undefined && (headers['if-range'] ?? etag) === etag)
+      response.writeHead(206, head).end('a');
+    else response.writeHead(200, { ...head, 'content-length': text.length }).end(text);
+  });
+  async function send(accepted, headers = {}, method = 'GET', path = '/') {
+    // In its default mode, `fetch` sends conditions with `no-cache`.
+    const init = { method, cache: 'force-cache', headers: { 'accept-encoding': accepted, ...headers } };
+    const response = await fetch(gateway.url + path, init);
+    const body = await response.text();
+    if (response.status === 200 && method === 'GET') assert.equal(body, text);
+    return { status: response.status, ...Object.fromEntries(response.headers) };
+  }
+  const readWith = (headers) => send('gzip', {}, 'GET', `/?${new URLSearchParams(headers)}`);
+  return { send, readWith, last: () => gateway.web.received.at(-1) };
+}
+
+for (const options of [...engines.map((engine) => ({ engine })), { cache: true }]) {
+  test(`each encoding has a tag of its own that works in conditions: ${JSON.stringify(options)}`, async (t) => {
+    const { send } = await start(t, options);
+    for (const encoding of encodings) {
+      const { etag, 'content-encoding': used = 'identity' } = await send(encoding);
+      assert.equal(used, encoding);
+      assert.equal((await send(encoding, {}, 'HEAD')).etag, etag);
+      const confirmed = await send(encoding, { 'if-none-match': `"other", ${etag}` });
+      assert.deepEqual([confirmed.status, confirmed.etag], [304, etag]);
+      assert.equal((await send('identity', { 'if-none-match': etag })).status, encoding === 'identity' ? 304 : 200);
+      assert.equal((await send(encoding, { 'if-match': etag })).status, 200);
+      assert.equal((await send('identity', { 'if-match': etag }, 'PUT')).status, 204);
+      assert.equal((await send('identity', { 'if-match': etag }, 'PUT')).status, 412);
+    }
+  });
+}
+
+test("a write gets the service's tags in all conditions, also on a route that does not compress", async (t) => {
+  const { send, last } = await start(t);
+  const { etag } = await send('br');
+  await send('br', { 'if-match': etag, 'if-none-match': `"own-gzip", ${etag}`, if: `([${etag}])` }, 'PUT', '/plain');
+  const { headers } = last();
+  assert.deepEqual(
+    [headers['if-match'], headers['if-none-match'], headers.if],
+    ['"v1"', '"own-gzip", "v1"', '(["v1"])'],
+  );
+});
+
+test('weak tags stay, also those that release 0.6.0 gave to compressed responses', async (t) => {
+  const { send, readWith } = await start(t);
+  assert.equal((await readWith({ etag: 'W/"weak"' })).etag, 'W/"weak"');
+  const { status, etag } = await send('gzip', { 'if-none-match': 'W/"v1"' });
+  assert.deepEqual([status, etag], [304, 'W/"v1"']);
+});
+
+test('a range of plain bytes never continues a compressed response', async (t) => {
+  const { send } = await start(t);
+  const { etag, 'accept-ranges': ranges } = await send('gzip');
+  const range = 'bytes=0-0';
+  assert.equal(ranges, undefined);
+  assert.equal((await send('gzip', { range, 'if-range': etag })).status, 200);
+  assert.equal((await send('gzip', { range, 'if-match': etag })).status, 412);
+  const part = await send('gzip', { range, 'if-range': '"v1"' });
+  assert.deepEqual([part.status, part['content-encoding'], part.vary], [206, undefined, 'accept-encoding']);
+});
+
+test("the client's weights and its no-transform count", async (t) => {
+  const { send } = await start(t);
+  assert.equal((await send('gzip, br;q=0.1'))['content-encoding'], 'gzip');
+  assert.equal((await send('gzip;q=0.5'))['content-encoding'], 'gzip');
+  assert.equal((await send('identity, gzip;q=0.1'))['content-encoding'], undefined);
+  assert.equal((await send('gzip', { 'cache-control': 'no-transform' }))['content-encoding'], undefined);
+});
+
+test('text is compressed, while downloads and responses with digests keep their length, ranges and tag', async (t) => {
+  const { readWith } = await start(t);
+  for (const type of [
+    'application/x-ndjson',
+    'Application/JSON ; charset=utf-8',
+    'image/svg+xml',
+    'application/wasm',
+  ]) {
+    assert.equal((await readWith({ 'content-type': type }))['content-encoding'], 'gzip', type);
+  }
+  for (const headers of [
+    { 'content-type': 'application/octet-stream' },
+    { 'content-type': 'application/x-tar' },
+    { 'content-type': 'application/zip; name=text/json' },
+    { 'content-disposition': 'Attachment; filename=a.txt' },
+    ...['content-digest', 'repr-digest', 'digest', 'content-md5'].map((name) => ({ [name]: 'x' })),
+  ]) {
+    const { etag, 'content-length': length, 'accept-ranges': ranges } = await readWith(headers);
+    assert.deepEqual([etag, Number(length), ranges], ['"v1"', text.length, 'bytes'], JSON.stringify(headers));
+  }
+});
