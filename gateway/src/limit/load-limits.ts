@@ -6,7 +6,7 @@ import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
 import { RouteTraffic } from './route-traffic.ts';
-import { StalledDownloads } from './stalled-downloads.ts';
+import { SlowTransfers } from './slow-transfers.ts';
 import { StreamQuotas } from './stream-quotas.ts';
 
 type LoadOptions = GatewayConfig['load'];
@@ -34,7 +34,7 @@ const priorityShare = 1.1;
  * whereas rejected ones can be retried elsewhere or later.
  */
 export class LoadLimits {
-  readonly stalled: StalledDownloads;
+  readonly slowTransfers: SlowTransfers;
   #options: LoadOptions;
   readonly #delay = new LoopDelay();
   readonly #traffic = new RouteTraffic();
@@ -50,7 +50,7 @@ export class LoadLimits {
   #inFlight = 0;
 
   constructor(options: LoadOptions, limited: LimitedPrincipals, clock: Clock) {
-    this.stalled = new StalledDownloads(clock);
+    this.slowTransfers = new SlowTransfers(clock);
     this.#streams = new StreamQuotas(options.maxStreams, limited);
     this.#options = options;
   }
@@ -107,7 +107,7 @@ export class LoadLimits {
 
   stop(): void {
     this.#delay.stop();
-    this.stalled.stop();
+    this.slowTransfers.stop();
   }
 
   #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
@@ -138,7 +138,7 @@ export class LoadLimits {
       (limit === 'in-flight' || cell?.name === context.cell?.name) &&
       (limit === 'route' ? verdict?.maxInFlight.name === context.verdict?.maxInFlight.name : !countsAsStream);
     const hasRoom = (): boolean => !this.#isFull(limit, context);
-    return this.stalled.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
+    return this.slowTransfers.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
   }
 
   /**

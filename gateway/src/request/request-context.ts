@@ -20,7 +20,7 @@ export interface Places {
 /** What later steps may ask of the limits that have admitted a request. */
 interface AdmittingLimits {
   countAsStream(context: RequestContext): boolean;
-  readonly stalled: { makeRoom(address: string, places: Places): boolean };
+  readonly slowTransfers: { makeRoom(address: string, places: Places): boolean };
 }
 
 /** What the steps find out about one request. Each step adds its part. */

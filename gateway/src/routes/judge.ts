@@ -33,7 +33,7 @@ export type CoveredReading = CoveredPath & Reading;
 /** Whether a reach counts for the host and the headers of a request. */
 type Applies = (reach: Reach) => boolean;
 
-interface JudgedRequest {
+interface RequestHead {
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
 }
@@ -80,7 +80,7 @@ export class Judge {
   }
 
   /** `readings` is what `read` has returned for the request. Throws `BAD_REQUEST` if it leads where no route does. */
-  verdictOn({ method, headers }: JudgedRequest, readings: readonly CoveredReading[]): Verdict {
+  verdictOn({ method, headers }: RequestHead, readings: readonly CoveredReading[]): Verdict {
     const isDeep = reachesBelow(method, headers, () => this.#touchesWebDav(readings));
     const applies: Applies = (reach) => this.#applies(reach, headers, headers.host);
     const isUndisputed = ({ covering, hasClimbed }: CoveredReading): boolean => !hasClimbed && !covering.some(applies);
@@ -122,7 +122,7 @@ export class Judge {
   }
 
   /** COPY and MOVE replace their destination, with everything below it. */
-  #checksOfDestination(destination: Destination, { method, headers }: JudgedRequest): Check[] {
+  #checksOfDestination(destination: Destination, { method, headers }: RequestHead): Check[] {
     const asSent = this.#readDestination(destination);
     const meant = this.#withoutPrefix(asSent);
     const touched = [asSent, meant].map((path) => coverBelow(path, this.#entry));

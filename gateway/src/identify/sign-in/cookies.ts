@@ -37,7 +37,10 @@ export class Cookies {
     this.#attributes = `Path=${path}; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
   }
 
-  /** Returns the values in a `Cookie` header by name. Browsers send the oldest first. */
+  /**
+   * Returns the values in a `Cookie` header by name, in the order of browsers: the oldest first. Of two with one name,
+   * the last counts, unlike in the package `cookie`.
+   */
   read(header: string | undefined): ReadonlyMap<string, string> {
     const values = new Map<string, string>();
     for (const pair of header?.split(';') ?? []) {

@@ -28,7 +28,7 @@ export function shedLoad(limits: LoadLimits, random: Random): Step {
     }
     context.load = limits;
     context.onFinished.push(() => limits.leave(context));
-    if (context.upgrade === undefined) limits.stalled.watch(context, response);
+    if (context.upgrade === undefined) limits.slowTransfers.watch(context, response);
     next();
   };
 }

@@ -260,7 +260,7 @@ for (const perSecond of [0.1, 2, 50]) {
     test('a new instance gets nothing until it has passed a check, or the other is gone', (t) =>
       afterChange(t, [good], (upstream) => {
         const health = upstream.add(good);
-        health.readiness = 'unknown';
+        health.checks.readiness = 'unknown';
         assert.deepEqual(upstream.run(requests(50)).shares, [100, 0]);
         assert.deepEqual(upstream.states(), ['sound', 'starting']);
         upstream.instances[0].host.away = true;
@@ -342,7 +342,7 @@ for (const [weights, most] of [
 ]) {
   const changes = {
     'the hosts of the large instances are being tested': ({ host }) => Object.assign(host, { doubtful: true }),
-    'the large instances warm up': ({ health }) => health.beginWarmUp(),
+    'the large instances warm up': ({ health }) => health.warmUp.begin(),
   };
   for (const [name, change] of Object.entries(changes)) {
     test(`the weights ${weights} hold while ${name}`, (t) =>
@@ -357,7 +357,7 @@ for (const [weights, most] of [
 test('at a service without the path of the check, an instance whose checks hang is not preferred', (t) =>
   afterChange(t, [good, takes(Infinity)], (upstream) => {
     const [rejecting, silent] = upstream.instances.map(({ health }) => health);
-    [rejecting.readiness, silent.readiness] = ['unready', 'unknown'];
+    [rejecting.checks.readiness, silent.checks.readiness] = ['unready', 'unknown'];
     assertAtMost(upstream.run({ ...load, seconds: 10 }).bad, 10);
   }));
 

@@ -53,7 +53,7 @@ export function setPeers<Instance extends Candidate>(
 /** Returns the instances that have passed a check, or all if none of these is in use. */
 export function admitted<Instance extends Candidate>(instances: readonly Instance[]): readonly Instance[] {
   if (!instances.some(({ health }) => health.isReady)) return instances;
-  return instances.filter(({ health }) => health.readiness === 'ready');
+  return instances.filter(({ health }) => health.checks.readiness === 'ready');
 }
 
 /** Returns the instance for a request, among some that have capacity; undefined if there are none. */
@@ -80,9 +80,9 @@ export function chooseInstance<Instance extends Candidate>(
   if (onTrial !== undefined || candidates.length === 1) return onTrial ?? candidates[0];
   const byWeight = chooseByWeight(candidates, rankOf, random, ({ health }, weight, largest) => {
     const suspicion = health.suspicionOf(request.route, nowMs);
-    const ramp = health.rampAt(peers, nowMs);
+    const ramp = health.warmUp.rampAt(peers.slowStartMs, nowMs);
     const canStandIn = (other: Instance): boolean =>
-      rankOf(other).weight >= largest * standInShare && other.health.rampAt(peers, nowMs) > ramp;
+      rankOf(other).weight >= largest * standInShare && other.health.warmUp.rampAt(peers.slowStartMs, nowMs) > ramp;
     // A canary's share is small enough to begin with.
     const ramped = ramp < 1 && candidates.some(canStandIn) ? Math.min(weight, largest * ramp) : weight;
     // The others get too few requests to show whether they are better, unless the largest yields before its limit.
@@ -104,27 +104,28 @@ export function tierOf({ health, host }: Candidate): number {
   if (host.away) return 4;
   const isPaused = health.breaker.state !== 'closed' && !health.awaitsTrial;
   // An ejection counts even if all instances fail their checks.
-  if (isPaused && (!health.passesChecks || health.readiness !== 'ready')) return 3;
+  if (isPaused && (!health.checks.arePassing || health.checks.readiness !== 'ready')) return 3;
   // One that has served before is a better last resort than one that is still starting.
-  if (health.readiness !== 'ready') return 2;
-  return isPaused || !health.passesChecks ? 1 : 0;
+  if (health.checks.readiness !== 'ready') return 2;
+  return isPaused || !health.checks.arePassing ? 1 : 0;
 }
 
 /** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */
 function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, peers: Peers, nowMs: number): number {
   const { route } = request;
-  const rampA = a.health.rampAt(peers, nowMs);
-  const rampB = b.health.rampAt(peers, nowMs);
+  const rampA = a.health.warmUp.rampAt(peers.slowStartMs, nowMs);
+  const rampB = b.health.warmUp.rampAt(peers.slowStartMs, nowMs);
   // A small share has few open requests, which must not attract more.
   const loadA = a.loadFor(request) / rampA;
   const loadB = b.loadFor(request) / rampB;
-  const ignored = a.health.isWarmingUp || b.health.isWarmingUp ? clamp(loadA - loadB, -coldLoad, coldLoad) : 0;
+  const ignored =
+    a.health.warmUp.isUnderWay || b.health.warmUp.isUnderWay ? clamp(loadA - loadB, -coldLoad, coldLoad) : 0;
   const load = ((loadA - Math.max(0, ignored) + 1) / (loadB + Math.min(0, ignored) + 1)) ** 2 * (rampB / rampA);
   const slowness = a.health.recordOf(route).slownessAgainst(b.health.recordOf(route));
   const suspicion = a.health.suspicionOf(route, nowMs) - b.health.suspicionOf(route, nowMs);
   return load * clamp(slowness, 1 / slownessLimit(b), slownessLimit(a)) * penaltyFor(suspicion);
 }
 
-const slownessLimit = ({ health }: Candidate): number => (health.isWarmingUp ? 1 : maxSlowness);
+const slownessLimit = ({ health }: Candidate): number => (health.warmUp.isUnderWay ? 1 : maxSlowness);
 const penaltyFor = (suspicion: number): number => suspicionPenalty ** clamp(suspicion, -maxSuspicion, maxSuspicion);
 const clamp = (value: number, least: number, most: number): number => Math.min(most, Math.max(least, value));

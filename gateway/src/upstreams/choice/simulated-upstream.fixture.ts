@@ -96,14 +96,14 @@ export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[],
     /** Adds a new process, and returns its health. */
     add(behaviour: Behaviour): InstanceHealth {
       const instance = newInstance();
-      instance.health.beginWarmUp();
+      instance.health.warmUp.begin();
       instances.push(instance);
       behaviours.push(behaviour);
       setPeers(instances, ports);
       return instance.health;
     },
     failChecks() {
-      for (const health of peers.all) health.passesChecks = false;
+      for (const health of peers.all) health.checks.arePassing = false;
     },
     states: () => peers.all.map((health) => health.stateAt(nowMs, () => peers.all.some(({ isReady }) => isReady))),
     ejections: () => peers.all.reduce((sum, { ejections }) => sum + ejections, 0),

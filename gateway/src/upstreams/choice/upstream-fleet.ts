@@ -99,7 +99,7 @@ export class UpstreamFleet {
     const load = this.#loads.acquire(JSON.stringify([upstream, url]), () => ({ open: 0, streams: 0 }));
     const instance = new UpstreamInstance(url, options, ports, load.value);
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
-    if (this.#joins(upstream, url)) instance.health.beginWarmUp();
+    if (this.#joins(upstream, url)) instance.health.warmUp.begin();
     return { upstream, instance, check, load };
   }
 

@@ -95,7 +95,7 @@ for (const [own, other] of [
   test(`a cookie keeps its client at an instance that is ${own}, beside one that is ${other}`, async (t) => {
     const instances = [own, other].map((readiness) => {
       const one = { ...instance(t, readiness, {}), id: readiness };
-      one.health.readiness = readiness;
+      one.health.checks.readiness = readiness;
       return one;
     });
     const group = new UpstreamGroup('service', config, { clock: systemClock, random: new SeededRandom(1) }, 'cookie');

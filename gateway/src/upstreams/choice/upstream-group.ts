@@ -191,7 +191,8 @@ export class UpstreamGroup {
     if (affinity === undefined) return undefined;
     const reachable = admitted(this.instances).filter(({ host, health }) => !host.away && !health.refuses);
     // A cookie shows that its instance has served, even if this process has not checked it yet.
-    const isUnchecked = ({ health }: UpstreamInstance): boolean => health.readiness === 'unknown' && health.isInUse;
+    const isUnchecked = ({ health }: UpstreamInstance): boolean =>
+      health.checks.readiness === 'unknown' && health.isInUse;
     const unchecked = 'instanceId' in affinity ? this.instances.filter(isUnchecked) : [];
     return instanceFor(affinity, [...lowest(reachable, tierOf), ...unchecked], this.#choice.rankOf);
   }

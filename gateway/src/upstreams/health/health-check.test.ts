@@ -79,7 +79,7 @@ test('an instance that was frozen recovers, even if its checks take half a secon
   // It gets no requests.
   const substitute = fleet.acquire('shop', `http://localhost:${upstream.port}`, options).value;
   const { life, health } = fleet.acquire('shop', upstream.url, { ...options, probe: { path: '/' } }).value;
-  health.passesChecks = false;
+  health.checks.arePassing = false;
   life.declareFrozen();
   await until('it is in use', () => health.isInUse && !life.isFrozen);
 });

@@ -112,7 +112,7 @@ export class HealthCheck {
 
   #awaitReadiness(readiness: 'unknown' | 'unready'): void {
     if (this.#areRare) return;
-    this.#instance.health.readiness = readiness;
+    this.#instance.health.checks.readiness = readiness;
     this.#quickChecks = 0;
     if (!this.#isChecking) this.#schedule(0);
   }
@@ -134,15 +134,16 @@ export class HealthCheck {
     // The last instance keeps its requests while they succeed.
     const shouldLeave = showsBroken(result) && this.#ports.hasSubstitute();
     // An instance that is only busy may keep the clients that it had before this process began to check it.
-    if (health.readiness === 'unknown' && result !== 'passed' && result !== 'timeout') health.readiness = 'unready';
-    const isQuick = health.readiness !== 'ready' && result === 'failed' && this.#quickChecks < quickChecks.most;
+    if (health.checks.readiness === 'unknown' && result !== 'passed' && result !== 'timeout')
+      health.checks.readiness = 'unready';
+    const isQuick = health.checks.readiness !== 'ready' && result === 'failed' && this.#quickChecks < quickChecks.most;
     // Quick checks must not make it unhealthy any sooner.
     if (!isQuick || this.#quickChecks++ % quickChecks.perInterval === 0)
       health.checked(result === 'passed', shouldLeave);
-    if (health.readiness === 'ready') this.#quickChecks = 0;
+    if (health.checks.readiness === 'ready') this.#quickChecks = 0;
     this.#instance.logState();
     // An instance that is only busy misses checks too, and its clients would make the others as busy.
-    if (result === 'failed' && !health.passesChecks && shouldLeave) this.#instance.streams.dismiss();
+    if (result === 'failed' && !health.checks.arePassing && shouldLeave) this.#instance.streams.dismiss();
     this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
     if (result === 'timeout') this.#leaveIfFrozen();
     // Ending the last call of a removed instance stops its checks.
@@ -241,7 +242,7 @@ export class HealthCheck {
       return;
     }
     http2.destroy();
-    if (!health.passesChecks && this.#ports.hasSubstitute()) life.declareFrozen();
+    if (!health.checks.arePassing && this.#ports.hasSubstitute()) life.declareFrozen();
     else life.isFrozen = false;
   }
 }

@@ -1,9 +1,10 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import { TrackRecord } from '@grapevine/shared/resilience/track-record.ts';
-import type { ExchangeOptions } from '../engines/exchange.ts';
+import { CheckResults } from './check-results.ts';
 import type { FailedCallers } from './failed-callers.ts';
 import type { ServedKinds } from './served-kinds.ts';
+import { WarmUp } from './warm-up.ts';
 
 /** The states from the best to the worst, with their reasons. */
 export const stateReasons = {
@@ -34,7 +35,16 @@ export interface Peers {
 }
 
 /** What the health of an instance needs to know about a request. */
-export type JudgedRequest = Pick<ExchangeOptions, 'route' | 'method' | 'path' | 'caller' | 'isTimed' | 'upgrade'>;
+export interface JudgedRequest {
+  readonly route: string;
+  readonly method: string;
+  readonly path: string;
+  /** The caller's principal, or without one its address. */
+  readonly caller: string;
+  /** Whether the instance decides how long the response takes, unlike for a long poll or an upload. */
+  readonly isTimed: boolean;
+  readonly upgrade: boolean;
+}
 
 /** A request at one instance. */
 export interface Call {
@@ -49,24 +59,25 @@ export interface Call {
  * failure. Those that began within `stallMs` may have waited for the same short stall, and count once.
  */
 const late = { ms: 1_000, times: 20, stallMs: 500 };
-/** Where slow responses are excused, a call that is still open after this time is taken to hang. */
+/** A sticky or new instance may respond slowly, but a call that is still open after this time is taken to hang. */
 const hangsMs = 10_000;
-/**
- * A new instance begins with a part of its share. It warms up until `slowStartMs` has passed and it has served some
- * calls, because caches and compilers need calls rather than time.
- */
-const warmUp = { firstShare: 0.1, calls: 100 };
 /** Requests that go to others before a further trial. Otherwise trials would be a large part of little traffic. */
 const requestsPerTrial = 30;
 /** Longest ejection unless `baseMs` is longer, so that a recovered instance has its traffic back within a minute. */
 const maxEjectionMs = 30_000;
-/** If callers can aim at an instance, several must fail. One person can be two: with a token and without. */
+/**
+ * How many callers must fail at an instance before it is ejected. One who can predict the instance could fail there on
+ * purpose, and can appear as two callers: with a token and without.
+ */
 const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
-/** So many failures in a row overrule stated weights for a while, which grows with each further one. */
+/**
+ * After `failures` in a row, callers who have failed at an instance avoid it for `ms`, whatever its stated weight. Each
+ * further failure makes that time `growth` times as long.
+ */
 const failingRow = { failures: 4, ms: 500, growth: 8 };
 /** After so many failures in a row, the clients of a sticky instance have nothing to lose by a move. */
 const servesNobodyAfter = 10;
-/** Reloads can rename routes without end. */
+/** The most routes with a track record. Without a limit, every reload that renames a route would add one. */
 const maxRoutes = 1_024;
 
 /**
@@ -75,10 +86,8 @@ const maxRoutes = 1_024;
  */
 export class InstanceHealth implements Disposable {
   readonly breaker: Breaker;
-  /** Result of the last health checks; true without any. */
-  passesChecks = true;
-  /** Whether this process has passed a check, or has only failed them. `ready` if it need not pass one. */
-  readiness: 'unknown' | 'unready' | 'ready' = 'ready';
+  readonly checks = new CheckResults();
+  readonly warmUp = new WarmUp();
   ejections = 0;
   /** Called when it has failed a trial after an ejection, which makes a mistake unlikely. */
   onEjectedAgain = (): void => {};
@@ -87,19 +96,17 @@ export class InstanceHealth implements Disposable {
   readonly #options: HealthOptions;
   readonly #host: { readonly away: boolean };
   #record = newRecord();
-  /** Routes differ in their waits, and a rare one can fail without showing in the whole record. */
+  /** A record for each route: routes differ in their waits, and the failures of a rare one vanish in `#record`. */
   readonly #routes = new Map<string, TrackRecord>();
   /** Why the breaker has last opened. */
   #cause: 'ejected' | 'broken' = 'broken';
   #trial: Call | undefined;
+  /** When the last call that was counted as late began. */
   #lateStartMs = -Infinity;
-  #contraryChecks = 0;
   #failuresSinceCheck = 0;
   #failuresInARow = 0;
   #failedMs = -Infinity;
   #requestsUntilTrial = 0;
-  /** Undefined once it is warm. The time begins when it can first get a request. */
-  #warmUp: { sinceMs?: number; calls: number } | undefined;
 
   constructor(options: HealthOptions, host: { readonly away: boolean }) {
     const { breaker, ejection } = options;
@@ -116,39 +123,25 @@ export class InstanceHealth implements Disposable {
   /** `hasReadyPeer` tells whether another instance `isReady`. Without one, a new instance is used like any other. */
   stateAt(nowMs: number, hasReadyPeer: () => boolean): HealthState {
     if (this.#host.away) return 'unreachable';
-    if (!this.passesChecks) return 'unhealthy';
+    if (!this.checks.arePassing) return 'unhealthy';
     if (this.breaker.state !== 'closed') return this.#cause;
-    if (this.readiness !== 'ready' && hasReadyPeer()) return 'starting';
+    if (this.checks.readiness !== 'ready' && hasReadyPeer()) return 'starting';
     return this.#record.suspicionAt(nowMs) > 0 ? 'suspect' : 'sound';
   }
 
   /** Whether nothing is known that keeps requests away from it. */
   get isInUse(): boolean {
-    return this.passesChecks && this.readiness !== 'unready' && !this.#host.away && this.breaker.state === 'closed';
+    return (
+      this.checks.arePassing &&
+      this.checks.readiness !== 'unready' &&
+      !this.#host.away &&
+      this.breaker.state === 'closed'
+    );
   }
 
   /** Whether it is in use, and has passed a check. */
   get isReady(): boolean {
-    return this.readiness === 'ready' && this.isInUse;
-  }
-
-  get isWarmingUp(): boolean {
-    return this.#warmUp !== undefined;
-  }
-
-  /** It is a new process beside others that have been serving. */
-  beginWarmUp(): void {
-    this.#warmUp = { calls: 0 };
-  }
-
-  /** Returns the part of its full share that it gets. Call it only while the instance can get requests. */
-  rampAt({ slowStartMs }: Peers, nowMs: number): number {
-    if (slowStartMs === 0) this.#warmUp = undefined;
-    if (this.#warmUp === undefined) return 1;
-    this.#warmUp.sinceMs ??= nowMs;
-    const progress = Math.min(1, (nowMs - this.#warmUp.sinceMs) / slowStartMs);
-    if (progress === 1 && this.#warmUp.calls >= warmUp.calls) this.#warmUp = undefined;
-    return Math.max(warmUp.firstShare, progress);
+    return this.checks.readiness === 'ready' && this.isInUse;
   }
 
   /**
@@ -156,8 +149,8 @@ export class InstanceHealth implements Disposable {
    * instances fail it.
    */
   canReplace(other: InstanceHealth): boolean {
-    if (this.readiness !== 'ready' && other.isReady) return false;
-    return (this.passesChecks || !other.passesChecks) && !this.#host.away && this.breaker.state === 'closed';
+    if (this.checks.readiness !== 'ready' && other.isReady) return false;
+    return (this.checks.arePassing || !other.checks.arePassing) && !this.#host.away && this.breaker.state === 'closed';
   }
 
   /** Whether its pause has ended, and no trial request is open. */
@@ -194,7 +187,7 @@ export class InstanceHealth implements Disposable {
 
   begin(request: JudgedRequest, peers: Peers, nowMs: number): Call {
     const call = { request, peers, startedMs: nowMs, isLate: false };
-    this.rampAt(peers, nowMs);
+    this.warmUp.rampAt(peers.slowStartMs, nowMs);
     for (const other of peers.all) if (other.#requestsUntilTrial > 0) other.#requestsUntilTrial--;
     // A long poll would keep other trials away for as long as it lasts.
     if (request.isTimed && this.awaitsTrial) this.#trial = call;
@@ -206,19 +199,20 @@ export class InstanceHealth implements Disposable {
    * quick, or whose users would lose their sessions.
    */
   waiting(call: Call, nowMs: number): void {
-    const isExcused = this.isWarmingUp || call.peers.servedKinds !== undefined;
+    const isExcused = this.warmUp.isUnderWay || call.peers.servedKinds !== undefined;
     if (!isExcused || nowMs - call.startedMs >= hangsMs) this.#countIfLate(call, nowMs);
   }
 
   succeeded(call: Call, nowMs: number): void {
     const { route, caller } = call.request;
     this.#end(call, nowMs, 0);
-    if (this.#warmUp !== undefined) this.#warmUp.calls++;
+    this.warmUp.countCall();
     if (call.isLate) return;
     this.#failuresInARow = 0;
     const { servedKinds } = call.peers;
     if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) servedKinds?.served(call.request, this);
-    // A caller who can aim could otherwise alternate between good and bad requests, and count as several.
+    // A success lets the caller's next failure count again, unless callers can predict their instance. There, one
+    // caller could alternate between good and bad requests, and so eject an instance as if several callers had failed.
     if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
     this.#beginProbation(call, nowMs);
     this.breaker.record('succeeded');
@@ -255,30 +249,24 @@ export class InstanceHealth implements Disposable {
     else if (this.#cause === 'broken') this.breaker.close();
   }
 
-  /** It has refused the connection of a check, so whatever listens there next is a new process. */
+  /** The instance has refused the connection of a check, so whatever listens there next is a new process. */
   stopped(): void {
-    if (this.readiness === 'ready') this.beginWarmUp();
-    this.readiness = 'unready';
+    if (this.checks.readiness === 'ready') this.warmUp.begin();
+    this.checks.readiness = 'unready';
   }
 
   /** Takes the result of a regular check. Only several in a row change the state, and may open the breaker. */
   checked(hasPassed: boolean, opensBreaker: boolean): void {
-    const { healthyAfter, unhealthyAfter } = this.#options.healthCheck;
-    if (hasPassed && this.passesChecks) this.readiness = 'ready';
-    this.#contraryChecks = hasPassed === this.passesChecks ? 0 : this.#contraryChecks + 1;
-    if (this.#contraryChecks < (hasPassed ? healthyAfter : unhealthyAfter)) return;
-    this.#contraryChecks = 0;
-    this.passesChecks = hasPassed;
-    if (hasPassed) this.readiness = 'ready';
-    this.confirm(opensBreaker);
+    const hasChanged = this.checks.add(hasPassed, this.#options.healthCheck);
+    if (hasChanged) this.confirm(opensBreaker);
   }
 
-  /** It accepts connections again, so it is probably a new process. */
+  /** The instance accepts connections again, so it is probably a new process. */
   restarted(): void {
     this.breaker.close();
     this.#record = newRecord();
     this.#routes.clear();
-    this.beginWarmUp();
+    this.warmUp.begin();
   }
 
   [Symbol.dispose](): void {
@@ -290,7 +278,8 @@ export class InstanceHealth implements Disposable {
     if (waitedMs < late.ms || !call.request.isTimed) return false;
     const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
     const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
-    // One measure for all instances. Otherwise slow requests would count only at the one that has lately had more.
+    // All instances are measured against the quickest, even if that is this one. If each were measured only against the
+    // others, a request that is slow everywhere would count only at the instance that has lately had more of its kind.
     return elsewhereMs !== Infinity && waitedMs > late.times * Math.min(elsewhereMs, usualMs(this));
   }
 
@@ -330,7 +319,7 @@ export class InstanceHealth implements Disposable {
     this.recordOf(route).failed(ofRoute, nowMs, ratios);
     this.#record.failed(whole, nowMs, ratios);
     if (!this.#record.isMuchWorse(whole, this.#limitFor(call), nowMs, ratios)) return;
-    // A caller who fails elsewhere too would fail every trial that it gets.
+    // A caller who also fails at other instances ejects none. Otherwise each trial that it got would renew an ejection.
     if (others.some((other) => failedCallers.hasFailed(caller, other, nowMs))) return;
     failedCallers.forget(this);
     this.ejections++;

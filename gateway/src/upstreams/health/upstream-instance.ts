@@ -159,7 +159,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   /** Whether it passed its last health checks and accepts connections. */
   get healthy(): boolean {
-    return this.health.passesChecks && !this.host.away && this.#state !== 'starting';
+    return this.health.checks.arePassing && !this.host.away && this.#state !== 'starting';
   }
 
   get #state(): HealthState {
@@ -189,7 +189,7 @@ export class UpstreamInstance implements AttemptOwner {
     const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>
       !countsAsStream && tried.some(({ url }) => url === this.url);
     const places = { size: this.#options.maxInFlight, isHeldBy, hasRoom: () => this.hasCapacity };
-    return load?.stalled.makeRoom(address, places) === true;
+    return load?.slowTransfers.makeRoom(address, places) === true;
   }
 
   /** Streams are spread by their number. Other requests ignore them: a thousand would hide a few that hang. */

@@ -3,12 +3,12 @@ import { LinkedList, ListEntry } from '../collections/linked-list.ts';
 import type { EdgeResponse, Places, RequestContext } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
 
-/** A response has stalled if its client has taken nothing between two checks. Most responses never see one. */
+/** A response has stalled if its client has taken nothing between two checks. Most end before the first. */
 const checkMs = 1_000;
-/** The part of a limit's places that the stalled downloads of one address keep even when others need them. */
+/** The part of a limit's places that the slow transfers of one address keep even when others need them. */
 const share = 1 / 10;
 
-class OpenResponse extends ListEntry {
+class Transfer extends ListEntry {
   readonly context: RequestContext;
   readonly response: EdgeResponse;
   /** `bytesWritten` at the last check, if the response was waiting for its client then. */
@@ -20,9 +20,11 @@ class OpenResponse extends ListEntry {
     this.response = response;
   }
 
-  get isStalled(): boolean {
-    const isUnread = this.response.writableLength > 0 && this.response.bytesWritten === this.waitedAt;
-    return !this.context.finished && (isUnread || this.context.longUpload?.complete === false);
+  /** Whether it is a stalled download, or an upload that has outlasted the timeout, with or without progress. */
+  get isSlow(): boolean {
+    const isStalledDownload = this.response.writableLength > 0 && this.response.bytesWritten === this.waitedAt;
+    const isLongUpload = this.context.longUpload?.complete === false;
+    return !this.context.finished && (isStalledDownload || isLongUpload);
   }
 }
 
@@ -31,11 +33,11 @@ class OpenResponse extends ListEntry {
  * not do, because it can send all of them before the first one stalls. So its downloads are broken off, but only when
  * another address needs their places. The same holds for uploads that have outlasted the timeout of a request.
  */
-export class StalledDownloads {
+export class SlowTransfers {
   readonly #clock: Clock;
-  readonly #open = new LinkedList<OpenResponse>();
-  /** The stalled downloads at the last check, by address. The address with the most comes first. */
-  #stalled: readonly (readonly [string, readonly OpenResponse[]])[] = [];
+  readonly #open = new LinkedList<Transfer>();
+  /** The slow transfers at the last check, by address. The address with the most comes first. */
+  #slow: readonly (readonly [string, readonly Transfer[]])[] = [];
   #timer: Timer | undefined;
 
   constructor(clock: Clock) {
@@ -44,7 +46,7 @@ export class StalledDownloads {
 
   /** Watches the response until its request has finished. */
   watch(context: RequestContext, response: EdgeResponse): void {
-    const entry = new OpenResponse(context, response);
+    const entry = new Transfer(context, response);
     this.#open.add(entry);
     context.onFinished.push(() => this.#open.delete(entry));
     this.#timer ??= this.#clock.setTimer(() => this.#check(), checkMs).unref();
@@ -54,9 +56,9 @@ export class StalledDownloads {
   makeRoom(address: string, places: Places): boolean {
     const own = rateKeyOf(address);
     const kept = Math.max(1, Math.floor(places.size * share));
-    for (const [key, all] of this.#stalled) {
+    for (const [key, all] of this.#slow) {
       if (key === own || all.length <= kept) break;
-      const holding = all.filter((one) => one.isStalled && places.isHeldBy(one.context));
+      const holding = all.filter((one) => one.isSlow && places.isHeldBy(one.context));
       for (const { context, response } of holding.slice(kept)) {
         response.destroy();
         // The event `close` would release its place too late for this request.
@@ -72,13 +74,13 @@ export class StalledDownloads {
   }
 
   #check(): void {
-    const byAddress = new Map<string, OpenResponse[]>();
+    const byAddress = new Map<string, Transfer[]>();
     for (const entry of this.#open) {
       const { context, response } = entry;
-      if (entry.isStalled) byAddress.getOrInsert(rateKeyOf(context.address), []).push(entry);
+      if (entry.isSlow) byAddress.getOrInsert(rateKeyOf(context.address), []).push(entry);
       entry.waitedAt = response.writableLength > 0 ? response.bytesWritten : undefined;
     }
-    this.#stalled = [...byAddress].sort(([, a], [, b]) => b.length - a.length);
+    this.#slow = [...byAddress].sort(([, a], [, b]) => b.length - a.length);
     this.#timer = this.#open.size === 0 ? undefined : this.#clock.setTimer(() => this.#check(), checkMs).unref();
   }
 }

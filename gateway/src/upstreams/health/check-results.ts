@@ -1,0 +1,23 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+
+/** What the regular health checks say about one instance. */
+export class CheckResults {
+  /** Only several results in a row change this. True without any checks. */
+  arePassing = true;
+  /** Whether the instance's process has passed a check, or has only failed them. `ready` if it need not pass one. */
+  readiness: 'unknown' | 'unready' | 'ready' = 'ready';
+  /** How many of the latest results in a row contradict `arePassing`. */
+  #contrary = 0;
+
+  /** Takes the result of a check, and returns whether it has changed `arePassing`. */
+  add(hasPassed: boolean, { healthyAfter, unhealthyAfter }: GatewayConfig['healthCheck']): boolean {
+    this.#contrary = hasPassed === this.arePassing ? 0 : this.#contrary + 1;
+    const hasChanged = this.#contrary >= (hasPassed ? healthyAfter : unhealthyAfter);
+    if (hasChanged) {
+      this.arePassing = hasPassed;
+      this.#contrary = 0;
+    }
+    if (hasPassed && this.arePassing) this.readiness = 'ready';
+    return hasChanged;
+  }
+}
