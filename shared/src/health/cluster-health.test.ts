@@ -97,6 +97,14 @@ const group = {
   activity,
 };
 
+test('the headline is the short form of the worst problem, and names keep their case', () => {
+  const headlineWith = (changes) => health({ nodes: [node('a', changes), node('b')] }).headline;
+  assert.equal(headlineWith({}), undefined);
+  assert.equal(headlineWith({ trouble: 'The disk is full.' }), 'a accepts no messages');
+  assert.equal(headlineWith({ forks: 1 }), 'a has found a log with two histories');
+  assert.equal(health({ finding: { kind: 'invalid', reason: 'Wrong key.' } }).headline, 'A statement does not verify');
+});
+
 test('queues are problems if they have dead letters, no owner or no worker, or are failing or stuck', () => {
   const old = { oldestAt: '2030-01-01T11:00:00Z' };
   for (const [changes, expected] of [

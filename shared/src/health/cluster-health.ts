@@ -35,16 +35,18 @@ export interface Health {
   readonly replicas: ReplicaState;
   /** Causes come before their effects. */
   readonly problems: readonly Problem[];
-  /** The clause for a headline, if there are problems. */
+  /** The sentence about the worst problem, if there is one. */
   readonly cause: string | undefined;
+  /** The short form of `cause`, for the title of a page. */
+  readonly headline: string | undefined;
   /** Sentences about the parts of the cluster whose problems are not known. */
   readonly unchecked: readonly string[];
 }
 
 /** With these, nothing else that the servers report can be trusted. */
-const disproofs: Partial<Record<ReplicaState, string>> = {
-  invalid: 'a statement does not verify',
-  forked: 'replicas have different histories',
+const disproofs: Partial<Record<ReplicaState, Pick<Problem, 'sentence' | 'headline'>>> = {
+  invalid: { sentence: 'a statement does not verify', headline: 'A statement does not verify' },
+  forked: { sentence: 'replicas have different histories', headline: 'Replicas have different histories' },
 };
 
 export function healthOf(facts: ClusterFacts): Health {
@@ -63,7 +65,9 @@ export function healthOf(facts: ClusterFacts): Health {
     // Most faults of the cluster also hold up queues.
     ...queueProblems(groups, nowMs).map((problem): Problem => ({ ...problem, rank: 'effect' })),
   ]).sort((a, b) => ranks.indexOf(a.rank ?? 'fault') - ranks.indexOf(b.rank ?? 'fault'));
-  return { replicas, problems, cause: disproofs[replicas] ?? problems[0]?.sentence, unchecked: uncheckedIn(facts) };
+  const worst = disproofs[replicas] ?? problems[0];
+  const headline = worst?.headline ?? worst?.sentence;
+  return { replicas, problems, cause: worst?.sentence, headline, unchecked: uncheckedIn(facts) };
 }
 
 /** Corrects what a proof of agreement has refuted. */

@@ -65,11 +65,22 @@ function outage(service: ServiceFacts): Problem {
     service.kind === 'gateway'
       ? (['does not respond', 'docs/reference/runbooks.md#grapevinegatewaydown'] as const)
       : (['fails the health checks of a gateway', 'docs/reference/runbooks.md#grapevinebffdown'] as const);
-  return { sentence: `${named(service)} ${words}`, place, runbook, about: service.url };
+  return {
+    headline: service.kind === 'gateway' ? `Gateway ${service.name} ${words}` : `${named(service)} ${words}`,
+    sentence: `${named(service)} ${words}`,
+    place,
+    runbook,
+    about: service.url,
+  };
 }
 
 function instanceProblem({ upstream, url, state, reason }: InstanceFacts): Problem {
-  const found = { sentence: `the instance ${url} of ${upstream} is unavailable: ${reason}`, place, about: url };
+  const found = {
+    headline: `The instance ${url} of ${upstream} is unavailable`,
+    sentence: `the instance ${url} of ${upstream} is unavailable: ${reason}`,
+    place,
+    about: url,
+  };
   if (state === 'distrusting') return { ...found, runbook: 'docs/reference/runbooks.md#grapevineserversdistrust' };
   if (state === 'broken' || state === 'ejected')
     return { ...found, runbook: 'docs/reference/runbooks.md#grapevinebreakeropen', rank: 'effect' };
@@ -79,7 +90,7 @@ function instanceProblem({ upstream, url, state, reason }: InstanceFacts): Probl
 function troubles({ name, troubles: found }: GatewayFacts): Problem[] {
   return found.map((trouble) => {
     const [words, runbook] = troubleWords.get(trouble) ?? [`reports ${trouble}`, 'docs/reference/runbooks.md#runbooks'];
-    return { sentence: `gateway ${name} ${words}`, place, runbook };
+    return { headline: `Gateway ${name} ${words}`, sentence: `gateway ${name} ${words}`, place, runbook };
   });
 }
 
@@ -90,7 +101,13 @@ function expiries(service: ServiceFacts, nowMs: number): Problem[] {
     const expiry = leftMs > 0 ? `expires at ${expiresAt}` : `has expired at ${expiresAt}, so others refuse it`;
     const sentence = `${named(service)}: the certificate of ${option} ${expiry}`;
     const rank = leftMs > 0 ? 'warning' : 'cause';
-    return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevinecertificateexpires', rank } as const;
+    return {
+      headline: `A certificate of ${named(service)} ${leftMs > 0 ? 'expires soon' : 'has expired'}`,
+      sentence,
+      place,
+      runbook: 'docs/reference/runbooks.md#grapevinecertificateexpires',
+      rank,
+    } as const;
   });
 }
 

@@ -27,9 +27,11 @@ export function gossipProblems(nodes: readonly GossipFacts[]): Problem[] {
   const [responds, its] = cutOff.length === 1 ? ['responds', 'its'] : ['respond', 'their'];
   const ports = named(new Set(cutOff.map(({ udp }) => portOf(udp))));
   const subject = named(cutOff.map(({ name }) => name));
+  const headline = `${subject} ${responds} by HTTP, but ${its} gossip does not arrive`;
   return [
     {
-      sentence: `${subject} ${responds} by HTTP, but ${its} gossip does not arrive: check UDP ${ports}`,
+      headline,
+      sentence: `${headline}: check UDP ${ports}`,
       place: { page: 'overview' },
       runbook: 'docs/reference/runbooks.md#grapevinenodebehind',
     },

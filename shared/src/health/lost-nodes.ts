@@ -23,6 +23,7 @@ export function missingVoters(nodes: readonly VoterFacts[], unlisted: readonly s
   const missing = voters.difference(members);
   const effect = missing.size < voters.size / 2 ? 'jobs survive the loss of fewer nodes' : 'no jobs are delivered';
   return Array.from(missing, (name) => ({
+    headline: `The voter ${name} is not in the cluster`,
     sentence: `the voter ${name} is not in the cluster, so ${effect}`,
     details: [ifGoneForGood(name, nodes)],
     about: name,

@@ -36,13 +36,26 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
   return [
     ...ofEach((node) => (refusesByClock(nodes, node) ? [] : outage(node, nodes))),
     ...ofEach(forks),
-    ...agreementWarnings(nodes).map(({ sentence, difference }): Problem => {
+    ...agreementWarnings(nodes).map(({ headline, sentence, difference }): Problem => {
       const rank = difference === 'clocks' ? 'cause' : difference === undefined ? 'effect' : 'fault';
-      return { sentence, place, runbook: runbookOfDifference[difference ?? 'none'], rank };
+      return {
+        headline:
+          difference === undefined ? 'The nodes may show different messages' : `The nodes differ in ${difference}`,
+        sentence,
+        place,
+        runbook: runbookOfDifference[difference ?? 'none'],
+        rank,
+      };
     }),
     ...ofEach(fillingDisk),
     ...spaceWarnings(nodes.map((node) => ({ ...node, disk: null }))).map((sentence): Problem => {
-      return { sentence, place, runbook: 'docs/reference/runbooks.md#grapevinepruningheldup', rank: 'warning' };
+      return {
+        headline: 'Pruning is held up',
+        sentence,
+        place,
+        runbook: 'docs/reference/runbooks.md#grapevinepruningheldup',
+        rank: 'warning',
+      };
     }),
     ...ofEach((node) => [...quarantine(node), ...recentDamage(node, nowMs)]),
     ...brokenObjects(nodes),
@@ -52,7 +65,9 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
 function outage({ name, state, reachable, trouble, http }: NodeFacts, nodes: readonly NodeFacts[]): Found[] {
   if (reachable) {
     const runbook = 'docs/reference/runbooks.md#grapevinestorenotwritable';
-    return trouble === null ? [] : [{ sentence: `${name} accepts no messages: ${trouble}`, runbook }];
+    return trouble === null
+      ? []
+      : [{ headline: `${name} accepts no messages`, sentence: `${name} accepts no messages: ${trouble}`, runbook }];
   }
   const advice: Readonly<Record<string, string[]>> = {
     alive: [`if its gossip keeps arriving, check TCP ${portOf(http)}`],
@@ -60,6 +75,7 @@ function outage({ name, state, reachable, trouble, http }: NodeFacts, nodes: rea
   };
   return [
     {
+      headline: `${name} does not respond`,
       sentence: `${name} does not respond${trouble === null ? '' : `: ${trouble}`}`,
       details: advice[state] ?? [],
       about: name,
@@ -80,6 +96,7 @@ function fillingDisk(node: NodeFacts): Found[] {
     ? 'docs/reference/runbooks.md#grapevinediskfull'
     : 'docs/reference/runbooks.md#grapevinediskfilling';
   return spaceWarnings([{ ...node, pruning: null }]).map((sentence) => ({
+    headline: `The disk of ${node.name} is ${isFull ? 'full' : 'filling up'}`,
     sentence,
     runbook,
     rank: isFull ? 'fault' : 'warning',
@@ -99,7 +116,14 @@ function recentDamage({ name, damage }: NodeFacts, nowMs: number): Found[] {
   if (lastFoundAt === null || Math.abs(nowMs - Date.parse(lastFoundAt)) > recentDamageMs) return [];
   const found = `${oneOrMany(records, 'damaged record')} so far, most recently at ${lastFoundAt}`;
   const sentence = `${name} has found ${found}: check its disk and memory`;
-  return [{ sentence, runbook: 'docs/reference/runbooks.md#grapevinedatadamaged', rank: 'warning' }];
+  return [
+    {
+      headline: `${name} has found ${oneOrMany(records, 'damaged record')}`,
+      sentence,
+      runbook: 'docs/reference/runbooks.md#grapevinedatadamaged',
+      rank: 'warning',
+    },
+  ];
 }
 
 function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {
@@ -112,6 +136,7 @@ function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {
   );
   return [
     {
+      headline: 'Objects of the archive are missing, damaged or unreadable',
       sentence:
         'objects of the archive are missing, damaged or unreadable, so their messages cannot be read or erased there:',
       details: [

@@ -11,6 +11,8 @@ export const ranks = ['cause', 'fault', 'effect', 'warning'] as const;
 export interface Problem {
   /** Without a full stop, because it can begin with a name and end with a command. */
   readonly sentence: string;
+  /** A short form for the title of a page. Absent if the sentence is short and begins with a name. */
+  readonly headline?: string;
   /** Further lines, such as what to do. */
   readonly details?: readonly string[];
   readonly place: ConsolePage;

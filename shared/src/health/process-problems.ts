@@ -29,11 +29,13 @@ export function withOutages(processes: readonly ProcessFacts[], problems: readon
   const outages = Array.from(Map.groupBy(allSilent, ({ host }) => host)).flatMap(([host, silent]) => {
     if (silent.length > 1 && silent.length === checked.filter((one) => one.host === host).length) {
       const roles = silent.map(({ role }) => role).join(', ');
-      return outage(`host ${host} does not respond`, silent, `it should run ${roles}`);
+      const problem = outage(`host ${host} does not respond`, silent, `it should run ${roles}`);
+      return { ...problem, headline: `Host ${host} does not respond` };
     }
-    return silent.map((one) =>
-      outage(`${named(one)} does not respond at TCP ${one.silentPort}`, [one], `${one.trouble}`),
-    );
+    return silent.map((one) => ({
+      ...outage(`${named(one)} does not respond at TCP ${one.silentPort}`, [one], `${one.trouble}`),
+      headline: `${one.name ?? one.role} on host ${host} does not respond`,
+    }));
   });
   return [...outages, ...problems.filter((one) => !explains(allSilent, one))];
 }
@@ -43,7 +45,13 @@ export function strayNodes(processes: readonly ProcessFacts[], members: readonly
   return processes.flatMap((one): Problem | [] => {
     if (one.name === null || members.includes(one.name)) return [];
     const sentence = `${named(one)} is not a member of the cluster: check its seeds and its UDP port`;
-    return { sentence, place, runbook, about: one.name };
+    return {
+      headline: `${one.name} on host ${one.host} is not a member of the cluster`,
+      sentence,
+      place,
+      runbook,
+      about: one.name,
+    };
   });
 }
 

@@ -28,6 +28,8 @@ export type GroupFacts = z.infer<typeof groupFactsSchema>;
 interface Check {
   /** Returns what follows the name of the queue in a sentence; false if the group does not have the problem. */
   readonly find: (group: GroupFacts, nowMs: number) => string | false;
+  /** Returns what the sentence adds after a colon. */
+  readonly evidence?: (group: GroupFacts) => string;
   readonly runbook: Problem['runbook'];
 }
 
@@ -46,14 +48,14 @@ const checks: readonly Check[] = [
     runbook: 'docs/reference/runbooks.md#grapevinejobswait',
   },
   {
-    find: (group) =>
-      stateOf(group) === 'failing' &&
-      `is failing: ${Math.round(100 * (group.activity?.failingShare ?? 0))} % of the attempts in the last minute failed`,
+    find: (group) => stateOf(group) === 'failing' && 'is failing',
+    evidence: (group) =>
+      `${Math.round(100 * (group.activity?.failingShare ?? 0))} % of the attempts in the last minute failed`,
     runbook: 'docs/reference/runbooks.md#grapevinejobsfail',
   },
   {
-    find: (group, nowMs) =>
-      isStuck(group, nowMs) && 'is stuck: jobs wait, and its workers have completed none for a minute',
+    find: (group, nowMs) => isStuck(group, nowMs) && 'is stuck',
+    evidence: () => 'jobs wait, and its workers have completed none for a minute',
     runbook: 'docs/reference/runbooks.md#grapevinejobswait',
   },
   {
@@ -63,13 +65,13 @@ const checks: readonly Check[] = [
 ];
 
 export function queueProblems(groups: readonly GroupFacts[], nowMs: number): Problem[] {
-  return checks.flatMap(({ find, runbook }) => {
+  return checks.flatMap(({ find, evidence, runbook }) => {
     const found = groups.flatMap((group): Problem[] => {
       const words = find(group, nowMs);
+      if (words === false) return [];
       const { name } = group;
-      return words === false
-        ? []
-        : [{ sentence: `the queue ${name} ${words}`, place: { page: 'queue', name }, runbook }];
+      const sentence = `the queue ${name} ${words}${evidence === undefined ? '' : `: ${evidence(group)}`}`;
+      return [{ headline: `The queue ${name} ${words}`, sentence, place: { page: 'queue', name }, runbook }];
     });
     if (found.length <= namedPerCheck + 1) return found;
     const sentence = `${found.length - namedPerCheck} more queues have the same problem`;

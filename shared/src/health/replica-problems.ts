@@ -50,6 +50,7 @@ function lagProblem({ node, lagMs }: Lag, nodes: Nodes): Problem {
   const outlook =
     catchUp === null ? `and is not catching up: check its load, and UDP ${portOf(udp)}` : 'and is catching up';
   return {
+    headline: `${node} lacks messages that other nodes have`,
     sentence: `${node} lacks messages that other nodes have had for at least ${Math.floor(lagMs / 1_000)} s, ${outlook}`,
     place: { page: 'node', name: node },
     runbook: 'docs/reference/runbooks.md#grapevinenodebehind',

@@ -19,6 +19,7 @@ function differentLists(nodes: readonly OwnerFacts[]): Problem[] {
   if (byList.size < 2) return [];
   return [
     {
+      headline: 'The nodes have different lists of voters',
       sentence: 'the nodes have different lists of voters',
       details: [
         ...Array.from(byList, ([list, having]) => `  ${list} (at ${named(having.map(({ name }) => name))})`),
@@ -35,6 +36,7 @@ function otherSettings({ name, voters, unfitness }: OwnerFacts): Problem | [] {
   if (voters?.includes(name) || unfitness?.remedy == null) return [];
   if (unfitness.reason !== 'other-rules' && unfitness.reason !== 'other-voters') return [];
   return {
+    headline: `${name} has no majority for its settings`,
     sentence: `${name} has no majority for its settings: ${unfitness.found.replace(/\.$/, '')}`,
     details: [unfitness.remedy],
     rank: 'effect',
@@ -54,6 +56,7 @@ function unfitVoters(nodes: readonly OwnerFacts[]): Problem[] {
     unfitness?.remedy == null
       ? []
       : {
+          headline: `${name} is not fit to decide`,
           sentence: `${name} is not fit to decide, ${effect}: ${unfitness.found.replace(/\.$/, '')}`,
           details: [unfitness.remedy],
           rank: 'effect',

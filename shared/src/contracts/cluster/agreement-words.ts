@@ -14,6 +14,8 @@ export interface NodeFindings {
 }
 
 interface Disagreement {
+  /** The finding, without its consequences and remedies. */
+  readonly headline: string;
   readonly sentence: string;
   /** In what the nodes are known to differ. Absent while that is only possible. */
   readonly difference?: 'clocks' | 'rules' | 'readable messages' | undefined;
@@ -25,9 +27,9 @@ interface Disagreement {
  * Returns one sentence for each problem, however many nodes report it. The sentences contain names of nodes unescaped.
  */
 export function agreementWarnings(nodes: readonly NodeFindings[]): Omit<Disagreement, 'causes'>[] {
-  return problemsOf(nodes).map(({ sentence, difference, causes }) => {
+  return problemsOf(nodes).map(({ headline, sentence, difference, causes }) => {
     const holdsUp = nodes.some(({ name, pruning }) => pruning?.heldUpBy.some((holdUp) => causes?.(holdUp, name)));
-    return { sentence: holdsUp ? `${sentence} (meanwhile, pruning is held up)` : sentence, difference };
+    return { headline, sentence: holdsUp ? `${sentence} (meanwhile, pruning is held up)` : sentence, difference };
   });
 }
 
@@ -76,8 +78,10 @@ function wrongClocks(nodes: readonly NodeFindings[]): Map<string, number> {
 
 function clockProblem(name: string, aheadSeconds: number): Disagreement {
   const difference = `${roughly(Math.abs(aheadSeconds))} ${aheadSeconds > 0 ? 'ahead of' : 'behind'}`;
+  const headline = `${name} has a clock that is ${difference} the other nodes`;
   return {
-    sentence: `${name} has a clock that is ${difference} the other nodes, so they refuse each other's requests`,
+    headline,
+    sentence: `${headline}, so they refuse each other's requests`,
     difference: 'clocks',
     causes: ({ node, reason }, at) => reason === 'unreachable' && (node === name || at === name),
   };
@@ -96,6 +100,7 @@ function rulesProblem(nodes: readonly NodeFindings[]): Disagreement[] {
       : `${named(involved)} do not have the same rules for retention or pruning`;
   return [
     {
+      headline: finding,
       sentence: `${finding}, so nodes may show different messages`,
       difference: 'rules',
       causes: ({ reason }) => reason === 'other-rules',
@@ -121,6 +126,7 @@ function dispute(reports: readonly (LeftoversReport & { readonly name: string })
   const finding = `${subject(keptAt, 'keeps', 'keep')} ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
   const unsaved = erasedAt.length > keptAt.length ? 'either saving to set-aside is not possible or ' : '';
   return {
+    headline: finding,
     sentence: [
       `${finding}, and ${unsaved}no majority can decide: if ${subject(keptAt, 'was', 'were')} restored or away for long, stop ${them}, then start ${them} with ${folders}`,
       `if ${named(erasedAt)} had a wrong rule or clock, do that with ${named(erasedAt)} instead`,
@@ -137,6 +143,7 @@ function leftoversProblem({ name, agreement }: NodeFindings): Disagreement[] {
   const found = messages === 0 ? '' : `, such as ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
   return [
     {
+      headline: `${name} may show erased messages`,
       sentence: `${name} may show erased messages${found}; ${outlook(waitsFor, agreement)}`,
       difference: messages === 0 ? undefined : 'readable messages',
       causes: ({ node, reason }) => reason === 'behind' && node === name,
@@ -148,14 +155,17 @@ function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFin
   if (!agreement?.holes) return [];
   const { messages, pruned, keptAt, waitsFor } = agreement.holes;
   const next = outlook(waitsFor, agreement);
-  if (messages === 0 && pruned === 0) return [{ sentence: `${name} may lack messages that other nodes keep; ${next}` }];
+  if (messages === 0 && pruned === 0) {
+    const headline = `${name} may lack messages that other nodes keep`;
+    return [{ headline, sentence: `${headline}; ${next}` }];
+  }
   if (isDisputed(name, agreement.holes, nodes)) return [];
   const kept = `that ${subject(keptAt, 'keeps', 'keep')}`;
   const sentence =
     pruned === 0
       ? `${name} lacks ${counted(messages, 'message')} ${kept}; ${next}`
       : `${name} has pruned ${counted(pruned, 'message')} ${kept}, and cannot fetch what it has pruned: stop it, then start it with an empty folder`;
-  return [{ sentence, difference: 'readable messages' }];
+  return [{ headline: `${name} lacks messages ${kept}`, sentence, difference: 'readable messages' }];
 }
 
 /** Whether the holes of a node are only the other side of a dispute. */

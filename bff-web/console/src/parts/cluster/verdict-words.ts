@@ -20,15 +20,12 @@ const faults: Partial<Record<ReplicaState, readonly [tone: string, detail: strin
   proven: ['trouble', 'The logs of the replicas agree, as proven in this browser.'],
 };
 
-/** The cause of the problems is the headline, and without any, the agreement. */
+/** The headline names the worst problem. If there is none, it says whether the replicas agree. */
 export function verdictWords(cluster: Cluster, health: ShownHealth): VerdictWords {
   const words = agreementWords(cluster, health);
-  if (health.cause === undefined) return words;
+  if (health.headline === undefined) return words;
   const [tone, detail] = faults[health.replicas] ?? ['trouble', `${words.headline.replace(/…$/, '')}. ${words.detail}`];
-  // The list of problems has the whole sentence. Names of nodes and roles keep their case.
-  const [clause = ''] = printable(health.cause).split(/: |, so /);
-  const headline = clause.replace(/^(?=(a|the|host|node|gateway|replicas|objects) )./, (first) => first.toUpperCase());
-  return { tone, headline, detail };
+  return { tone, headline: printable(health.headline), detail };
 }
 
 function agreementWords({ nodes, consistency }: Cluster, health: ShownHealth): VerdictWords {
