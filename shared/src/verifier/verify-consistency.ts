@@ -1,9 +1,7 @@
 /** Verifies on the reader's own machine that a log only grew between two signed heads, or that it did not. */
 import { type ConsistencyProof, consistencyProofSchema, forkProofSchema } from '../contracts/cluster/proof.ts';
-import { fromHex } from '../encoding/bytes.ts';
 import type { SignedHead } from '../log/head.ts';
-import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
-import { verifyConsistency } from '../merkle/verify.ts';
+import { judgePrefix } from './judge-prefix.ts';
 import { Refusal, refusable, requireDocument } from './refusal.ts';
 import type { Refused } from './refused.ts';
 import { requireSigned, signedHeadOf } from './signed-head.ts';
@@ -33,7 +31,7 @@ export type ProvenFork = ProvenGrowth;
 export function verifyConsistencyProof(document: unknown): ProvenGrowth | Refused {
   return refusable(() => {
     const proof = requireDocument(consistencyProofSchema, document);
-    return requirePrefix(proof, proof.older.root);
+    return requireVerdict('consistent', proof, proof.older.root);
   });
 }
 
@@ -49,14 +47,12 @@ export function verifyConsistencyProof(document: unknown): ProvenGrowth | Refuse
 export function verifyForkProof(document: unknown): ProvenFork | Refused {
   return refusable(() => {
     const proof = requireDocument(forkProofSchema, document);
-    const proven = requirePrefix(proof, proof.root);
-    if (proof.root !== proof.older.root) return proven;
-    throw new Refusal('path', 'The path proves that the newer log begins with the older one, so there is no fork.');
+    return requireVerdict('forked', proof, proof.root);
   });
 }
 
-/** Throws a `Refusal` unless both heads are signed, and the newer log had `root` at the size of the older one. */
-function requirePrefix(proof: ConsistencyProof, root: string): ProvenGrowth {
+/** Throws a `Refusal` unless both heads are signed, and the path from `root` proves what is expected. */
+function requireVerdict(expected: 'consistent' | 'forked', proof: ConsistencyProof, root: string): ProvenGrowth {
   const older = signedHeadOf(proof.older);
   const newer = signedHeadOf(proof.newer);
   if (older.origin !== newer.origin) {
@@ -67,13 +63,11 @@ function requirePrefix(proof: ConsistencyProof, root: string): ProvenGrowth {
   }
   requireSigned(older, 'older head');
   requireSigned(newer, 'newer head');
-  const path = proof.path.map(fromHex);
-  const from = older.size;
-  const to = newer.size;
-  const fromRoot = fromHex(root);
-  const toRoot = newer.root;
-  if (!verifyConsistency({ hash, from, to, path, fromRoot, toRoot })) {
-    throw new Refusal('path', `The path does not prove that the log of ${to} entries begins with the one of ${from}.`);
-  }
-  return { valid: true, older, newer };
+  const verdict = judgePrefix(proof.older, proof.newer, { root, path: proof.path });
+  if (verdict === expected) return { valid: true, older, newer };
+  const reason =
+    verdict === 'consistent'
+      ? 'The path proves that the newer log begins with the older one, so there is no fork.'
+      : `The path does not prove that the log of ${newer.size} entries begins with the one of ${older.size}.`;
+  throw new Refusal('path', reason);
 }

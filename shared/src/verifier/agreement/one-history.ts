@@ -1,9 +1,7 @@
 /** Proves that the heads of a round, and the longest ones of the previous round, belong to one history. */
 import { prefixProofSchema } from '../../contracts/cluster/audit.ts';
 import { safeParse } from '../../contracts/input/safe-parse.ts';
-import { fromHex } from '../../encoding/bytes.ts';
-import { nobleTreeHash as hash } from '../../merkle/tree-hash.ts';
-import { verifyConsistency } from '../../merkle/verify.ts';
+import { judgePrefix } from '../judge-prefix.ts';
 import type { AgreementSource } from './agreement-source.ts';
 import type { Disproven } from './finding.ts';
 import type { Heads } from './signed-round.ts';
@@ -77,12 +75,11 @@ async function flawOfSteps(source: AgreementSource, steps: readonly Step[]): Ret
   for (const [i, step] of steps.entries()) {
     const { older, newer } = step;
     const proof = proofs?.[i];
-    const claim = { hash, from: older.size, to: newer.size, toRoot: fromHex(newer.root) };
-    if (!proof || !verifyConsistency({ ...claim, fromRoot: fromHex(proof.root), path: proof.path.map(fromHex) })) {
+    const verdict = proof === undefined ? 'invalid' : judgePrefix(older, newer, proof);
+    if (verdict === 'invalid') {
       return { kind: 'invalid', reason: `A consistency proof of ${newer.node} does not lead to its signed head.` };
     }
-    // The path is valid, so the longer log provably had another root. A gateway cannot forge that.
-    if (proof.root !== older.root) return fork(step);
+    if (verdict === 'forked') return fork(step);
   }
   return undefined;
 }
