@@ -3,6 +3,7 @@
  * package contains it.
  */
 import process from 'node:process';
+import { restartNode } from '../shared/src/process/restart-node.js';
 
 /**
  * In MiB. From 4 to 16, each doubling saves a busy process 8 % of its CPU time. With 16, it takes 17 MB more than
@@ -18,7 +19,7 @@ const growth = '--heap-growing-percent=40';
  */
 export function saveMemory() {
   if (process.execArgv.includes(semiSpace)) return;
-  const args = [process.execPath, ...process.execArgv, semiSpace, growth, ...process.argv.slice(1)];
   // Every thread of the C library would otherwise keep its own free memory, 25 MB in total.
-  process.execve(process.execPath, args, { ...process.env, MALLOC_ARENA_MAX: '1' });
+  process.env.MALLOC_ARENA_MAX = '1';
+  restartNode(process, [semiSpace, growth]);
 }

@@ -3,6 +3,7 @@
  * No process of Grapevine turns text into code, so that a mistake in a library cannot let a caller run any. Plain
  * JavaScript, because the entry point in `bin/` imports it before it loads a program, also in an installed package.
  */
+import { restartNode } from './restart-node.js';
 
 /** A child needs it as an argument only if it does not inherit the environment. */
 export const noGeneratedCode = '--disallow-code-generation-from-strings';
@@ -11,8 +12,7 @@ export const noGeneratedCode = '--disallow-code-generation-from-strings';
  * Makes `eval` and `new Function` throw in this process, in its threads, and in the children that inherit its
  * environment. Every program calls it first. Libraries never do, because they run in the processes of users.
  *
- * Node reads the flag only at its start. A process that lacks it is therefore replaced by a new one with the same id
- * and command, which has only the standard streams, and no channel for messages to its parent.
+ * A process that lacks the flag starts again: see `restartNode`.
  *
  * @param {NodeJS.Process} host
  */
@@ -20,8 +20,7 @@ export function forbidGeneratedCode(host) {
   host.env['NODE_OPTIONS'] = nodeOptionsOf(host.env);
   // A preloaded module may have replaced `Function`, and would do so after every restart.
   if (host.execArgv.at(-1) === noGeneratedCode || !canGenerateCode()) return;
-  if (host.execve === undefined) throw new Error(`Start Node with ${noGeneratedCode}.`);
-  host.execve(host.execPath, [host.execPath, ...host.execArgv, noGeneratedCode, ...host.argv.slice(1)], host.env);
+  restartNode(host, [noGeneratedCode]);
 }
 
 /**
