@@ -28,5 +28,5 @@ import './queues/job.ts';
 import './queues/failed-attempt.ts';
 import './queues/finished-job.ts';
 
-/** The complete schema; each type is defined in the file with its name. */
+/** The complete schema; each main type is in the file with its name, together with the types of its parts. */
 export const schema = builder.toSchema();

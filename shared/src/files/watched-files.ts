@@ -61,6 +61,7 @@ export class WatchedFiles<Value> implements Stoppable {
   #value: Value;
   #texts: readonly string[];
   #reloading: Promise<void> | undefined;
+  /** Whether another reading was requested after the last one began. */
   #mustRead = false;
   /** Why the last reading failed; undefined if it succeeded. */
   #refusal: string | undefined;
@@ -69,7 +70,7 @@ export class WatchedFiles<Value> implements Stoppable {
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
-  /** Reads the files again: a change right after the last reading can have the same time as the one before. */
+  /** Starts a further reading, because polling misses a second change that has the same timestamp as the first. */
   #timer: NodeJS.Timeout | undefined;
 
   private constructor(options: WatchedFilesOptions<Value>, versions: string, texts: readonly string[], value: Value) {
@@ -147,7 +148,7 @@ export class WatchedFiles<Value> implements Stoppable {
     // If files change during a reload, they are read again.
     while (this.#mustRead && !this.#stopped) {
       this.#mustRead = false;
-      // If it fired during each reading of refused files, this loop would never end.
+      // Each refusal sets the timer. If that fired during every slow reading, this loop would never end.
       if (this.isRefused) clearTimeout(this.#timer);
       const before = this.#versions;
       this.#versions = await versionsOf(this.#options.paths);
@@ -191,7 +192,7 @@ async function firstValue<Value>(
   try {
     return await parse(texts, undefined);
   } catch (error) {
-    // Others name the file themselves.
+    // A parser's `GrapevineError` names the file already. Other errors get its name here.
     if (error instanceof GrapevineError || !(error instanceof Error)) throw error;
     const detail = `Cannot use the ${what} in ${paths.join(', ')}: ${error.message}`;
     throw new GrapevineError('CONFIG_INVALID', detail, { cause: error });

@@ -23,7 +23,7 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
 import { builder } from '../builder.ts';
-import { MemberStateType } from './consistency.ts';
+import { MemberStateType } from './cluster-node.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
 
 const AuditNodeType = builder.objectRef<AuditNode>('AuditNode').implement({

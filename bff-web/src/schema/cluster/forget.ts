@@ -5,7 +5,7 @@ import { nodeNameSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { builder } from '../builder.ts';
-import { MemberStateType } from './consistency.ts';
+import { MemberStateType } from './cluster-node.ts';
 
 const MissingLogType = builder.objectRef<MissingLog>('MissingLog').implement({
   description: 'Entries that only a lost node had, as far as the others know.',

@@ -17,6 +17,9 @@ const reviewMs = 10_000;
  * Decides whether the idempotency keys of a route contain its name. Without it, they are those of release 0.5.0, and
  * equal for all routes from one source to one topic. A route keeps these if it can, to recognize what that release has
  * copied. It claims them in the cluster, and gives way to an earlier claim of a route that makes other bodies.
+ *
+ * This class can go once no saved position lacks `keyRoute`. That needs a release that gives every route its own keys,
+ * after which a route that reads its source again no longer recognizes its earlier copies.
  */
 export class OwnKeys {
   readonly #name: string;
@@ -46,7 +49,8 @@ export class OwnKeys {
     const { grapevine } = this.#ports;
     const own = { topic, key: this.#name, body: `bodies ${digestOf([this.#config.jsonata?.body])}` };
     const { messages } = await grapevine.messages(topic, { first: limits.pageSize, newestPerKey: true });
-    // Its own claim for another body is from before a change of its expression.
+    // The earliest claim wins. If this route has claimed the keys for other bodies, its expression has changed since,
+    // and that claim no longer counts.
     const first = messages.find(({ key, body }) => key !== own.key || body === own.body);
     if (first !== undefined && first.body !== own.body) return true;
     if (hasClaimed || messages.some(({ key, body }) => key === own.key && body === own.body)) return false;
