@@ -39,8 +39,7 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
     ...agreementWarnings(nodes).map(({ headline, sentence, difference }): Problem => {
       const rank = difference === 'clocks' ? 'cause' : difference === undefined ? 'effect' : 'fault';
       return {
-        headline:
-          difference === undefined ? 'The nodes may show different messages' : `The nodes differ in ${difference}`,
+        headline,
         sentence,
         place,
         runbook: runbookOfDifference[difference ?? 'none'],
