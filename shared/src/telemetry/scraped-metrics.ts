@@ -37,7 +37,9 @@ export function samplesBy(label: string, values: Readonly<Partial<Record<string,
   return Object.entries(values).map(([key, value]) => [{ [label]: key }, Number(value)]);
 }
 
-function collectorOf(samples: ScrapedMetric['samples']): (this: Pick<Counter<string>, 'reset' | 'remove' | 'inc'>) => void {
+function collectorOf(
+  samples: ScrapedMetric['samples'],
+): (this: Pick<Counter<string>, 'reset' | 'remove' | 'inc'>) => void {
   return function () {
     this.reset();
     // A reset sets a metric without labels to 0, but without a sample its value is unknown.

@@ -259,7 +259,8 @@ export class Archiver {
     if (tooMany <= 0 && options.removeAfterSeconds === undefined) return undefined;
     const uploaded = readUploaded(store.flushed, ownOrigin);
     const found: Removable[] = [];
-    let [blocks, bytes] = [0, 0];
+    let blocks = 0;
+    let bytes = 0;
     await this.#blocks.search();
     for (; blocks < batchBlocks && bytes < batchBytes; blocks++) {
       const block = this.#blocks.oldest;
