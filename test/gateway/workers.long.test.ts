@@ -89,6 +89,12 @@ test('two workers share the port, and operators see them as one', async () => {
   assert.equal(web?.instances[0]?.window.requests, 10);
 });
 
+test('the metrics of all workers have no series twice', async () => {
+  const text = await (await fetch(`http://127.0.0.1:${ports.admin}/metrics`)).text();
+  const repeated = text.match(/^\w+\{.*\}/gm).filter((series, i, all) => all.indexOf(series) < i);
+  assert.deepEqual(repeated, []);
+});
+
 test('all workers share one rate', async () => {
   const [burst, startedMs] = [20, performance.now()];
   const found = await Promise.all(Array.from({ length: 3 * burst }, () => ask('/limited')));

@@ -16,6 +16,7 @@ import type { OpenPointStore } from '../limit/point-store.ts';
 import { type Readiness, readinessOf } from '../observe/readiness.ts';
 import { CounterTotals, isCumulative } from './counter-totals.ts';
 import { Dialogue } from './dialogue.ts';
+import { mergeMetrics } from './merge-metrics.ts';
 import { type MetricsAsJson, mergeStatus } from './report.ts';
 import { PointBroker, pointsQuestionSchema } from './shared-points.ts';
 import type { WorkerQuestion } from './worker.ts';
@@ -103,7 +104,7 @@ export class Workers {
       this.#count(worker, metrics);
       present.push(metrics.filter((metric) => !isCumulative(metric)));
     }
-    const all = await Registry.aggregate([...present, this.#counters.report()]).metrics();
+    const all = await Registry.aggregate([await mergeMetrics(present), this.#counters.report()]).metrics();
     return `${all}\n${await this.#options.metrics.metrics()}`;
   }
 
