@@ -24,6 +24,7 @@ import {
   postingOf,
   postingOfOne,
   postingPlaceOf,
+  postingPlaceOfOne,
   removeFromPosting,
 } from './topic-postings.ts';
 import { addToState, removeFromState } from './topic-state.ts';
@@ -143,16 +144,16 @@ export function settleKey(batch: Batch, indexes: Indexes, author: string, idempo
 export const hiddenMark = new Uint8Array(0);
 
 function hide(batch: Batch, found: FoundEntry): void {
-  const { entry, segment } = found;
+  const { entry } = found;
   batch.put('hidden', seqKey(entry.origin, entry.seq), hiddenMark);
   // Missing and damaged records must not block new messages. The scrub corrects them.
-  unlessDamaged(() => removeFromPosting(batch, entry.topic, postingPlaceOf(segment), postingOfOne(batch, found)));
+  unlessDamaged(() => removeFromPosting(batch, entry.topic, postingPlaceOfOne(found), postingOfOne(batch, found)));
   unlessDamaged(() => removeFromState(batch, entry));
 }
 
 function show(batch: Batch, found: FoundEntry): void {
   const { entry, segment } = found;
   batch.delete('hidden', seqKey(entry.origin, entry.seq));
-  addToPosting(batch, entry.topic, postingPlaceOf(segment), postingOfOne(batch, found));
+  addToPosting(batch, entry.topic, postingPlaceOfOne(found), postingOfOne(batch, found));
   addToState(batch, entry, segment.firstSeq);
 }

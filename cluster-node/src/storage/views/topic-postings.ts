@@ -4,7 +4,7 @@ import { entryLength, type Segment, segmentFirstHlc } from '../../log/segment.ts
 import type { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import { type PostingPlace, postingKey, topicKey } from '../store/keys.ts';
-import { type FoundEntry, treeOf } from '../store/stored-log.ts';
+import { type FoundEntry, hasSoundClock, treeOf } from '../store/stored-log.ts';
 import { encodePosting, newestHlc, postedBytes, postedRecords } from './postings.ts';
 import {
   addToDigest,
@@ -46,6 +46,12 @@ export function postingOfOne(batch: Batch, { entry, segment }: FoundEntry): Post
 
 export function postingPlaceOf(segment: Segment): PostingPlace {
   return { hlc: segmentFirstHlc(segment), origin: segment.origin, firstSeq: segment.firstSeq };
+}
+
+/** The place of a stored entry's posting. If the time in its segment's head is damaged, the entry's own time counts. */
+export function postingPlaceOfOne({ entry, segment }: FoundEntry): PostingPlace {
+  const place = postingPlaceOf(segment);
+  return hasSoundClock(segment) ? place : { ...place, hlc: entry.hlc - BigInt(entry.seq - segment.firstSeq) };
 }
 
 /** Whether the entry at position `record` of the segment at `place` is visible. */

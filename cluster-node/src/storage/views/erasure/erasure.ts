@@ -22,7 +22,7 @@ import {
   seqKey,
   seqOfKey,
 } from '../../store/keys.ts';
-import { entryIn, findEntry, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { datedSegmentAt, entryIn, findEntry, treeOf } from '../../store/stored-log.ts';
 import { postedBytes, postedRecords } from '../postings.ts';
 import { settleKey } from '../projection.ts';
 import { Posting, postingOf, postingPlaceOf, removeFromPosting } from '../topic-postings.ts';
@@ -142,7 +142,7 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
 function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
   const { origin, firstSeq, head } = segment;
   const previous =
-    isGap(segment) && firstSeq > 0 ? unlessDamaged(() => segmentAt(batch, origin, firstSeq - 1)) : undefined;
+    isGap(segment) && firstSeq > 0 ? unlessDamaged(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
   const fromHlc = isGap(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
   for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
     const place = postingOfKey(key);

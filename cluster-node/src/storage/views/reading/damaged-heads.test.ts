@@ -6,6 +6,7 @@ import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { orDamaged } from '../../store/damage.ts';
 import { everything, seqKey, seqOfKey } from '../../store/keys.ts';
 import { segmentFrom, treeOf } from '../../store/stored-log.ts';
+import { eraseEntries, forgetErased } from '../erasure/erasure.ts';
 import { erasureRecord } from '../erasure/requested-erasures.ts';
 import { MemoryLogStore } from '../memory-log-store.fixture.ts';
 import { ReadProgress } from './read-progress.ts';
@@ -68,4 +69,36 @@ test('with a wrong bit in the size or time of any segment, a read is right or re
       }
     }
   }
+});
+
+for (const change of ['hidden', 'shown again']) {
+  test(`a duplicate is ${change} at its true place while the time of its segment is wrong`, async () => {
+    const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
+    const keyed = { ...room, idempotencyKey: 'once' };
+    const first = new OriginLog('b').segment([keyed], hlcOf(0));
+    const duplicate = new OriginLog('c').segment([other, keyed], hlcOf(1));
+    const { origin, bytes } = duplicate.segment;
+    const store = (value) => disk.write([{ table: 'segments', key: seqKey(origin, 0), value }]);
+    await log.commit(change === 'hidden' ? [duplicate] : [first, duplicate]);
+
+    await store(bytes.with(70, bytes[70] ^ 32));
+    if (change === 'hidden') await log.commit([first]);
+    else await log.maintain((batch, indexes) => eraseEntries(batch, indexes, nodeTreeHash, first.segment, [0]));
+    await store(bytes);
+
+    const shown = log.views.since(new Map(), new Set(['room']), 100).items.map(({ entry }) => entry.origin);
+    assert.deepEqual(shown, [change === 'hidden' ? first.segment.origin : origin]);
+  });
+}
+
+test('a gap removes the messages that it replaces, although the segment before it has a wrong time', async () => {
+  const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
+  const writer = new OriginLog('b');
+  const before = writer.segment([other], hlcOf(0));
+  const replaced = writer.segment([room, room], hlcOf(1));
+  await log.commit([before, replaced]);
+  await disk.write([{ table: 'segments', key: seqKey(writer.id, 0), value: before.segment.bytes.with(64, 255) }]);
+  const gap = gapOf(nodeTreeHash, treeOf(disk, writer.id), 1, replaced.segment.head);
+  await log.maintain((batch, indexes) => forgetErased(batch, indexes, gap));
+  assert.equal(log.views.page({ topic: 'room', direction: 'forward', limit: 100 }).items.length, 0);
 });
