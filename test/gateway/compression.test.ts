@@ -105,6 +105,10 @@ test('text is compressed, while downloads and responses with digests keep their 
     'Application/JSON ; charset=utf-8',
     'image/svg+xml',
     'application/wasm',
+    'application/x-sh',
+    'application/x-www-form-urlencoded',
+    'application/vnd.ms-fontobject',
+    'message/rfc822',
   ]) {
     assert.equal((await readWith({ 'content-type': type }))['content-encoding'], 'gzip', type);
   }

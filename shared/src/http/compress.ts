@@ -23,8 +23,12 @@ const brotliStream = {
 };
 
 /** Text, and the binary formats of web pages that have no compression of their own. */
-const compressibleTypes =
-  /^text\/|[/+.-](json|jsonl|ndjson|json-seq|xml|yaml|toml|(java|ecma)script|wasm|ttf|otf|icon|bmp)$/i;
+const compressibleTypes = [
+  /^(text|x-shader)\//i,
+  /[/+.-](json|jsonl|ndjson|json-seq|xml|dtd|yaml|toml|urlencoded|rfc822|rtf)$/i,
+  /[/+.-]((java|ecma|post)script|sh|php|dart|proxy-autoconfig)$/i,
+  /[/+.-](wasm|ttf|otf|opentype|fontobject|icon|bmp|gltf-binary)$/i,
+];
 
 /** The best one comes first. */
 export const encodings = ['br', 'gzip', 'deflate'] as const;
@@ -56,7 +60,7 @@ export function encodingFor(request: Pick<IncomingMessage, 'headers'>): Encoding
 export function isCompressible(contentType: string | readonly string[] | undefined): boolean {
   // An upstream may send the header twice.
   const [type = ''] = String(contentType).split(';', 1);
-  return compressibleTypes.test(type.trim());
+  return compressibleTypes.some((pattern) => pattern.test(type.trim()));
 }
 
 export function createCompressor(encoding: Encoding): Transform {
