@@ -64,7 +64,7 @@ export const pruningMutants: readonly Mutant[] = [
     '',
   ),
   mutant(
-    'gives up messages for nodes with other rules',
+    'gives up the end of an overtaken log without a majority',
     'storage/lifecycle/comparison/overtaken-log.ts',
     'lasting > 0 && ',
     'false && ',

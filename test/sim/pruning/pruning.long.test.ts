@@ -267,6 +267,26 @@ for (const [place, isOvertaken] of [
   });
 }
 
+test('a message at the end of an overtaken log stays until a majority says that it is pruned', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  await scenario.publishExpiring(a, 3);
+  await scenario.erase(b, id);
+  await scenario.run();
+  b.kill();
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.ok(shows(c, id));
+  assert.equal(c.node.replica.overtaken.size, 1);
+  b.start();
+  await scenario.run();
+  assert.deepEqual(c.setAside, new Set([id]));
+  scenario.requireSteady();
+});
+
 /** Makes a node respond to every pull with a gap over the whole log of `origin`, whose hashes are correct. */
 function sendFalseGaps(liar, origin) {
   liar.alter = (message) => {
