@@ -2,8 +2,8 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import { service, type World } from '../world.ts';
 
 /**
- * "A node whose clock is more than 30 s from those of most nodes refuses publishes." Callers seldom reach such a node in
- * the first seconds, so this asks the suspect directly, through the BFF that shares its clock.
+ * "A node whose clock is more than 30 s from those of most nodes refuses publishes." Callers seldom reach such a node
+ * in the first seconds, so this asks the suspect directly, through the BFF that shares its clock.
  */
 export async function expectRefusal(world: World): Promise<void> {
   const { suspect, story, bffs } = world;

@@ -9,7 +9,8 @@ import { checkedIdAt, idAt } from '../../store/stored-log.ts';
 export function locate(reader: KeyValueReader, indexes: Indexes, id: string): LogPosition | undefined {
   const wanted = fromHex(id);
   for (const place of indexes.ids.find(reader, wanted)) {
-    const [origin, seq] = [originAt(reader, place), place.seq];
+    const { seq } = place;
+    const origin = originAt(reader, place);
     const found = origin === undefined ? undefined : idAt(reader, origin, seq);
     if (origin === undefined || found === undefined) continue;
     if (equalBytes(found, wanted)) return { origin, seq };

@@ -113,8 +113,8 @@ export class SegmentCache {
   #whole(cached: CachedSegment): Segment {
     if (cached.whole !== undefined) return cached.whole;
     const whole = segmentFrom(this.#reader, cached.origin, cached.firstSeq);
-    // Readers find a segment's messages by the time in its head, and pass a gap by its size. A segment of erased entries
-    // needs neither, and its check would cost a signature.
+    // Readers find a segment's messages by the time in its head, and pass a gap by its size. A segment of erased
+    // entries needs neither, and its check would cost a signature.
     if (isGap(whole) || whole.records.some(({ kind }) => kind !== 'erased')) withCheckedClock(whole);
     cached.whole = whole;
     // A segment may be a view of a larger buffer, which stays in memory as a whole.
