@@ -9,6 +9,14 @@ const never = (file: string, condition: string): Patch => patch(file, condition,
 const fitness = (condition: string, replace: string): Patch => patch('node/fitness.ts', condition, replace);
 const unread = (find: string, replace: string): Patch => patch('api/messages/unread-messages.ts', find, replace);
 
+/** The topic index and the states of keys. Other damage would often only keep the node from starting. */
+const uncheckedViews = (method: string, key: string): Patch =>
+  patch(
+    'storage/store/parity/parity-database.ts',
+    `return this.#reader.${method}(`,
+    `return (table === 'postings' || (table === 'meta' && ${key}[0] <= 3) ? this.#database : this.#reader).${method}(`,
+  );
+
 function mutant(name: string, needs: WholeCatch['needs'], ...patches: Patch[]): Mutant {
   return { name, patches, caughtBy: { simulation: 'whole', needs } };
 }
@@ -70,8 +78,8 @@ export const fitnessMutants: readonly Mutant[] = [
   mutant(
     'decides by a damaged record',
     [['damagedRecord'], ['keys', 'locks', 'jobs']],
-    patch('storage/store/parity/parity-database.ts', 'return this.#reader.get(', 'return this.#database.get('),
-    patch('storage/store/parity/parity-database.ts', 'return this.#reader.range(', 'return this.#database.range('),
+    uncheckedViews('get', 'key'),
+    uncheckedViews('range', 'range.from'),
   ),
   mutant('keeps its slots at the reserve of its disk', [['fullDisk']], fitness('if (isAtReserve)', 'if (false)')),
   mutant(

@@ -1,6 +1,13 @@
 import { decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { type KeyValue, type Table, tables } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import {
+  type KeyValue,
+  type KeyValueReader,
+  type Table,
+  tables,
+} from '@grapevine/cluster-node/storage/store/key-value.ts';
 import { CheckedReader } from '@grapevine/cluster-node/storage/store/parity/checked-reader.ts';
+import { isStriped, stripedTables } from '@grapevine/cluster-node/storage/store/parity/striped-records.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import type { World } from '../world.ts';
 import type { Fault } from './fault.ts';
@@ -59,17 +66,30 @@ function damageSomeFile(world: World, node: NodeHost): void {
 }
 
 async function damageSomeRecord(world: World, node: NodeHost): Promise<void> {
-  const old = new Set(tables.flatMap((table) => [...node.disk.database.scan(table)]));
+  const before = node.disk.database.copy();
   await world.stir();
+  await world.time.sleep(1_000);
   // The manual promises a correction only while the neighbours of a record and their parity are sound.
   if (!isSound(node)) return;
+  if (world.random.float() < 0.5) return damageRecentRecords(world, node, before);
   const kinds = tables.flatMap((table) => kindsIn(world, node, table).map((records) => ({ table, records })));
-  // Half of the draws take a record that was just written, because the next decisions depend on those.
-  const recent = kinds.flatMap(({ table, records }) =>
-    records.filter((record) => !old.has(record)).map((record) => ({ table, records: [record] })),
-  );
-  const { table, records } = world.pick(recent.length > 0 && world.random.float() < 0.5 ? recent : kinds);
+  const { table, records } = world.pick(kinds);
   damageRecord(world, node, table, world.pick(records));
+}
+
+/**
+ * The next decisions depend on the records that were just written, and most of all on those that keep changing. Tables
+ * with a parity are corrected independently, so each of them gets its damage at the same time.
+ */
+function damageRecentRecords(world: World, node: NodeHost, before: KeyValueReader): void {
+  const drawn = world.pick(tables);
+  for (const table of isStriped(drawn) ? stripedTables : [drawn]) {
+    const records = kindsIn(world, node, table).flat();
+    const added = records.filter(([key]) => before.get(table, key) === undefined);
+    const changed = records.filter(([key, value]) => !equalBytes(before.get(table, key) ?? value, value));
+    const choices = [added, changed, changed].filter((choice) => choice.length > 0);
+    if (choices.length > 0) damageRecord(world, node, table, world.pick(world.pick(choices)));
+  }
 }
 
 function isSound({ disk }: NodeHost): boolean {
