@@ -267,7 +267,7 @@ for (const [place, isOvertaken] of [
   });
 }
 
-test('a message at the end of an overtaken log stays until a majority says that it is pruned', async () => {
+test('a message at the end of an overtaken log stays until a majority with the same rules has pruned it', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const id = await scenario.publish(a, topics.kept);
@@ -281,7 +281,12 @@ test('a message at the end of an overtaken log stays until a majority says that 
   await scenario.run();
   assert.ok(shows(c, id));
   assert.equal(c.node.replica.overtaken.size, 1);
+  b.rules = { pruneAfterSeconds: 3 };
   b.start();
+  await scenario.run();
+  assert.ok(shows(c, id));
+  b.rules = {};
+  await scenario.restart(b);
   await scenario.run();
   assert.deepEqual(c.setAside, new Set([id]));
   scenario.requireSteady();
