@@ -13,6 +13,12 @@ import type { Stores } from './stores.ts';
 const maxPageSize = 100;
 /** Requests with which a list is filled once. Behind more than 5,000 edits, the user has to ask for older messages. */
 const maxPages = 55;
+/**
+ * A list keeps at most this many live messages. If it gets more within `backlogMs`, it is replaying what nobody will
+ * see, and reads the newest page instead.
+ */
+const maxBacklog = 1_000;
+const backlogMs = 10_000;
 
 export interface WindowValue<Body> {
   /** In the order in which they were written. A message stays the same object until it changes. */
@@ -103,7 +109,8 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
     if (wasInitial) this.#want(this.#selection.pageSize);
     return Promise.race([
       this.#followErasures(options),
-      ...[this.#followMessages(options), this.#followExpirations(options), readsOlder].map(never),
+      this.#followMessages(options),
+      ...[this.#followExpirations(options), readsOlder].map(never),
     ]);
   }
 
@@ -124,14 +131,19 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
     this.#host.changed();
   }
 
-  async #followMessages(options: SubscribeOptions): Promise<void> {
+  /** Returns `incomplete` if the list is far behind. */
+  async #followMessages(options: SubscribeOptions): Promise<'ended' | 'incomplete'> {
+    let recent = { sinceMs: 0, count: 0 };
     for await (const message of this.#client.subscribe<Body>(this.#selection.topic, options)) {
+      if (Date.now() - recent.sinceMs > backlogMs) recent = { sinceMs: Date.now(), count: 0 };
+      if (++recent.count > maxBacklog) return 'incomplete';
       this.#position = message.consistencyToken;
       this.#history.add(message);
       this.#writes.noteArrival(message);
       if (message.endsKey) this.#refill();
       else this.#host.changed();
     }
+    return 'ended';
   }
 
   /** Returns `incomplete` as soon as the history has to be read again. */

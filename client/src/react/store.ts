@@ -1,5 +1,7 @@
 /** Shortest time between two renders for changes from the server, in milliseconds: about one frame. */
 const frameMs = 16;
+/** After these errors, the user may no longer read what the store has. */
+const mayNotRead = ['FORBIDDEN', 'REVOKED'];
 
 /** What a store shows. It stays the same object until something changes. */
 export interface Live<Value> {
@@ -89,6 +91,7 @@ export class Store<Value> {
     this.#model.follow(run.signal).catch((error: Error) => {
       if (run.signal.aborted) return;
       run.abort();
+      if (mayNotRead.includes(Object(error).code)) this.forget(error);
       this.#error = error;
       this.#show();
     });
