@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memoryStorage } from '../publishing/memory-storage.fixture.ts';
+import { Credentials } from './credentials.ts';
 import { jwt, startGateway } from './gateway.fixture.ts';
 
 const noBackend = () => Promise.reject(new Error('offline'));
@@ -132,7 +133,8 @@ test('watchToken reports other permissions, a sign-in and another user, but no p
   let changes = 0;
   client.watchToken(() => changes++);
   const changesAfter = async (next) => {
-    [token, changes] = [next, 0];
+    token = next;
+    changes = 0;
     await client.renewToken().catch(() => undefined);
     return changes;
   };
@@ -149,7 +151,8 @@ test('watchToken reports other permissions, a sign-in and another user, but no p
 
 test('a listener that reads again causes no loop while every new token is refused', async (t) => {
   const { gateway, clientWith, pass } = startGateway(t);
-  let [issued, isBanned] = [0, true];
+  let issued = 0;
+  let isBanned = true;
   const token = () => {
     const next = jwt('ada', { uti: ++issued });
     if (isBanned && issued < 50) gateway.expired.add(next);
@@ -161,7 +164,8 @@ test('a listener that reads again causes no loop while every new token is refuse
   client.watchToken(() => void (++changes && read()));
   for (let i = 0; i < 2; i++) await Promise.all([read(), pass(1)]);
   assert.ok(issued <= 6, `${issued} tokens`);
-  [isBanned, changes] = [false, 0];
+  isBanned = false;
+  changes = 0;
   await Promise.all([read(), pass(1)]);
   assert.equal(changes, 1);
 });
@@ -172,4 +176,17 @@ test('without a storage, an outbox is empty and says why it takes nothing', asyn
     .outbox();
   assert.equal(await outbox.size(), 0);
   await assert.rejects(outbox.publish('room', 'Hello'), { name: 'TypeError', message: /Pass a storage/ });
+});
+
+test('says what came in the place of a token, without quoting it', async () => {
+  for (const [value, found] of [
+    ['Bearer secret', '"Bearer" before it'],
+    [{ token: 'secret' }, 'a value of type object'],
+    ['{"token":"secret"}', 'JSON'],
+    ['<!doctype html>', 'HTML'],
+    ['top secret', 'invalid characters'],
+  ]) {
+    const expected = { code: 'UNAUTHENTICATED', message: `Expected only a token. Found ${found}.` };
+    await assert.rejects(new Credentials(() => value).token(), expected);
+  }
 });

@@ -157,6 +157,17 @@ export class Credentials {
     }
     if (typeof token === 'string' && tokenPattern.test(token.trim())) return token.trim();
     if (this.#token === undefined) this.refused();
-    throw new GrapevineError('UNAUTHENTICATED', token ? 'The token has invalid characters.' : 'There is no token.');
+    throw new GrapevineError(
+      'UNAUTHENTICATED',
+      token ? `Expected only a token. Found ${kindOf(token)}.` : 'There is no token.',
+    );
   }
+}
+
+/** Says what came in the place of a token. It quotes nothing, because the value may contain a secret. */
+function kindOf(value: unknown): string {
+  if (typeof value !== 'string') return `a value of type ${typeof value}`;
+  if (/^\s*bearer /i.test(value)) return '"Bearer" before it';
+  if (/^\s*["[{]/.test(value)) return 'JSON';
+  return /^\s*</.test(value) ? 'HTML' : 'invalid characters';
 }
