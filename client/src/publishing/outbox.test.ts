@@ -81,7 +81,8 @@ test('an outbox keeps its order if the clock is set back between two starts', as
 
 test('an outbox refuses a body that no cluster accepts at once, also offline, and does not store it', async (t) => {
   const { clientWith, pass } = startGateway(t);
-  const [storage, told] = [memoryStorage(), []];
+  const storage = memoryStorage();
+  const told = [];
   const outbox = clientWith({ token: 'api-key' }).outbox({ storage, onRefused: ({ error }) => told.push(error.code) });
   outbox.close();
   outbox.watch(({ state }) => told.push(state));
@@ -105,7 +106,8 @@ test('`onRefused` can publish a smaller version of a message that is too large',
 /** Stores a, b and c, and starts an outbox whose storage returns `read(text)` for b. */
 async function outboxReading(t, read) {
   const { gateway, clientWith, pass } = startGateway(t);
-  const [memory, refused] = [memoryStorage(), []];
+  const memory = memoryStorage();
+  const refused = [];
   const offline = clientWith({ token: jwt('ada') }).outbox({ storage: memory });
   offline.close();
   for (const letter of 'abc') await offline.publish('room', letter, { idempotencyKey: `key/${letter}` });

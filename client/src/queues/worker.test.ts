@@ -142,7 +142,8 @@ test('workers and calls put only one listener on a signal that they share', asyn
 
 test('a stopping worker abandons the request that it sent last, and waits at most 5 s for that', async (t) => {
   const passSeconds = simulateTime(t);
-  const [sent, abandoned] = [[], []];
+  const sent = [];
+  const abandoned = [];
   const fetch = async (url, { headers, body, signal }) => {
     if (url.endsWith('Abandon')) abandoned.push(JSON.parse(body).leaseRequest);
     else if (sent.push(headers['grapevine-lease-request']) === 1) throw new TypeError('fetch failed');

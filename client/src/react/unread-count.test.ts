@@ -11,7 +11,8 @@ const never = () => new Promise(() => undefined);
 
 /** Returns the count after `messages` have arrived in this order, and then the erasure of `erasedId`. */
 async function countOf(messages, erasedId?) {
-  const [arrived, handled] = [Promise.withResolvers(), Promise.withResolvers()];
+  const arrived = Promise.withResolvers();
+  const handled = Promise.withResolvers();
   let isErased = erasedId === undefined;
   const client = {
     async *subscribe() {

@@ -8,7 +8,8 @@ import { WaitingWrites } from './waiting-writes.ts';
 test('a write that waits for its turn is stored as it was at the call', async (t) => {
   const { gateway, clientWith, pass } = startGateway(t);
   const writes = new WaitingWrites(clientWith({ token: jwt('ada') }), undefined);
-  const [card, bytes] = [{ n: 1 }, Uint8Array.of(1)];
+  const card = { n: 1 };
+  const bytes = Uint8Array.of(1);
   const calls = ['first', card, bytes].map((body) => writes.publish('cards', 'key', body, {}));
   card.n = bytes[0] = 2;
   await Promise.all([...calls, pass(1)]);

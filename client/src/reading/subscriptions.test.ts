@@ -11,7 +11,8 @@ import { MessageWindow } from '../react/message-window.ts';
 import { Store } from '../react/store.ts';
 import { Stores } from '../react/stores.ts';
 
-const [kept, lost] = ['a'.repeat(32), 'b'.repeat(32)];
+const kept = 'a'.repeat(32);
+const lost = 'b'.repeat(32);
 const present = encodeToken(new Map([[kept, 1]]));
 const withLost = encodeToken(new Map([...decodeToken(present), [lost, 1]]));
 const failure = (code) => ({ message: code, extensions: { code } });

@@ -72,7 +72,8 @@ function connectionWith(silence, pongMs) {
 test('a silent WebSocket is given up within 10 s, and one that responds is not', async (t) => {
   const pass = mockTime(t);
   const silence = new SilenceLimit();
-  const [frozen, alive] = [connectionWith(silence, never), connectionWith(silence, 1_000)];
+  const frozen = connectionWith(silence, never);
+  const alive = connectionWith(silence, 1_000);
   await pass(9_500);
   assert.equal(frozen.isLost, true);
   await pass(60_000);
