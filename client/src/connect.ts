@@ -51,7 +51,7 @@ import { type FoundMessage, messageIn } from './reading/by-id.ts';
 import { type GrapevineError, itemError } from './client-error.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
-import type { Transports } from './transport/resubscribe.ts';
+import type { ClientTransports } from './transport/resubscribe.ts';
 import type { Member } from './presence/member-list.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
 import { SignalPace } from './presence/signal-pace.ts';
@@ -211,7 +211,7 @@ export class Grapevine {
     this.#streams = new Streams(this.#api, options.WebSocket);
     this.#subscriptions = new Subscriptions(this.#api, this.#streams);
     this.#publisher = new Publisher(this.#api);
-    this.#jobs = new JobWatcher(this.#transports, this.#closing.signal);
+    this.#jobs = new JobWatcher(this.transports, this.#closing.signal);
     whenAwake(() => this.reconnect(), this.#closing.signal);
   }
 
@@ -395,7 +395,7 @@ export class Grapevine {
   ): AsyncGenerator<readonly string[], void> {
     if (since && isToken(since)) this.#api.coverage.add(since);
     const read = (page: PageOptions) => this.messages(topic, page);
-    return followExpirations(this.#transports, topic, read, copies, endedBy(this.#closing.signal, signal));
+    return followExpirations(this.transports, topic, read, copies, endedBy(this.#closing.signal, signal));
   }
 
   /**
@@ -532,7 +532,7 @@ export class Grapevine {
    * await grapevine.signal('rooms/lobby', { isTyping: true });
    */
   signal(topic: string, body: unknown, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<void> {
-    return sendSignal(this.#transports, this.#signalPace, topic, body, signal);
+    return sendSignal(this.transports, this.#signalPace, topic, body, signal);
   }
 
   /**
@@ -546,7 +546,7 @@ export class Grapevine {
    */
   signals<Body = unknown>(topic: string, { signal }: Pick<PageOptions, 'signal'> = {}): Subscription<Signal<Body>> {
     void this.#streams.requireSocket();
-    return readSignals(this.#transports, topic, endedBy(this.#closing.signal, signal));
+    return readSignals(this.transports, topic, endedBy(this.#closing.signal, signal));
   }
 
   /**
@@ -558,7 +558,7 @@ export class Grapevine {
    */
   presence<State = unknown>(topic: string, options: PresenceOptions<State> = {}): Promise<Presence<State>> {
     warnOfUnknown(options, 'state', 'signal');
-    return Presence.open(this.#transports, topic, options.state, endedBy(this.#closing.signal, options.signal));
+    return Presence.open(this.transports, topic, options.state, endedBy(this.#closing.signal, options.signal));
   }
 
   /**
@@ -637,8 +637,9 @@ export class Grapevine {
     for (const outbox of this.#outboxes) outbox.close();
   }
 
-  get #transports(): Transports {
-    return { api: this.#api, streams: this.#streams };
+  /** This is private only for the compiler, because `grapevine/apollo` reads it from a bundle of its own. */
+  private get transports(): ClientTransports {
+    return { api: this.#api, streams: this.#streams, closing: this.#closing.signal };
   }
 
   /** Sends a document to a node that has everything that this client has written and read. */

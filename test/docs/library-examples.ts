@@ -9,6 +9,7 @@ import type { AuditReport, AuditSource } from 'grapevine/verifier';
 import { randomBytes } from 'node:crypto';
 import { after } from 'node:test';
 import { ApolloLink, Observable } from '@apollo/client';
+import { subscriptionExchange } from '@urql/core';
 import { createClient } from 'graphql-ws';
 declare const grapevine: Grapevine, outbox: Client.Outbox, presence: Client.Presence<{ status: string }>;
 declare const queue: Client.Queue, job: Client.JobHandle, letter: Client.DeadLetter, user: Client.User;

@@ -16,7 +16,7 @@ const modules = [
   {
     name: 'grapevine/apollo',
     source: 'client/src/apollo/link.ts',
-    purpose: 'Resumes the subscriptions of Apollo Client.',
+    purpose: 'Connects Apollo Client or urql, and resumes their subscriptions.',
   },
   {
     name: 'grapevine/encryption',

@@ -1,8 +1,15 @@
 import type { DocumentNode } from 'graphql';
-import { combineTokens } from '../reading/consistency.ts';
-import type { ByKind, Operation } from './link-types.ts';
-import { objectAt, type Request, type ResumableSubscription, withFields, withPageField } from './position-fields.ts';
-import { queryOf, stopSharing, type Watch } from './watched-queries.ts';
+import type { Operation } from './link-types.ts';
+import {
+  objectAt,
+  type PageField,
+  type Request,
+  type ResumableSubscription,
+  rootFieldsOf,
+  withFields,
+  withPageField,
+} from './position-fields.ts';
+import { missingInternal, type ObservableQuery, queryOf, traceSubscriptions, type Watch } from './watched-queries.ts';
 
 interface Write extends Request {
   readonly dataId?: string;
@@ -15,18 +22,34 @@ interface Cache {
   diff(options: Request & object): { readonly result?: unknown };
   watch(options: Watch): unknown;
   write(options: Write): unknown;
+  reset(options?: object): unknown;
+  evict(options: { readonly fieldName: string; readonly broadcast: boolean }): unknown;
+  gc(): unknown;
+}
+
+/** A list that a component shows. */
+export interface WatchedList extends PageField {
+  readonly isStored: boolean;
+  readonly position: string | undefined;
+  readonly query: ObservableQuery | undefined;
 }
 
 /** An event of `messageAdded` that the application is handling. */
-interface Added {
+export interface Added {
   readonly selection: string;
-  readonly token: string;
   readonly id: string | undefined;
-  /** Whether it is the first event that a list at `position` lacks. */
-  isNext(list: string, position: string): boolean;
+  /** Returns the position of a list once it has the event, or undefined if the list must not take it. */
+  positionAfter(list: {
+    readonly name: string;
+    readonly position: string;
+    readonly hasMessage: boolean;
+  }): string | undefined;
 }
 
-type Listener = (selections: Partial<ByKind>, positions: ByKind | null | undefined, isNewPage: boolean) => void;
+export interface ListChange {
+  /** The name of a list that gets a new page. */
+  readonly newPageOf?: string;
+}
 
 const byCache = new WeakMap<Cache, CachedLists>();
 
@@ -36,7 +59,8 @@ const byCache = new WeakMap<Cache, CachedLists>();
  */
 export class CachedLists {
   readonly #cache: Cache;
-  readonly #listeners = new Set<Listener>();
+  readonly #listeners = new Map<(change: ListChange) => void, ResumableSubscription>();
+  readonly #resetListeners = new Set<() => void>();
   /** The changed documents are kept, because the cache reuses its results only for the same document object. */
   readonly #documents = new WeakMap<DocumentNode, Record<string, DocumentNode>>();
   #added: Added | undefined;
@@ -45,40 +69,80 @@ export class CachedLists {
   static of(operation: Operation): CachedLists | undefined {
     const { client, getContext } = Object(operation);
     const cache: Cache | undefined = (client ?? getContext?.())?.cache;
+    traceSubscriptions(client?.queryManager);
     return cache && (byCache.get(cache) ?? new CachedLists(cache));
   }
 
   private constructor(cache: Cache) {
     this.#cache = cache;
     byCache.set(cache, this);
-    for (const watch of cache.watches ?? []) stopSharing(watch);
-    const [write, watch] = [cache.write.bind(cache), cache.watch.bind(cache)];
+    for (const watch of cache.watches ?? []) traceSubscriptions(queryOf(watch)?.queryManager);
+    const write = cache.write.bind(cache);
     cache.write = (options) => this.#write(options, write);
+    const watch = cache.watch.bind(cache);
     cache.watch = (options) => {
-      stopSharing(options);
-      for (const { isStored, selections, positions } of this.#read(options).lists) {
-        if (isStored) for (const listener of this.#listeners) listener(selections, positions, false);
-      }
+      traceSubscriptions(queryOf(options)?.queryManager);
+      for (const { selections } of this.#read(options).lists) this.#notify(selections);
       return watch(options);
+    };
+    const reset = cache.reset.bind(cache);
+    cache.reset = (options) => {
+      for (const listener of this.#resetListeners) listener();
+      this.#notifyAll();
+      return reset(options);
     };
   }
 
-  /** The watched lists that a subscription may update. */
-  watched({ kind, selection }: ResumableSubscription) {
-    return [...(this.#cache.watches ?? [])].flatMap((watch) =>
-      this.#read(watch)
-        .lists.filter(({ selections }) => selections[kind] === selection)
-        .map(({ isStored, positions }) => ({ isStored, position: positions?.[kind], query: queryOf(watch) })),
-    );
+  /** Throws `TypeError` if Apollo lacks something private without which lists would silently miss messages. */
+  requireInternals(): void {
+    // `batch` came with version 3.4, since which a watch names its query.
+    const ofCache = ['watches', 'batch'].filter((name) => !(name in this.#cache)).map((name) => `cache.${name}`);
+    const [missing] = [...ofCache, ...this.#watches.flatMap((watch) => missingInternal(watch) ?? [])];
+    if (missing === undefined) return;
+    throw new TypeError(`grapevine/apollo found no ${missing}. Expected Apollo Client 3.4 to 4 with InMemoryCache.`);
   }
 
-  /** Calls `listener` when a stored list gets a watcher or a new page, until the returned function is called. */
-  onList(listener: Listener): () => void {
-    this.#listeners.add(listener);
-    return () => void this.#listeners.delete(listener);
+  /** The watched lists that fit a subscription, in the queries that `isWanted` selects. */
+  watched(
+    { kind, selection }: ResumableSubscription,
+    isWanted: (query: ObservableQuery | undefined) => boolean = () => true,
+  ): WatchedList[] {
+    return this.#watches.flatMap((watch) => {
+      const query = queryOf(watch);
+      if (!isWanted(query)) return [];
+      const lists = this.#read(watch).lists.filter(({ selections }) => selections[kind] === selection);
+      return lists.map(({ positions, ...list }) => ({ ...list, position: positions?.[kind], query }));
+    });
   }
 
-  /** While `deliver` runs, a write changes a list only if the event is the next one that the list lacks. */
+  /**
+   * Calls `listener` when a list that fits the subscription gets a page or a watcher, or is dropped. The returned
+   * function ends this, and calls the other listeners, because one of them may have to take over a list.
+   */
+  onChange(subscription: ResumableSubscription, listener: (change: ListChange) => void): () => void {
+    this.#listeners.set(listener, subscription);
+    return () => {
+      this.#listeners.delete(listener);
+      this.#notify({ [subscription.kind]: subscription.selection });
+    };
+  }
+
+  /** Calls `listener` before `resetStore` or `clearStore` empties the cache. Adding it again has no effect. */
+  onReset(listener: () => void): void {
+    this.#resetListeners.add(listener);
+  }
+
+  /** Evicts these fields of `Query`, and refetches the queries that show them. */
+  readAgain(rootFields: ReadonlySet<string>): void {
+    const showing = this.#watches.filter(({ query }) => rootFieldsOf(query).some((name) => rootFields.has(name)));
+    for (const fieldName of rootFields) this.#cache.evict({ fieldName, broadcast: false });
+    this.#cache.gc();
+    this.#notifyAll();
+    // Each query shows its own error.
+    void Promise.allSettled(showing.map((watch) => queryOf(watch)?.refetch()));
+  }
+
+  /** While `deliver` runs, `added` decides whether a write may change a list. */
   during(added: Added, deliver: () => void): void {
     this.#added = added;
     try {
@@ -86,6 +150,18 @@ export class CachedLists {
     } finally {
       this.#added = undefined;
     }
+  }
+
+  get #watches(): Watch[] {
+    return [...(this.#cache.watches ?? [])];
+  }
+
+  #notify(selections: PageField['selections'], change: ListChange = {}): void {
+    for (const [listener, { kind, selection }] of this.#listeners) if (selections[kind] === selection) listener(change);
+  }
+
+  #notifyAll(): void {
+    for (const listener of this.#listeners.keys()) listener({});
   }
 
   #write(options: Write, write: (options: Write) => unknown): unknown {
@@ -101,14 +177,14 @@ export class CachedLists {
       const { path, positions } = list;
       const ofPage = objectAt(options.result, path).grapevinePositions;
       let fields = { grapevinePositions: ofPage ?? positions ?? null };
-      if (ofPage) for (const listener of this.#listeners) listener(list.selections, ofPage, true);
+      if (ofPage) this.#notify(list.selections, { newPageOf: list.name });
       else if (added && positions && updated.includes(list)) {
-        const [position, old] = [positions.messageAdded, objectAt(stored, path)];
-        const isNext = added.isNext(JSON.stringify([path, options.variables]), position);
+        const old = objectAt(stored, path);
         // The message can be there already: from a mutation's `update`, or from a page that another node has sent.
-        const hasMessage = added.id && old.edges?.some(({ node }) => node?.id === added.id);
-        if (!isNext || hasMessage) fields = { ...old, ...fields };
-        if (isNext) fields.grapevinePositions = { ...positions, messageAdded: combineTokens(position, added.token) };
+        const hasMessage = added.id !== undefined && old.edges?.some(({ node }) => node?.id === added.id) === true;
+        const after = added.positionAfter({ name: list.name, position: positions.messageAdded, hasMessage });
+        if (after === undefined || hasMessage) fields = { ...old, ...fields };
+        if (after !== undefined) fields.grapevinePositions = { ...positions, messageAdded: after };
         else if (++refused === updated.length) return undefined;
       }
       result = withFields(result, path, fields);

@@ -1,4 +1,4 @@
-/** What the link uses of Apollo Client 3 and 4 and of graphql-ws. It imports none of them, so any version fits. */
+/** What the link uses of Apollo Client and of graphql-ws, without importing them, and what its own parts share. */
 import type { DocumentNode } from 'graphql';
 
 export type Variables = Record<string, unknown>;
@@ -11,6 +11,9 @@ export interface Operation {
   readonly variables: Variables;
   readonly operationName?: string | undefined;
   readonly extensions?: Record<string, unknown> | undefined;
+  /** The exact text of one of the library's documents, by which `bffWeb.persistedOnly` knows it. */
+  readonly text?: string;
+  getContext?(): unknown;
 }
 
 export interface Result {
@@ -26,6 +29,22 @@ export interface Observer {
 
 /** Sends an operation to the next link. */
 export type Forward = (operation: Operation) => { subscribe(observer: Observer): { unsubscribe(): void } };
+
+/** An operation as it is sent. */
+export interface Payload extends Pick<Operation, 'variables' | 'operationName' | 'extensions'> {
+  readonly query: string;
+}
+
+/** An `interrupted` subscription has to be opened again, at once: its transport has already waited. */
+export type Ending = 'completed' | 'interrupted';
+
+/** Carries subscriptions, and decides when a lost connection is tried again. */
+export interface Transport {
+  /** Runs a subscription on one connection. Throws `Failure` for errors of the server, and when `signal` is aborted. */
+  subscribe(payload: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<Ending>;
+  /** Interrupts all subscriptions. The next connection asks the application for its credentials. */
+  renew(): void;
+}
 
 /** What `createClient` of graphql-ws returns. */
 export interface SocketClient {

@@ -1,42 +1,71 @@
-/** `grapevine/apollo`: subscriptions without gaps or repeats for Apollo Client 3 and 4. */
-import { getOperationAST } from 'graphql';
-import { RecentIds } from '../reading/recent-ids.ts';
-import { CachedLists } from './cached-lists.ts';
-import { closeWhenSilent } from './close-when-silent.ts';
-import type { Forward, Observer, Operation, SocketClient } from './link-types.ts';
-import { ReadPages } from './read-pages.ts';
-import { ResumedSubscription } from './resumed-subscription.ts';
+/** `grapevine/apollo`: subscriptions without gaps or repeats for Apollo Client and urql. */
+import { parse } from 'graphql';
+import type { Grapevine } from '../connect.ts';
+import { LibraryTransport } from './library-transport.ts';
+import type { Forward, Observer, Operation, SocketClient, Variables } from './link-types.ts';
+import { Operations } from './operations.ts';
+import { SocketTransport } from './socket-transport.ts';
+
+/** The class `Observable` that Apollo Client exports. */
+type ObservableClass = new (subscribe: (observer: Observer) => () => void) => unknown;
+
+/** What `new ApolloLink` takes. */
+type RequestHandler = <Request extends Operation, Results>(
+  operation: Request,
+  forward: (operation: Request) => Results,
+) => Results;
+
+/** What `subscriptionExchange` of urql takes as `forwardSubscription`. */
+type UrqlForwarder = (request: { readonly query?: string | undefined; readonly variables?: Variables | undefined }) => {
+  subscribe(observer: Omit<Observer, 'next'> & { next(result: object): void }): { unsubscribe(): void };
+};
 
 /**
- * Returns the request handler for an `ApolloLink` that goes before the HTTP link. It sends subscriptions by `socket`, a
- * client of graphql-ws, and forwards other operations. `Observable` is the class that Apollo Client exports.
+ * Returns the request handler for the last `ApolloLink` of a client. It sends all operations through `grapevine`, with
+ * its token, connections and retries. When the token gets other permissions, the queries are read again.
  *
- * `messageAdded` and `messageErased` start at their `since`, or else where the cached lists of the same topic end, or
- * else at the present. They continue after their last event whenever the connection was lost or silent. Only errors
- * that a retry cannot solve reach the application.
+ * `messageAdded` and `messageErased` start at their `since`, or else where the cached list of the same topic ends, or
+ * else at the present. They continue after their last event whenever the connection was lost or silent. A list that is
+ * far behind is fetched again. Subscriptions report only errors that a retry cannot solve.
+ *
+ * @example
+ * const link = new ApolloLink(apolloHandler(grapevine, Observable));
+ */
+export function apolloHandler(grapevine: Grapevine, Observable: ObservableClass): RequestHandler {
+  const transport = new LibraryTransport(grapevine);
+  const operations = new Operations(transport);
+  grapevine.watchToken(() => operations.readAgain());
+  return <Results>(operation: Operation) =>
+    new Observable((observer) => operations.run(operation, transport.forward, observer)) as Results;
+}
+
+/**
+ * Sends the operations of urql through `grapevine`, and resumes subscriptions as `apolloHandler` does.
+ *
+ * @example
+ * const exchange = subscriptionExchange({ forwardSubscription: urqlForwarder(grapevine), enableAllOperations: true });
+ */
+export function urqlForwarder(grapevine: Grapevine): UrqlForwarder {
+  const transport = new LibraryTransport(grapevine);
+  const operations = new Operations(transport);
+  return ({ query = '', variables = {}, ...others }) => {
+    const operation = { ...others, query: parse(query), variables };
+    return { subscribe: (observer) => ({ unsubscribe: operations.run(operation, transport.forward, observer) }) };
+  };
+}
+
+/**
+ * Like `apolloHandler`, for a link that goes before your own HTTP link. It sends subscriptions by `socket`, a client of
+ * graphql-ws, and forwards other operations. It cannot see your token, so call `resetStore` or `clearStore` when the
+ * user or the permissions change. It then connects again.
  *
  * @example
  * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams });
  * const link = ApolloLink.from([new ApolloLink(resumeSubscriptions(socket, Observable)), httpLink]);
  */
-export function resumeSubscriptions(
-  socket: SocketClient,
-  Observable: new (subscribe: (observer: Observer) => () => void) => unknown,
-): <Request extends Operation, Results>(operation: Request, forward: (operation: Request) => Results) => Results {
-  const pages = new ReadPages();
-  const erased = new RecentIds();
-  closeWhenSilent(socket);
-  return <Request extends Operation, Results>(operation: Request, next: (operation: Request) => Results) => {
-    const kind = getOperationAST(operation.query)?.operation;
-    if (kind !== 'query' && kind !== 'subscription') return next(operation);
-    // The link forwards only copies of `operation`, and Apollo's results are observables.
-    const forward = next as unknown as Forward;
-    const lists = CachedLists.of(operation);
-    return new Observable((observer) => {
-      if (kind === 'query') return pages.read(operation, forward, observer);
-      const subscription = new ResumedSubscription({ operation, forward, observer, socket, pages, lists, erased });
-      subscription.start();
-      return () => subscription.stop();
-    }) as Results;
-  };
+export function resumeSubscriptions(socket: SocketClient, Observable: ObservableClass): RequestHandler {
+  const operations = new Operations(new SocketTransport(socket));
+  // The link forwards only copies of `operation`, and Apollo's results are observables.
+  return <Results>(operation: Operation, forward: unknown) =>
+    new Observable((observer) => operations.run(operation, forward as Forward, observer)) as Results;
 }

@@ -18,14 +18,19 @@ export type Request = Pick<Operation, 'query' | 'variables'>;
 
 /** A page that a query reads. */
 export interface PageField {
+  /** Tells it from other lists, by its place and its arguments. */
+  readonly name: string;
+  /** Whether it is read from the end of its topic. */
+  readonly showsNewest: boolean;
   /** Its place in the result. */
   readonly path: readonly string[];
   /** Equal to the `selection` of the subscriptions that continue it. */
   readonly selections: Partial<ByKind>;
 }
 
-/** What the link uses of a page or an event. */
+/** What the link uses of a page, an event or a count. */
 interface Found {
+  readonly count?: number;
   readonly consistencyToken?: string;
   readonly id?: string;
   readonly message?: { readonly id?: string };
@@ -39,6 +44,8 @@ export interface ResumableSubscription {
   readonly path: readonly string[];
   readonly kind: keyof ByKind;
   readonly selection: string;
+  /** Its first topic. A subscription that fits a list has no other. */
+  readonly topic: unknown;
   /** The variable for `since`, and the application's own value. */
   readonly sinceName: string;
   readonly since: unknown;
@@ -58,11 +65,27 @@ export function withPageField({ query, variables }: Request, added: 'consistency
     const messageAdded = selectionOf('messageAdded', { topic, ...others });
     const messageErased = selectionOf('messageErased', { topic });
     const path = [...parents, field].map(keyOf);
-    pages.set(path.join(), { path, selections: before == null ? { messageAdded, messageErased } : {} });
+    pages.set(path.join(), {
+      name: JSON.stringify([path, topic, membersOf(others)]),
+      showsNewest: others['last'] != null,
+      path,
+      selections: before == null ? { messageAdded, messageErased } : {},
+    });
     fields.add(field);
   }
-  const changed = visit(query, { Field: (field) => (fields.has(field) ? withField(field, added) : undefined) });
+  if (fields.size === 0) return { query, pages: [] };
+  const changed = visit(query, {
+    Field: (field) => (fields.has(field) ? withField(field, added) : undefined),
+    // Apollo's cache remembers results by selection set, so one that spreads a changed fragment must be a new object.
+    FragmentSpread: (spread) => ({ ...spread }),
+  });
   return { query: changed, pages: [...pages.values()] };
+}
+
+/** Returns the names of the fields at the top of an operation. */
+export function rootFieldsOf(query: DocumentNode): string[] {
+  const fields = [...fieldsIn(query, getOperationAST(query)?.selectionSet)];
+  return fields.filter(([, parents]) => parents.length === 0).map(([field]) => field.name.value);
 }
 
 /** Returns each field with those around it. `open` are the fragments around it, by which a cycle is noticed. */
@@ -94,7 +117,15 @@ export function withEventTokens({ query, variables }: Operation): ResumableSubsc
       const values = argumentsOf(field, variables);
       const own = field.arguments?.find(({ name }) => name.value === 'since');
       const sinceName = own?.value.kind === Kind.VARIABLE ? own.value.name.value : 'grapevineSince';
-      found = { path: [keyOf(field)], kind, selection: selectionOf(kind, values), sinceName, since: values['since'] };
+      const [topic] = [values['topic'] ?? values['topics']].flat();
+      found = {
+        path: [keyOf(field)],
+        kind,
+        topic,
+        selection: selectionOf(kind, values),
+        sinceName,
+        since: values['since'],
+      };
       const since = { kind: Kind.ARGUMENT, name: nameOf('since'), value: variableOf(sinceName) };
       const others = field.arguments?.filter((one) => one !== own) ?? [];
       return { ...withField(field, 'consistencyToken'), arguments: [...others, since] };

@@ -1,229 +1,226 @@
-import { parse, print } from 'graphql';
-import { present } from '../documents/texts.ts';
-import { commonToken, covers } from '../reading/consistency.ts';
 import type { RecentIds } from '../reading/recent-ids.ts';
-import { pauseMs } from '../transport/retry.ts';
-import type { CachedLists } from './cached-lists.ts';
-import type { Forward, Observer, Operation, Result, SocketClient, Variables } from './link-types.ts';
-import { objectAt, type ResumableSubscription, withEventTokens } from './position-fields.ts';
-import { changed, type ReadPages } from './read-pages.ts';
-
-/** The close codes of graphql-ws for an invalid message, refused credentials and the wrong subprotocol. */
-const finalCloseCodes: readonly unknown[] = [4004, 4400, 4401, 4403, 4406, 4409, 4429];
-/** A token of any page stands for the present in all topics. */
-const presentTopic = 'grapevine';
+import { throwIfAborted } from '../transport/retry.ts';
+import { whenAborted } from '../transport/when-aborted.ts';
+import type { Added, CachedLists, ListChange, WatchedList } from './cached-lists.ts';
+import type { EventStream } from './event-stream.ts';
+import { report } from './failure.ts';
+import type { Observer, Operation, Result } from './link-types.ts';
+import { type FeedHost, ListFeed } from './list-feed.ts';
+import type { NodeQuestions } from './node-questions.ts';
+import { objectAt, type ResumableSubscription } from './position-fields.ts';
+import type { ReadPages } from './read-pages.ts';
+import { isOwner, refetch } from './watched-queries.ts';
 
 interface Parts {
   readonly operation: Operation;
-  readonly forward: Forward;
+  readonly resumable: ResumableSubscription;
   readonly observer: Observer;
-  readonly socket: SocketClient;
+  readonly stream: EventStream;
+  readonly questions: NodeQuestions;
   readonly pages: ReadPages;
   readonly lists: CachedLists | undefined;
   /** Erasures have a subscription of their own, so one can arrive before its message. */
   readonly erased: RecentIds;
 }
 
-/** One subscription of an application, over as many connections as it takes. */
+/** A subscription moves only down this list, and can skip states. */
+type State =
+  /** It waits for the end of the turn, because a component starts its query and its subscription in any order. */
+  | { readonly name: 'new' }
+  | { readonly name: 'finding its start' }
+  /** The application keeps the events itself, so it gets each of them once. */
+  | { readonly name: 'passing events'; readonly passing: AbortController }
+  /** It has a feed for each position at which its lists end: usually one, and none while they are loading. */
+  | { readonly name: 'feeding lists'; readonly feeds: readonly ListFeed[] }
+  | { readonly name: 'stopped' };
+
+/** Decides where a `messageAdded` or `messageErased` without its own `since` continues. */
 export class ResumedSubscription {
   readonly #parts: Parts;
-  readonly #resumable: ResumableSubscription | undefined;
-  readonly #query: string;
-  /** graphql-ws subscribes again with this object after it has reconnected, so the last token is kept in it. */
-  readonly #variables: Variables;
-  /** Ends the current step: a wait, a query or a subscription. */
-  #cancel: () => void = () => {};
-  #stopListening: (() => void) | undefined;
-  #failures = 0;
-  /** The token after its last event. Undefined until it has begun, and if it has its own `since`. */
-  #position: string | undefined;
-  /** With this, a later equal subscription finds out what this one has delivered. Undefined unless it runs. */
-  #key: string | undefined;
-  /** Whether the application writes its events to lists of the cache. Undefined until an event has shown it. */
-  #updatesLists: boolean | undefined;
-  /** By list, the position from which events were repeated. If the list stays there, `updateQuery` ignores them. */
-  readonly #repeatedFrom = new Map<string, string>();
+  readonly #stopped: AbortSignal;
+  /** The names of the lists that the application has updated by hand while it handled an event. */
+  readonly #updatedByHand = new Set<string>();
+  /** The names of the lists that have got a page, and no feed for it yet. */
+  readonly #justRead = new Set<string>();
+  #state: State = { name: 'new' };
+  /** Ends the running call of `#place`. */
+  #placing = new AbortController();
 
-  constructor(parts: Parts) {
+  constructor(parts: Parts, stopped: AbortSignal) {
     this.#parts = parts;
-    this.#resumable = withEventTokens(parts.operation);
-    this.#query = print(this.#resumable?.query ?? parts.operation.query);
-    this.#variables = { ...parts.operation.variables };
+    this.#stopped = stopped;
   }
 
   start(): void {
-    const resumable = this.#resumable;
-    if (resumable === undefined || resumable.since != null) this.#subscribe(resumable?.since);
-    else {
-      const { kind, selection } = resumable;
-      this.#stopListening = this.#parts.lists?.onList((selections, positions, isNewPage) => {
-        if (selections[kind] !== selection || (!isNewPage && this.#updatesLists === false)) return;
-        if (positions) this.#goBackTo(positions[kind]);
-        else if (this.#position !== undefined) this.#beginSoon(resumable);
-      });
-      // A component starts its query and its subscription in the same turn, in any order.
-      this.#beginSoon(resumable);
+    const { lists, resumable } = this.#parts;
+    const stopListening = lists?.onChange(resumable, (change) => this.#onChange(change));
+    const timer = setTimeout(() => {
+      this.#enter({ name: 'finding its start' });
+      this.#placeSoon();
+    });
+    whenAborted(this.#stopped, () => {
+      clearTimeout(timer);
+      this.#placing.abort();
+      this.#enter({ name: 'stopped' });
+      stopListening?.();
+    });
+  }
+
+  /** Ends the streams that the next state does not keep. */
+  #enter(next: State): void {
+    if (this.#state.name === 'passing events') this.#state.passing.abort();
+    const before = this.#feeds;
+    this.#state = next;
+    for (const feed of before) if (!this.#feeds.includes(feed)) feed.stop();
+  }
+
+  get #feeds(): readonly ListFeed[] {
+    return this.#state.name === 'feeding lists' ? this.#state.feeds : [];
+  }
+
+  /** The lists that components show with the topic and the filter of this subscription. */
+  #matchingLists(): WatchedList[] {
+    return this.#parts.lists?.watched(this.#parts.resumable) ?? [];
+  }
+
+  /** The matching lists that this subscription updates. */
+  #ownLists(): WatchedList[] {
+    const { lists, resumable, operation } = this.#parts;
+    const owned = lists?.watched(resumable, (query) => isOwner(query, operation)) ?? [];
+    if (this.#updatedByHand.size === 0) return owned;
+    return [...owned, ...this.#matchingLists().filter(({ name }) => this.#updatedByHand.has(name))];
+  }
+
+  #onChange({ newPageOf }: ListChange): void {
+    if (newPageOf !== undefined) this.#justRead.add(newPageOf);
+    if (this.#state.name !== 'new') this.#placeSoon();
+  }
+
+  /** The cache reports a change while it is making it, so this waits for a microtask. */
+  #placeSoon(): void {
+    if (this.#state.name === 'stopped') return;
+    this.#placing.abort();
+    this.#placing = new AbortController();
+    const { signal } = this.#placing;
+    Promise.resolve()
+      .then(() => (signal.aborted ? undefined : this.#place(signal)))
+      .catch((error) => signal.aborted || report(error, this.#parts.observer));
+  }
+
+  async #place(signal: AbortSignal): Promise<void> {
+    const { pages, resumable } = this.#parts;
+    this.#feedLists();
+    await Promise.all(pages.underWay(resumable));
+    throwIfAborted(signal);
+    await this.#refetchUnplaced(signal);
+    if (this.#state.name !== 'finding its start' || this.#ownLists().some(({ isStored }) => !isStored)) return;
+    const start = await this.#findStart(signal);
+    throwIfAborted(signal);
+    this.#passEvents(start);
+  }
+
+  /** Gives each of its lists a feed that continues exactly where the list ends. */
+  #feedLists(): void {
+    const running = this.#feeds;
+    const feeds = new Map<string, ListFeed>();
+    const ofNewPages = new Set<ListFeed>();
+    for (const { name, position } of this.#ownLists()) {
+      if (position === undefined) continue;
+      const existing = feeds.get(position) ?? running.find((one) => one.position === position);
+      const feed = existing ?? new ListFeed(this.#feedHost(), position);
+      feed.add(name);
+      feeds.set(position, feed);
+      if (this.#justRead.delete(name)) ofNewPages.add(feed);
     }
+    if (feeds.size === 0 && this.#state.name !== 'feeding lists') return;
+    this.#enter({ name: 'feeding lists', feeds: [...feeds.values()] });
+    for (const feed of feeds.values()) if (!running.includes(feed)) feed.open(ofNewPages.has(feed));
   }
 
-  stop(): void {
-    this.#key = undefined;
-    this.#cancel();
-    this.#stopListening?.();
-  }
-
-  #beginSoon(resumable: ResumableSubscription): void {
-    this.#key = undefined;
-    this.#after(0, () => this.#afterAll(this.#parts.pages.underWay(resumable), () => this.#placeLists(resumable)));
-  }
-
-  /** A list that did not come through the link, as from an old saved cache, gets its position by being read again. */
-  #placeLists(resumable: ResumableSubscription, present?: string): void {
-    const unplaced = this.#parts.lists?.watched(resumable).filter((list) => list.isStored && !list.position) ?? [];
-    if (unplaced.length === 0) return void this.#begin(resumable, present);
-    // Asking for the present waits for the network, so an application that starts offline keeps showing its lists.
-    if (present === undefined) return void this.#askForPresent(resumable);
-    const refetches = unplaced.map(({ query }) => query?.refetch());
-    const retry = (): void => this.#retryLater(() => this.#beginSoon(resumable), 0);
-    this.#afterAll(refetches, () => this.#begin(resumable, present), retry);
-  }
-
-  /** Apollo does not say which lists a subscription updates, so it begins where none of them misses an event. */
-  #begin(resumable: ResumableSubscription, present?: string): void {
-    const { lists, pages, operation } = this.#parts;
-    const positions = lists?.watched(resumable).flatMap(({ position }) => position ?? []) ?? [];
-    if (this.#position !== undefined) positions.push(this.#position);
-    const start = positions.length > 0 ? positions.reduce(commonToken) : (pages.recall(resumable.selection) ?? present);
-    if (start === undefined) return void this.#askForPresent(resumable);
-    // A `subscribeToMore` is not shared, and must not skip what an equal `useSubscription` has delivered.
-    const isUnshared = Object(operation).getContext?.().queryDeduplication === false;
-    this.#key = JSON.stringify([this.#query, operation.variables, isUnshared, start]);
-    this.#position = isUnshared && positions.length > 0 ? start : (pages.recall(this.#key) ?? start);
-    this.#subscribe(this.#position);
-  }
-
-  /** Repeats the events that a list at `position` lacks. Lists that have them ignore them. */
-  #goBackTo(position: string): void {
-    if (this.#position === undefined || covers(position, this.#position)) return;
-    this.#position = commonToken(position, this.#position);
-    if (this.#key !== undefined) this.#subscribe(this.#position);
-  }
-
-  /** Without a token, a connection that is lost before the first event would skip what is published meanwhile. */
-  #askForPresent(resumable: ResumableSubscription): void {
-    const query = { query: parse(present), variables: { topic: presentTopic }, extensions: {} };
-    const asking = changed(this.#parts.operation, { ...query, operationName: undefined, operationType: 'query' });
-    // A query that failed at first may have read its page meanwhile.
-    const retry = (): void => this.#beginSoon(resumable);
-    let isOpen = true;
-    // The next step replaces `#cancel`, even if a link responds at once.
-    const later = (step: () => void): void => queueMicrotask(() => isOpen && step());
-    const subscription = this.#parts.forward(asking).subscribe({
-      next: (result) => {
-        const token = objectAt(result.data, ['messages']).consistencyToken;
-        if (token === undefined) later(() => this.#onErrors(result, retry));
-        else later(() => this.#placeLists(resumable, token));
+  #feedHost(): FeedHost {
+    return {
+      ...this.#parts,
+      lists: () => this.#ownLists(),
+      deliver: (result, positionAfter) => this.#deliver(result, positionAfter),
+      onRefused: (name, position) => {
+        if (!this.#feeds.some((feed) => feed.continues(name, position))) this.#placeSoon();
       },
-      error: (error) => later(() => this.#onFailure(error, retry)),
-      complete: () => {},
-    });
-    this.#cancel = () => {
-      isOpen = false;
-      subscription.unsubscribe();
     };
   }
 
-  /** Without `since`, it continues after its last event. */
-  #subscribe(since?: unknown): void {
-    this.#cancel();
-    if (this.#resumable !== undefined && since !== undefined) this.#variables[this.#resumable.sinceName] = since;
-    const { operationName, extensions } = this.#parts.operation;
-    const payload = { query: this.#query, variables: this.#variables, operationName, extensions };
-    const retry = (): void => this.#subscribe();
-    let isOpen = true;
-    const dispose = this.#parts.socket.subscribe(payload, {
-      next: (result) => isOpen && (result.data == null ? this.#onErrors(result, retry) : this.#receive(result)),
-      error: (error) =>
-        isOpen && (Array.isArray(error) ? this.#onErrors({ errors: error }, retry) : this.#onFailure(error, retry)),
-      complete: () => isOpen && this.#parts.observer.complete(),
-    });
-    this.#cancel = () => {
-      isOpen = false;
-      dispose();
-    };
+  /** A list that did not come through the link, as from `writeQuery`, gets its position by being read again. */
+  async #refetchUnplaced(signal: AbortSignal): Promise<void> {
+    const lists = this.#state.name === 'finding its start' ? this.#matchingLists() : this.#ownLists();
+    // If a list lacks its position right after a page, its `merge` function drops that, and would do so again.
+    const unplaced = lists.filter(({ name, isStored, position }) => isStored && !position && !this.#justRead.has(name));
+    if (unplaced.length === 0) return;
+    // This waits for the network, so an application that starts offline keeps showing its lists.
+    await this.#parts.questions.presentPosition(signal);
+    await refetch(unplaced, signal);
+    throwIfAborted(signal);
   }
 
-  #receive(result: Result): void {
-    this.#failures = 0;
-    const resumable = this.#resumable;
-    const { pages, lists, observer, erased } = this.#parts;
-    const { consistencyToken: token, id, message } = objectAt(result.data, resumable?.path ?? []);
-    const previous = this.#position;
-    const isListMissing = (): boolean => !!resumable && !!lists?.watched(resumable).some((list) => !list.position);
-    if (resumable === undefined || token === undefined) return void observer.next(result);
-    // While a list is loading, as after `resetStore`, `updateQuery` would get no list. So the event is fetched again.
-    const mustWait = previous !== undefined && pages.underWay(resumable).length > 0 && isListMissing();
-    if (mustWait) return void this.#afterAll(pages.underWay(resumable), () => this.#subscribe());
-    this.#variables[resumable.sinceName] = token;
-    this.#position &&= token;
-    if (id !== undefined) erased.add(id);
+  async #findStart(signal: AbortSignal): Promise<string> {
+    const { pages, questions, resumable } = this.#parts;
+    const known = (await this.#furthestBehind(signal)) ?? pages.recall(resumable.selection);
+    if (known !== undefined) return known;
+    // Without a token, a connection that is lost before the first event would skip what is published meanwhile.
+    const now = await questions.presentPosition(signal);
+    return pages.recall(resumable.selection) ?? now;
+  }
+
+  /** Returns the position of the matching list that has missed the most. */
+  async #furthestBehind(signal: AbortSignal): Promise<string | undefined> {
+    const { questions, resumable } = this.#parts;
+    const positions = [...new Set(this.#matchingLists().flatMap(({ position }) => position ?? []))];
+    if (positions.length < 2) return positions[0];
+    const missed = await Promise.all(positions.map((one) => questions.missed(resumable.topic, one, signal)));
+    return positions[missed.indexOf(Math.max(...missed))];
+  }
+
+  /** An equal subscription that has run before, as in a component that is shown again, continues at its last event. */
+  #passEvents(start: string): void {
+    const { pages, stream, operation, resumable } = this.#parts;
+    const passing = new AbortController();
+    this.#enter({ name: 'passing events', passing });
+    // A `subscribeToMore` is not shared, and must not skip what an equal `useSubscription` has delivered.
+    const isUnshared = Object(operation.getContext?.()).queryDeduplication === false;
+    const key = JSON.stringify([stream.query, operation.variables, isUnshared, start]);
+    let last = pages.recall(key) ?? start;
+    const onEvent = (result: Result): void => {
+      const token = objectAt(result.data, resumable.path).consistencyToken ?? last;
+      this.#deliver(result, ({ position }) => (position === last ? token : undefined));
+      last = token;
+      if (resumable.kind === 'messageErased') return;
+      const remember = (): void => void (passing.signal.aborted || pages.remember(key, token));
+      // Version 3 stops a subscription only a timer after the application has left it, and drops the events in between.
+      if ('client' in operation) remember();
+      else setTimeout(remember);
+    };
+    stream.open({ since: last, onEvent }, passing.signal);
+  }
+
+  #deliver(result: Result, positionAfter: Added['positionAfter']): void {
+    const { lists, observer, erased, resumable } = this.#parts;
     // A repeated erasure does no harm, so only `messageAdded` moves the position of a list.
-    if (previous === undefined || resumable.kind === 'messageErased' || !lists) return void observer.next(result);
-    if (erased.has(message?.id ?? '')) return;
-    const isNext = (list: string, position: string): boolean => this.#isNext(list, position, previous, token);
-    lists.during({ selection: resumable.selection, token, id: message?.id, isNext }, () => observer.next(result));
-    if (this.#updatesLists === undefined && !isListMissing()) this.#updatesLists = false;
-    // The application keeps the events elsewhere, so a component that is shown again continues here.
-    const remember = (): void => void (this.#updatesLists === false && this.#key && pages.remember(this.#key, token));
-    // Version 3 stops a subscription only a timer after the application has left it, and drops the events in between.
-    if ('client' in this.#parts.operation) remember();
-    else setTimeout(remember);
+    if (resumable.kind === 'messageErased' || lists === undefined) return void observer.next(result);
+    const id = objectAt(result.data, resumable.path).message?.id;
+    if (id !== undefined && erased.has(id)) return;
+    const added: Added = {
+      selection: resumable.selection,
+      id,
+      // No feed would repeat an event for a list that nobody shows, so such a list takes it and keeps its position.
+      positionAfter: (list) => (this.#adopt(list.name) ? positionAfter(list) : list.position),
+    };
+    lists.during(added, () => observer.next(result));
   }
 
-  /** Whether the event from `previous` to `token` is the first that a list lacks. Repeats any earlier ones it lacks. */
-  #isNext(list: string, position: string, previous: string, token: string): boolean {
-    this.#updatesLists = true;
-    const wasRepeated = this.#repeatedFrom.get(list) === position && this.#position === token;
-    if (wasRepeated || covers(position, previous)) return !covers(position, token);
-    this.#repeatedFrom.set(list, position);
-    this.#goBackTo(commonToken(position, previous));
-    return false;
-  }
-
-  #onErrors(result: Result, retry: () => void): void {
-    const { retryable, retryAfter = 0 } = result.errors?.[0]?.extensions ?? {};
-    if (retryable === true) this.#retryLater(retry, Number(retryAfter));
-    else {
-      // Each version of Apollo turns such a result into its own kind of error.
-      this.#parts.observer.next(result);
-      this.#parts.observer.complete();
-    }
-  }
-
-  /** `failure`: a close event, an error of the connection, or Apollo's error for the status of a response. */
-  #onFailure(failure: unknown, retry: () => void): void {
-    const { code, reason, statusCode } = Object(failure);
-    const { observer } = this.#parts;
-    if (finalCloseCodes.includes(code)) observer.error(new Error(`Socket closed with event ${code} ${reason}`));
-    else if (statusCode < 500 && statusCode !== 408 && statusCode !== 429) observer.error(failure);
-    else this.#retryLater(retry, 0);
-  }
-
-  #retryLater(retry: () => void, retryAfterSeconds: number): void {
-    this.#after(pauseMs(this.#failures++, { retryAfterSeconds }), retry);
-  }
-
-  #afterAll(promises: readonly unknown[], step: () => void, onFailure = step): void {
-    const waiting = new AbortController();
-    this.#cancel();
-    this.#cancel = () => waiting.abort();
-    const unlessCancelled = (next: () => void) => () => waiting.signal.aborted || next();
-    void Promise.all(promises).then(unlessCancelled(step), unlessCancelled(onFailure));
-  }
-
-  #after(ms: number, step: () => void): void {
-    this.#cancel();
-    const timer = setTimeout(step, ms);
-    this.#cancel = () => clearTimeout(timer);
+  /** Makes a list that the application updates one of its own. Returns false if no component shows that list. */
+  #adopt(name: string): boolean {
+    if (this.#ownLists().some((list) => list.name === name)) return true;
+    if (!this.#matchingLists().some((list) => list.name === name)) return false;
+    this.#updatedByHand.add(name);
+    this.#placeSoon();
+    return true;
   }
 }

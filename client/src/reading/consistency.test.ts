@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { Coverage, combineTokens, commonToken, covers, tokenOfPlace } from './consistency.ts';
+import { Coverage, combineTokens, tokenOfPlace } from './consistency.ts';
 
 const a = '0'.repeat(32);
 const b = '7'.repeat(32);
@@ -84,12 +84,4 @@ test('conditions wait for the latest writes, but neither for reads nor for what 
     assert.equal(combineTokens(written, tokenOf(Math.max(2, node - 60))), written);
     assert.ok(written.length <= 4_000);
   }
-});
-
-test('the common token covers only what both cover', () => {
-  const tokenOf = (sizes) => encodeToken(new Map(Object.entries(sizes)));
-  const [one, other] = [tokenOf({ [a]: 300, [b]: 4, [c]: 1 }), tokenOf({ [a]: 255, [b]: 5 })];
-  const common = commonToken(one, other);
-  assert.equal(common, tokenOf({ [a]: 255, [b]: 4 }));
-  assert.deepEqual([covers(one, common), covers(common, one), covers(one, other)], [true, false, false]);
 });

@@ -84,22 +84,6 @@ export function combineTokens(a: string | undefined, b: string): string {
   return encode(merged);
 }
 
-/** A token that covers only what both `a` and `b` cover. */
-export function commonToken(a: string, b: string): string {
-  const common = new Map<string, string>();
-  const others = sizesOf(b);
-  for (const [origin, size] of sizesOf(a) ?? []) {
-    const other = others?.get(origin);
-    if (other !== undefined) common.set(origin, other < size ? other : size);
-  }
-  return encode(common);
-}
-
-/** Whether `token` covers everything that `other` covers. */
-export function covers(token: string, other: string): boolean {
-  return beyond(other, token) === undefined;
-}
-
 /** Whether a text of the application is a whole token. Another one in `Coverage` would make all reads fail. */
 export function isToken(text: string): boolean {
   return encode(sizesOf(text) ?? new Map()) === text;

@@ -197,6 +197,15 @@ export class Api {
     return data;
   }
 
+  /** Returns the whole result of an application's GraphQL request, with the errors that are not retried. */
+  execute(body: object, options: CallOptions, headers: Call['headers'] = {}): Promise<unknown> {
+    const errorIn = (response: unknown): GrapevineError | undefined => {
+      const error = graphqlErrorIn(response);
+      return error?.retryable && options.retryForMs > 0 && !Object(response).data ? error : undefined;
+    };
+    return this.call({ method: 'POST', path: graphqlPath, body, headers, errorIn }, options);
+  }
+
   /** Returns the JSON of the response. Retries what can succeed later, and throws `GrapevineError`. */
   async call(call: Call, options: CallOptions): Promise<unknown> {
     const lastRetryMs = Date.now() + options.retryForMs;

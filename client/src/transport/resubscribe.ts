@@ -7,6 +7,11 @@ export interface Transports {
   readonly streams: Streams;
 }
 
+export interface ClientTransports extends Transports {
+  /** Is aborted when the client's subscriptions have to end. */
+  readonly closing: AbortSignal;
+}
+
 export interface Received<Event> {
   readonly event: Event;
   /** Whether it is the first result since the subscription was begun, or begun again. */

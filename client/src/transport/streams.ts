@@ -30,6 +30,11 @@ interface Reconnection {
   waiting: number;
 }
 
+/** The library subscribes again when the server completes a subscription. `grapevine/apollo` passes the end on. */
+function completionError(): GrapevineError {
+  return Object.assign(new GrapevineError('UNAVAILABLE', 'The server ended the subscription.'), { isCompletion: true });
+}
+
 /** The transport of all streams: GraphQL subscriptions that share a WebSocket, or more than one if it has no room. */
 export class Streams {
   readonly #api: Api;
@@ -111,7 +116,7 @@ export class Streams {
         if (waiting.length >= maxWaiting || characters >= maxWaitingCharacters) interrupt();
         wake();
       },
-      end: (error = new GrapevineError('UNAVAILABLE', 'The server ended the subscription.')) => {
+      end: (error = completionError()) => {
         ending = { error };
         wake();
       },

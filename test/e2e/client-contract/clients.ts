@@ -1,58 +1,78 @@
-/** Each client that we ship or describe, as an application that shows lists of messages. */
-import { mkdir, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+/** Each client that we ship or describe, set up by the manual's code, as an application that shows lists. */
 import type * as Apollo from '@apollo/client';
-import { connect, type Grapevine, type Message } from '@grapevine/client/connect.ts';
+import type { Grapevine, Message } from '@grapevine/client/connect.ts';
 import { useMessages } from '@grapevine/client/react/hooks.ts';
 import { keepTrying } from '@grapevine/client/reading/keep-trying.ts';
-import { codeBlocks } from '../../fixtures/code-blocks.ts';
-import { root } from '../../runner/test-files.ts';
+import { createElement, type FunctionComponent, Profiler, StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
 import { apolloRooms } from '../client-libraries/apollo-room.ts';
 import { mount } from '../react-hooks/mount.ts';
+import { blockWith, runBlocks } from './manual-code.ts';
 
 export interface Access {
   /** The gateway behind a network with faults, and without it. */
   readonly url: string;
   readonly safeUrl: string;
-  /** Returns a token that may expire during the run. */
+  /** Returns a token of the present user, which may expire during the run. */
   getToken(): Promise<string>;
   readonly lastingToken: string;
 }
 
-/** The newest messages of a topic, live. */
-export interface View {
-  bodies(): readonly unknown[];
-  close(): void;
-}
+type Show = (messages: readonly Pick<Message, 'body'>[]) => void;
+/** Shows the newest messages of a topic, live, until the returned function is called. */
+type Follow = (topic: string, size: number, show: Show, onError: (error: Error) => void) => () => void;
 
 export interface Application {
-  open(topic: string, size: number, onError: (error: Error) => void): View;
+  readonly follow: Follow;
   close(): void;
+  /** Does what the manual asks for after a change of permissions. Without this, the application is started again. */
+  renew?(): Promise<unknown>;
+  /** Whether `renew` is also enough for another user. */
+  readonly servesNextUser?: boolean;
   readonly apollo?: Apollo.ApolloClient;
   /** Whether an edit replaces its message. Otherwise each version is listed. */
   readonly appliesEdits?: boolean;
   readonly keepsErased?: boolean;
+  /** Whether a list takes a few hundred missed messages one by one, because that is cheap for it. */
+  readonly replaysBacklog?: boolean;
 }
 
 export type Client = (access: Access) => Promise<Application>;
 
-type Show = (messages: readonly Pick<Message, 'body'>[]) => void;
-type Follow = (topic: string, size: number, show: Show, onError: (error: Error) => void) => Promise<Stop> | Stop;
-type Stop = () => void;
-
-interface Socket {
-  dispose(): unknown;
-  terminate(): void;
+/** What the guides declare, each of them a part. */
+interface Declared {
+  readonly grapevine: Grapevine;
+  readonly client: Apollo.ApolloClient;
+  readonly socket: { dispose(): unknown; terminate(): void };
+  readonly follow: Follow;
+  readonly App: FunctionComponent<{ topic: string; last: number; onError(error: Error): void }>;
 }
 
+const apolloModules = {
+  3: { '@apollo/client': 'apollo-client-3/core/index.js', '@apollo/client/react': 'apollo-client-3/react/index.js' },
+  4: {},
+};
+type ApolloVersion = keyof typeof apolloModules;
+
 export const library: Client = async ({ url, getToken }) => {
-  const client = connect({ url, token: getToken });
-  const open = viewsBy((topic, size, show, onError) => {
-    const closed = new AbortController();
-    followByLibrary(client, topic, size, show, closed.signal).catch(onError);
-    return () => closed.abort();
-  });
-  return { open, close: () => client.close() };
+  const backend = async () => new Response(await getToken());
+  const { grapevine } = await runBlocks<Declared>([blockWith('tokens', 'connect(')], { GATEWAY: url, fetch: backend });
+  const follow: Follow = (topic, size, show, onError) => {
+    let reading = new AbortController();
+    const read = (): void => {
+      reading.abort();
+      reading = new AbortController();
+      const { signal } = reading;
+      followByLibrary(grapevine, topic, size, show, signal).catch((error) => signal.aborted || onError(error));
+    };
+    const stopWatching = grapevine.watchToken(read);
+    read();
+    return () => {
+      stopWatching();
+      reading.abort();
+    };
+  };
+  return { ...callsOf(grapevine), follow, replaysBacklog: true };
 };
 
 async function followByLibrary(client: Grapevine, topic: string, last: number, show: Show, signal: AbortSignal) {
@@ -60,7 +80,8 @@ async function followByLibrary(client: Grapevine, topic: string, last: number, s
     () => client.messages(topic, { last, signal }),
     signal,
   );
-  const [all, erased] = [[...messages], new Set<string>()];
+  const all = [...messages];
+  const erased = new Set<string>();
   const render = (): void => show(all.filter(({ id }) => !erased.has(id)));
   async function apply<Item>(items: AsyncIterable<Item>, change: (item: Item) => unknown): Promise<void> {
     for await (const item of items) {
@@ -76,67 +97,91 @@ async function followByLibrary(client: Grapevine, topic: string, last: number, s
 }
 
 export const hooks: Client = async ({ url, getToken }) => {
-  const client = connect({ url, token: getToken });
-  const open = (topic: string, pageSize: number): View => {
-    const hook = mount({ client }, () => useMessages(topic, { pageSize }));
-    const bodies = () => (hook.now.error ? [hook.now.error] : hook.now.messages.map(({ body }) => body));
-    return { bodies, close: () => hook[Symbol.dispose]() };
+  // Node has no IndexedDB for the outbox.
+  const setUp = blockWith('react', 'connect(').replace('grapevine.outbox()', 'undefined');
+  const { grapevine } = await runBlocks<Declared>([setUp], { GATEWAY: url, TOKEN: getToken });
+  const follow: Follow = (topic, pageSize, show, onError) => {
+    const hook = mount({ client: grapevine }, function useList() {
+      const { messages, error } = useMessages(topic, { pageSize });
+      show(messages);
+      // The manual's room ignores `error`, so an error must not excuse messages that it still shows.
+      if (error !== undefined && messages.length === 0) onError(error);
+    });
+    return () => hook[Symbol.dispose]();
   };
-  return { open, close: () => client.close(), appliesEdits: true };
+  return { ...callsOf(grapevine), follow, appliesEdits: true, replaysBacklog: true };
 };
 
-/** The code of a page in docs/build as it is printed, with `apolloModule` in place of Apollo Client. */
-export function guide(page: 'apollo' | 'urql', apolloModule = '@apollo/client'): Client {
-  return async ({ url, getToken }) => {
-    const [printed = ''] = codeBlocks(`docs/build/${page}.md`, 'js');
-    const code = printed
-      .replace('@apollo/client', apolloModule)
-      .replace('grapevine/apollo', '@grapevine/client/apollo/link.ts')
-      .replace('\n\n', '\nexport default (GATEWAY, getToken) => {\n');
-    // Below the project, where the code finds its libraries.
-    const folder = join(root, 'test/output');
-    const file = join(folder, `guide-${crypto.randomUUID()}.mjs`);
-    await mkdir(folder, { recursive: true });
-    await writeFile(file, `${code}return { client, socket, follow };\n};`);
-    const { default: start } = await import(file).finally(() => rm(file));
-    const { client, socket, follow } = start(url, getToken);
-    return { open: viewsBy(follow), close: () => dispose(socket), ...(page === 'apollo' && { apollo: client }) };
+export const urql: Client = async ({ url, getToken }) => {
+  const blocks = ['connect(', 'function follow'].map((text) => blockWith('urql', text));
+  const { grapevine, follow } = await runBlocks<Declared>(blocks, { GATEWAY: url, getToken });
+  return { ...callsOf(grapevine), follow };
+};
+
+/** Runs the guide with one of its two set-ups. */
+export function apolloGuide(
+  version: ApolloVersion,
+  setUp: 'apolloHandler' | 'resumeSubscriptions',
+  { url, getToken }: Pick<Access, 'url' | 'getToken'>,
+): Promise<Declared> {
+  const blocks = [setUp, 'function keepLive', 'function Room', 'function follow'].map((text) =>
+    blockWith('apollo', text),
+  );
+  return runBlocks(blocks, { GATEWAY: url, getToken }, apolloModules[version]);
+}
+
+export function apollo(version: ApolloVersion): Client {
+  return async (access) => {
+    const { grapevine, client, follow } = await apolloGuide(version, 'apolloHandler', access);
+    return { ...callsOf(grapevine), follow, apollo: client };
+  };
+}
+
+export function apolloInReact(version: ApolloVersion): Client {
+  return async (access) => {
+    const { grapevine, client, App } = await apolloGuide(version, 'apolloHandler', access);
+    const follow: Follow = (topic, last, show, onError) => {
+      const container = window.document.createElement('div');
+      const onRender = (): void => {
+        show(Array.from(container.querySelectorAll('p'), ({ textContent }) => ({ body: textContent })));
+        const alert = container.querySelector('[role=alert]');
+        if (alert !== null) onError(new Error(`${alert.textContent}`));
+      };
+      const root = createRoot(container);
+      const room = createElement(Profiler, { id: topic, onRender }, createElement(App, { topic, last, onError }));
+      root.render(createElement(StrictMode, null, room));
+      return () => root.unmount();
+    };
+    return { ...callsOf(grapevine), follow, apollo: client };
+  };
+}
+
+export function apolloWithOwnLinks(version: ApolloVersion): Client {
+  return async (access) => {
+    const { socket, client, follow } = await apolloGuide(version, 'resumeSubscriptions', access);
+    const renew = () => client.resetStore();
+    return { follow, close: () => dispose(socket), renew, servesNextUser: true, apollo: client };
   };
 }
 
 /** That guide handled no erasures, no new tokens and no failed queries. */
-export function earlierApolloGuide(apollo: typeof Apollo): Client {
+export function earlierApolloGuide(exports: typeof Apollo): Client {
   return async ({ url, safeUrl, lastingToken }) => {
-    const { client, socket, open } = apolloRooms(apollo, url, lastingToken, 0, safeUrl);
+    const { client, socket, open } = apolloRooms(exports, url, lastingToken, safeUrl);
     const follow: Follow = (topic, size, show, onError) => {
       const room = open(topic, (bodies) => show(bodies.map((body) => ({ body }))), size, onError);
       room.follow();
       return room.close;
     };
-    return { open: viewsBy(follow), close: () => dispose(socket), apollo: client, keepsErased: true };
+    return { follow, close: () => dispose(socket), apollo: client, keepsErased: true };
   };
 }
 
-function viewsBy(follow: Follow): Application['open'] {
-  return (topic, size, onError) => {
-    let bodies: unknown[] = [];
-    let isOpen = true;
-    const show: Show = (messages) => {
-      bodies = messages.map(({ body }) => body);
-    };
-    const report = (error: Error): void => void (isOpen && onError(error));
-    const following = follow(topic, size, show, report);
-    const started = Promise.resolve(following).catch(report);
-    const close = (): void => {
-      isOpen = false;
-      if (typeof following === 'function') following();
-      else void started.then((stop) => stop?.());
-    };
-    return { bodies: () => bodies, close };
-  };
+function callsOf(grapevine: Grapevine): Pick<Application, 'close' | 'renew'> {
+  return { close: () => grapevine.close(), renew: () => grapevine.renewToken() };
 }
 
-function dispose(socket: Socket): void {
+function dispose(socket: Declared['socket']): void {
   Promise.resolve(socket.dispose()).catch(() => undefined);
   socket.terminate();
 }

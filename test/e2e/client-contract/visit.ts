@@ -2,17 +2,20 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import { gql } from '@apollo/client';
-import type { Message } from '@grapevine/client/connect.ts';
+import type { Grapevine, Message } from '@grapevine/client/connect.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Relay, randomFault } from '../../fixtures/relay.ts';
 import { until } from '../../fixtures/until.ts';
-import type { HooksCluster } from '../react-hooks/hooks-cluster.ts';
-import type { Application, Client, View } from './clients.ts';
+import { Account } from './account.ts';
+import type { AgeingCluster } from './ageing-cluster.ts';
+import type { Application, Client } from './clients.ts';
 
 const rounds = 6;
 const stepsPerRound = 14;
 const sizes = [3, 8, 50];
 const maxViews = 4;
+/** More missed messages than Apollo and urql replay. */
+const backlog = 200;
 /** Enough for several silent connections in a row on a busy machine, in milliseconds. */
 const quietMs = 180_000;
 /**
@@ -21,63 +24,64 @@ const quietMs = 180_000;
  */
 const failedQuery =
   /fetch failed|terminated|timeout|status code (401|50)|\[Network\]|Store reset|message%22%3A(42|96)%2C/i;
+/** How a view fails whose user may read no topic at all. */
+const refusal = /scope|403/i;
 const otherQuery = gql`query ($topic: String!) { messages(topic: $topic, last: 100) { edges { node { id author } } } }`;
+
+interface Plan {
+  readonly client: Client;
+  readonly seed: number;
+  readonly topics: readonly [string, string];
+}
 
 interface OpenView {
   readonly topic: string;
   readonly size: number;
-  readonly view: View;
+  bodies: readonly unknown[];
   error?: Error;
+  close?(): void;
 }
 
-/** Throws with the steps so far unless, after each round, every view comes to equal the server's. */
-export async function playVisit(cluster: HooksCluster, client: Client, seed: number): Promise<void> {
-  await using relay = await Relay.start(cluster.gateway);
-  const user = crypto.randomUUID();
-  const lastingToken = await cluster.token(user);
-  // All early tokens expire at one time, so that even on a busy machine the next one is valid.
-  const now = (): number => Math.floor(Date.now() / 1_000);
-  const expiry = now() + 3 + (seed % 4);
-  const getToken = async (): Promise<string> => {
-    const seconds = expiry - now();
-    return seconds > 0 ? cluster.token(user, undefined, seconds) : lastingToken;
-  };
-  const access = { url: `http://${relay.address}`, safeUrl: cluster.gateway, getToken, lastingToken };
-  using visit = new Visit(cluster, relay, seed, () => client(access), await client(access));
-  await visit.play().catch((error: Error) => {
-    throw new Error(`after ${visit.steps.join(', ')}: ${(error.cause as Error | undefined) ?? error}`);
-  });
-}
-
-class Visit implements Disposable {
+/** Each of its parts throws unless every view comes to equal the server's. */
+export class Visit implements Disposable {
   readonly steps: string[] = [];
-  readonly #operator: HooksCluster['operator'];
+  readonly #cluster: AgeingCluster;
   readonly #relay: Relay;
+  /** It has no faults, and keeps its address when the cluster restarts. */
+  readonly #safeRelay: Relay;
   readonly #random: SeededRandom;
-  readonly #start: () => Promise<Application>;
-  readonly #prefix = crypto.randomUUID();
-  readonly #topics = [`${this.#prefix}/a`, `${this.#prefix}/b`];
-  #application: Application;
+  readonly #client: Client;
+  readonly #topics: Plan['topics'];
+  readonly #account: Account;
+  /** The bodies of erased messages, by topic. */
+  readonly #erased: Map<string, Set<unknown>>;
+  /** The bodies that no view may be given now, by topic. */
+  readonly #secrets = new Map<string, Set<unknown>>();
+  readonly #leaked = new Set<unknown>();
+  #application: Application | undefined;
   #views: OpenView[] = [];
   #published = 0;
-  /** The bodies of erased messages, by topic. */
-  readonly #erased = new Map(this.#topics.map((topic) => [topic, new Set<unknown>()]));
 
-  constructor(
-    cluster: HooksCluster,
-    relay: Relay,
-    seed: number,
-    start: () => Promise<Application>,
-    first: Application,
-  ) {
-    this.#operator = cluster.operator;
-    this.#relay = relay;
-    this.#random = new SeededRandom(seed);
-    this.#start = start;
-    this.#application = first;
+  static async prepare(resources: AsyncDisposableStack, cluster: AgeingCluster, plan: Plan): Promise<Visit> {
+    const relay = resources.use(await Relay.start(cluster.running.gateway));
+    const safeRelay = resources.use(await Relay.start(cluster.running.gateway));
+    return resources.use(new Visit(cluster, relay, safeRelay, plan));
   }
 
-  async play(): Promise<void> {
+  private constructor(cluster: AgeingCluster, relay: Relay, safeRelay: Relay, { client, seed, topics }: Plan) {
+    this.#cluster = cluster;
+    this.#relay = relay;
+    this.#safeRelay = safeRelay;
+    this.#random = new SeededRandom(seed);
+    this.#client = client;
+    this.#topics = topics;
+    this.#account = new Account(cluster.running.token, topics, 6 + (seed % 4));
+    this.#erased = new Map(topics.map((topic) => [topic, new Set()]));
+  }
+
+  /** Plays rounds of random steps. */
+  async wander(): Promise<void> {
+    await this.#restart();
     const silentRound = 1 + this.#random.below(rounds - 1);
     this.#open(this.#pick(this.#topics), this.#pick(sizes));
     for (let round = 0; round < rounds; round++) {
@@ -88,16 +92,94 @@ class Visit implements Disposable {
     }
   }
 
+  /** The user leaves a room, somebody from only that room signs in, loses all permissions, and gets all. */
+  async changeAccess(): Promise<void> {
+    const left = this.#pick(this.#topics);
+    await this.#visitBothTopics();
+    await this.#permit(this.#topics.filter((topic) => topic !== left));
+    await this.#switchUser([left]);
+    await this.#permit([]);
+    await this.#permit(this.#topics);
+  }
+
+  goOffline(): void {
+    this.steps.push('offline');
+    for (const relay of [this.#relay, this.#safeRelay]) {
+      relay.isRefusing = true;
+      relay.cut();
+    }
+  }
+
+  /** One topic has got a backlog meanwhile. The lists of the other one continue from tokens that name closed logs. */
+  async comeBack(): Promise<void> {
+    const busy = this.#pick(this.#topics);
+    for (let sent = 0; sent < backlog; sent += 100) {
+      const messages = Array.from({ length: 100 }, () => ({ topic: busy, body: `${++this.#published}` }));
+      await this.#operator.publishAll(messages, { acks: 3 });
+    }
+    for (const relay of [this.#relay, this.#safeRelay]) {
+      relay.targetPort = Number(new URL(this.#cluster.running.gateway).port);
+      relay.isRefusing = false;
+    }
+    await this.#compare();
+    const longest = Math.max(...this.#views.map(({ bodies }) => bodies.length));
+    assert.ok(this.#application?.replaysBacklog || longest < backlog, 'a view has replayed the backlog');
+    await this.#application?.apollo?.reFetchObservableQueries();
+    await this.#visitBothTopics();
+  }
+
   [Symbol.dispose](): void {
     this.#close(this.#views);
-    this.#application.close();
+    this.#application?.close();
+  }
+
+  get #operator(): Grapevine {
+    return this.#cluster.running.operator;
+  }
+
+  async #visitBothTopics(): Promise<void> {
+    for (const topic of this.#topics) {
+      this.#open(topic, this.#pick(sizes));
+      await this.#publish(topic);
+    }
+    await this.#compare();
+  }
+
+  /** A view may keep what it has until it has read again, but gets nothing that is published later. */
+  async #permit(readable: readonly string[]): Promise<void> {
+    this.steps.push(`permit ${readable.join(' ')}`);
+    this.#account.readable = readable;
+    this.#secrets.clear();
+    const refused = this.#views.filter(({ error }) => error !== undefined);
+    await (this.#application?.renew?.().catch(() => undefined) ?? this.#restart());
+    for (const view of refused) if (this.#views.includes(view)) this.#reopen(view);
+    for (const topic of this.#topics) if (!readable.includes(topic)) this.#secrets.set(topic, new Set());
+    await this.#visitBothTopics();
+  }
+
+  /** The application first gets the next user's token with its views open, as after a sign-in in another tab. */
+  async #switchUser(readable: readonly string[]): Promise<void> {
+    this.steps.push('next user');
+    this.#account.user = crypto.randomUUID();
+    this.#account.readable = readable;
+    this.#secrets.clear();
+    if (this.#application?.renew !== undefined) {
+      await this.#application.renew().catch(() => undefined);
+      const isClean = ({ topic, bodies, error }: OpenView) => readable.includes(topic) || error || bodies.length === 0;
+      await until('the views drop the messages of the previous user', () => this.#views.every(isClean), quietMs);
+    }
+    for (const topic of this.#topics.filter((one) => !readable.includes(one))) {
+      this.#secrets.set(topic, new Set((await this.#stored(topic)).map(({ body }) => body)));
+    }
+    if (!this.#application?.servesNextUser) await this.#restart();
+    await this.#visitBothTopics();
   }
 
   async #step(): Promise<void> {
     const [topic, size] = [this.#pick(this.#topics), this.#pick(sizes)];
     // Every step takes the same random numbers, whatever the views show.
     const [place, fault] = [this.#random.float(), randomFault(this.#random, 4)];
-    const { apollo } = this.#application;
+    const apollo = this.#application?.apollo;
     const unawaited = (call: Promise<unknown> | undefined): void => void call?.catch(() => undefined);
     const steps: Record<string, () => unknown> = {
       open: () => this.#open(topic, size),
@@ -113,7 +195,7 @@ class Visit implements Disposable {
       query: () => unawaited(apollo?.query({ query: otherQuery, variables: { topic }, fetchPolicy: 'network-only' })),
       refetch: () => unawaited(apollo?.reFetchObservableQueries()),
       reset: () => unawaited(apollo?.resetStore()),
-      reload: () => this.#reload(),
+      reload: () => this.#restart(JSON.stringify(apollo?.extract())),
     };
     const often = ['open', 'go', 'publish', 'publish'];
     const name = this.#pick([...Object.keys(steps), ...often, ...often, 'edit', 'erase']);
@@ -125,22 +207,36 @@ class Visit implements Disposable {
 
   #open(topic: string, size: number): void {
     this.#close(this.#views.slice(0, 1 - maxViews));
-    const view = this.#application.open(topic, size, (error) => Object.assign(opened, { error }));
-    const opened: OpenView = { topic, size, view };
+    const opened: OpenView = { topic, size, bodies: [] };
     this.#views.push(opened);
+    const show = (messages: readonly Pick<Message, 'body'>[]): void => {
+      opened.bodies = messages.map(({ body }) => body);
+      for (const body of opened.bodies) if (this.#secrets.get(topic)?.has(body)) this.#leaked.add(body);
+    };
+    assert.ok(this.#application);
+    opened.close = this.#application.follow(topic, size, show, (error) => Object.assign(opened, { error }));
   }
 
   #close(views: readonly OpenView[]): void {
-    for (const { view } of views) view.close();
+    for (const view of views) view.close?.();
     this.#views = this.#views.filter((one) => !views.includes(one));
   }
 
-  /** Starts the application again, with Apollo's saved cache. */
-  async #reload(): Promise<void> {
+  #reopen(view: OpenView): void {
+    this.#close([view]);
+    this.#open(view.topic, view.size);
+  }
+
+  /** Starts the application again with the same views. `saved` is Apollo's cache as JSON. */
+  async #restart(saved = '{}'): Promise<void> {
     const views = this.#views;
-    const saved = JSON.stringify(this.#application.apollo?.extract() ?? {});
     this[Symbol.dispose]();
-    this.#application = await this.#start();
+    this.#application = await this.#client({
+      url: `http://${this.#relay.address}`,
+      safeUrl: `http://${this.#safeRelay.address}`,
+      getToken: () => this.#account.token(),
+      lastingToken: await this.#account.lastingToken(),
+    });
     this.#application.apollo?.cache.restore(JSON.parse(saved));
     for (const { topic, size } of views) this.#open(topic, size);
   }
@@ -158,7 +254,9 @@ class Visit implements Disposable {
 
   /** All nodes have a message before the next one is published, so that its place is certain. */
   async #publish(topic: string, key: string = crypto.randomUUID(), headers = {}): Promise<void> {
-    await this.#operator.publish(topic, `${++this.#published}`, { key, headers, acks: 3 });
+    const body = `${++this.#published}`;
+    this.#secrets.get(topic)?.add(body);
+    await this.#operator.publish(topic, body, { key, headers, acks: 3 });
   }
 
   async #edit(topic: string, place: number): Promise<void> {
@@ -177,14 +275,21 @@ class Visit implements Disposable {
   async #versionsOfOne(topic: string, place: number): Promise<Message[]> {
     const { messages } = await this.#operator.messages(topic, { last: 100 });
     const chosen = messages.at(-1 - Math.floor(place * 4));
-    return messages.filter(({ key }) => key === chosen?.key);
+    return messages.filter(({ key }) => key && key === chosen?.key);
+  }
+
+  async #stored(topic: string, before?: string): Promise<Message[]> {
+    const { messages, hasPreviousPage, startCursor } = await this.#operator.messages(topic, { last: 100, before });
+    return [...(hasPreviousPage ? await this.#stored(topic, startCursor) : []), ...messages];
   }
 
   async #compare(): Promise<void> {
     const stored = new Map<string, unknown[]>();
-    for (const topic of this.#topics) {
-      const { messages } = await this.#operator.messages(topic, { last: 100 });
-      const listed = new Map(messages.map(({ id, key, body }) => [this.#application.appliesEdits ? key : id, body]));
+    for (const topic of this.#account.readable) {
+      const messages = await this.#stored(topic);
+      const listed = new Map(
+        messages.map(({ id, key, body }) => [(this.#application?.appliesEdits && key) || id, body]),
+      );
       stored.set(topic, [...listed.values()]);
     }
     const areEqual = (): boolean => {
@@ -192,19 +297,18 @@ class Visit implements Disposable {
       return true;
     };
     await until('every view equals the server’s', areEqual, quietMs);
+    assert.equal([...this.#leaked].join(), '', `views got ${[...this.#leaked]}, which their user may not read`);
     this.steps.push('compared');
   }
 
   /** A view has the end of its topic: at least a page, less what was erased. */
   #check(opened: OpenView, stored: readonly unknown[]): void {
-    const { topic, size, view, error } = opened;
-    if (error !== undefined && failedQuery.test(error.message)) {
-      this.#close([opened]);
-      this.#open(topic, size);
-    }
+    const { topic, size, bodies, error } = opened;
+    if (this.#account.readable.length === 0 && refusal.test(error?.message ?? '')) return;
+    if (error !== undefined && failedQuery.test(error.message)) this.#reopen(opened);
     assert.ifError(error);
     const erased = this.#erased.get(topic) ?? new Set();
-    const shown = view.bodies().filter((body) => !(this.#application.keepsErased && erased.has(body)));
+    const shown = bodies.filter((body) => !(this.#application?.keepsErased && erased.has(body)));
     const expected = stored.slice(Math.max(0, stored.length - Math.max(shown.length, size - erased.size)));
     assert.equal(shown.join(), expected.join(), `${topic.at(-1)}${size} shows ${shown}, and the server has ${stored}`);
   }

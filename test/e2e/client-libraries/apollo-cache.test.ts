@@ -5,13 +5,14 @@ import { describe, test } from 'node:test';
 import * as apollo4 from '@apollo/client';
 import { relayStylePagination } from '@apollo/client/utilities';
 import { resumeSubscriptions } from '@grapevine/client/apollo/link.ts';
-import { covers, tokenOfPlace } from '@grapevine/client/reading/consistency.ts';
 import apollo3 from 'apollo-client-3/core/core.cjs';
 import { buildSchema, graphqlSync, print } from 'graphql';
 import { until } from '../../fixtures/until.ts';
 
 const schema = buildSchema(readFileSync(new URL('../../../bff-web/schema.graphql', import.meta.url), 'utf8'));
-const tokenAfter = (count) => tokenOfPlace('0'.repeat(32), count);
+/** Only the server can read these tokens, and no two are equal, as if logs were closed all the time. */
+const tokenAfter = (count) => `${count} ${crypto.randomUUID()}`;
+const countIn = (token) => Number.parseInt(token, 10);
 const nodeOf = (id) => ({ __typename: 'Message', id });
 const edgeOf = (node) => ({ __typename: 'MessageEdge', cursor: node.id, node });
 const appended = (list, node) => ({ ...list, edges: [...list.edges, edgeOf(node)] });
@@ -22,19 +23,22 @@ class Server {
   count = 2;
   failingPages = 0;
   freezes = false;
+  subscriptions = 0;
+  events = 0;
   readonly subscribers = new Set();
 
-  publish() {
-    this.count++;
+  publish(messages = 1) {
+    this.count += messages;
     for (const catchUp of [...this.subscribers]) catchUp();
   }
 
   subscribe({ variables }, sink) {
-    let sent = 0;
-    while (covers(variables.grapevineSince, tokenAfter(sent + 1))) sent++;
+    this.subscriptions++;
+    let sent = countIn(variables.grapevineSince);
     const catchUp = () => {
       while (sent < this.count && this.subscribers.has(catchUp)) {
         const event = { __typename: 'MessageEvent', message: nodeOf(`${++sent}`), consistencyToken: tokenAfter(sent) };
+        this.events++;
         sink.next({ data: { messageAdded: event } });
       }
     };
@@ -49,7 +53,8 @@ class Server {
       const ids = Array.from({ length: before ? before - 1 : this.count }, (_, i) => `${i + 1}`).slice(-last);
       return { edges: ids.map(nodeOf).map(edgeOf), consistencyToken: tokenAfter(this.count) };
     };
-    const rootValue = { messages, topic: ({ name }) => ({ name, messages }) };
+    const messageCount = ({ since }) => ({ count: this.count - countIn(since), exact: true });
+    const rootValue = { messages, messageCount, topic: ({ name }) => ({ name, messages }) };
     const result = graphqlSync({ schema, source: print(query), variableValues: variables, rootValue });
     observer.next(this.freezes ? { data: frozen(result.data) } : JSON.parse(JSON.stringify(result)));
     observer.complete();
@@ -293,6 +298,89 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
         assert.doesNotMatch(JSON.stringify(room.query.getCurrentResult().data), /grapevine/);
       });
     }
+
+    const newestTwo = { variables: { ...variables, last: 2 } };
+
+    test('a list that has missed 5,000 messages reads a page, and none of their events', async (t) => {
+      const { server, following } = start(t);
+      (await following(newestTwo)).close();
+      await until('the end of the subscription', () => server.subscribers.size === 0);
+      server.publish(5_000);
+      const room = await following(newestTwo, '5001 5002');
+      server.publish();
+      await room.shows('5001 5002 5003');
+      assert.equal(server.events, 1);
+    });
+
+    test('an open list reads a page instead of a flood of events', async (t) => {
+      const { server, following } = start(t);
+      const room = await following(newestTwo);
+      server.publish(5_000);
+      await room.shows('5001 5002');
+      assert.equal(server.events, 102);
+    });
+
+    test('a list that begins with the oldest messages gets every event that it has missed', async (t) => {
+      const { server, client, open } = start(t);
+      const query = gql`{ messages(topic: "room", first: 2) { ${edges} } }`;
+      await client.query({ query });
+      server.publish(51);
+      const room = open({ query });
+      room.follow();
+      await room.shows(Array.from({ length: 53 }, (_, i) => i + 1).join(' '));
+      assert.equal(server.events, 51);
+    });
+
+    test('two components of one list keep their subscriptions, and one takes over from the other', async (t) => {
+      const { server, following } = start(t);
+      const first = await following();
+      const second = await following();
+      await until('both subscriptions', () => server.subscribers.size === 2);
+      for (const expected of ['1 2 3', '1 2 3 4']) {
+        server.publish();
+        await second.shows(expected);
+      }
+      assert.equal(server.subscriptions, 2);
+      server.publish();
+      first.close();
+      await second.shows('1 2 3 4 5');
+    });
+
+    test('a list that is updated by hand gets each message once, also after a refetch', async (t) => {
+      const { server, client, cache, open } = start(t);
+      const room = open();
+      await room.shows('1 2');
+      const events = client.subscribe({ query: added }).subscribe(({ data }) => {
+        const { messages } = cache.readQuery({ query: page, variables });
+        cache.writeQuery({ query: page, variables, data: { messages: appended(messages, data.messageAdded.message) } });
+      });
+      t.after(() => events.unsubscribe());
+      server.publish();
+      await room.shows('1 2 3');
+      server.count++;
+      await room.query.refetch();
+      server.publish();
+      await room.shows('1 2 3 4 5');
+    });
+
+    for (const method of ['resetStore', 'clearStore']) {
+      test(`${method} ends the connection`, async (t) => {
+        const { server, client, following } = start(t);
+        server.terminate = t.mock.fn();
+        await following();
+        await client[method]();
+        assert.equal(server.terminate.mock.callCount(), 1);
+      });
+    }
+
+    test('names a private member that Apollo lacks', async (t) => {
+      const { client, cache } = start(t);
+      cache.watch({ query: page, variables, callback() {}, watcher: { refetch() {}, queryManager: {} } });
+      const { message } = await new Promise((resolve) => {
+        client.subscribe({ query: added }).subscribe({ next: ({ error }) => resolve(error), error: resolve });
+      });
+      assert.match(message, /found no queryManager.startGraphQLSubscription. Expected Apollo Client 3.4 to 4/);
+    });
 
     test('stores the position of a frozen page', async (t) => {
       const { server, client, cache } = start(t);

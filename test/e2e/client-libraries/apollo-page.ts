@@ -5,7 +5,7 @@ import { apolloRooms } from './apollo-room.ts';
 declare const location: { readonly origin: string; readonly hash: string };
 declare const document: { title: string };
 
-const { open } = apolloRooms(apollo, location.origin, location.hash.slice(1), 5);
+const { open } = apolloRooms(apollo, location.origin, location.hash.slice(1));
 open('rooms/lobby', (bodies) => {
   document.title = bodies.join();
 }).follow();

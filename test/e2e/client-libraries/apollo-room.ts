@@ -11,19 +11,12 @@ interface Added {
   readonly messageAdded: { readonly message: Page['messages']['edges'][number]['node'] };
 }
 
-/** `apollo`: the exports of version 3 or 4. graphql-ws reconnects `retryAttempts` times before the link has to. */
-export function apolloRooms(
-  apollo: typeof Apollo,
-  gateway: string,
-  token: string,
-  retryAttempts: number,
-  forQueries = gateway,
-) {
+/** `apollo`: the exports of version 3 or 4. */
+export function apolloRooms(apollo: typeof Apollo, gateway: string, token: string, forQueries = gateway) {
   const { ApolloClient, ApolloLink, gql, HttpLink, InMemoryCache, Observable } = apollo;
   const headers = { authorization: `Bearer ${token}` };
   const url = `${gateway}/web/graphql`;
-  const retryWait = async (): Promise<void> => {};
-  const socket = createClient({ url: url.replace('http', 'ws'), connectionParams: headers, retryAttempts, retryWait });
+  const socket = createClient({ url: url.replace('http', 'ws'), connectionParams: headers });
   const resuming = new ApolloLink(resumeSubscriptions(socket, Observable));
   const link = ApolloLink.from([resuming, new HttpLink({ uri: `${forQueries}/web/graphql`, headers })]);
   const client = new ApolloClient({ cache: new InMemoryCache(), link });

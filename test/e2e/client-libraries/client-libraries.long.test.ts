@@ -174,15 +174,20 @@ for (const [name, setup] of Object.entries(setups)) {
   });
 }
 
-for (const [version, apollo, retryAttempts] of [
-  ['3', apollo3, 0],
-  ['4', apollo4, 0],
-  ['4, when graphql-ws reconnects', apollo4, 5],
+for (const [version, apollo, sharesSocket] of [
+  ['3', apollo3, false],
+  ['4', apollo4, false],
+  ['4, when graphql-ws reconnects', apollo4, true],
 ]) {
   describe(`grapevine/apollo with Apollo Client ${version}`, () => {
     async function start(t, token = cluster.tokens.web) {
       const relay = await Relay.start(cluster.gateway);
-      const rooms = apolloRooms(apollo, `http://${relay.address}`, token, retryAttempts);
+      const rooms = apolloRooms(apollo, `http://${relay.address}`, token);
+      // graphql-ws keeps its own retries for an application that also subscribes by itself.
+      const ignored = { next() {}, error() {}, complete() {} };
+      if (sharesSocket && token === cluster.tokens.web) {
+        rooms.socket.subscribe({ query: 'subscription { signals(topic: "own") { topic } }' }, ignored);
+      }
       t.after(async () => {
         rooms.client.stop();
         await rooms.socket.dispose().catch(() => {});

@@ -23,8 +23,12 @@ export interface HooksCluster {
 }
 
 /** Starts Grapevine in one process, until `resources` are disposed. */
-export async function startHooksCluster(resources: AsyncDisposableStack, nodes = 1): Promise<HooksCluster> {
-  const { path: dataDir } = resources.use(await temporaryFolder());
+export async function startHooksCluster(
+  resources: AsyncDisposableStack,
+  nodes = 1,
+  folder?: string,
+): Promise<HooksCluster> {
+  const dataDir = folder ?? resources.use(await temporaryFolder()).path;
   const environment = {
     GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'small/*', maxBytes: smallBytes }]),
     GRAPEVINE_GATEWAY__AUTH__CLOCK_SKEW_SECONDS: '0',

@@ -1,0 +1,66 @@
+import { getOperationAST } from 'graphql';
+import { RecentIds } from '../reading/recent-ids.ts';
+import { CachedLists } from './cached-lists.ts';
+import { EventStream } from './event-stream.ts';
+import type { Forward, Observer, Operation, Transport } from './link-types.ts';
+import { NodeQuestions } from './node-questions.ts';
+import { rootFieldsOf, withEventTokens } from './position-fields.ts';
+import { ReadPages } from './read-pages.ts';
+import { ResumedSubscription } from './resumed-subscription.ts';
+
+/** Runs the operations of one link, and holds what they share. */
+export class Operations {
+  readonly #transport: Transport;
+  readonly #pages = new ReadPages();
+  readonly #erased = new RecentIds();
+  /** The root fields that this link reads. A restored cache can have lists before any query has been sent. */
+  readonly #rootFields = new Set(['messages', 'topic']);
+  /** Apollo shows a link its cache only with an operation, and urql never does. */
+  #lists: CachedLists | undefined;
+  /** Applications reset the store when the user changes, so the connection may belong to the previous user. */
+  readonly #onReset = (): void => this.#transport.renew();
+
+  constructor(transport: Transport) {
+    this.#transport = transport;
+  }
+
+  /** Starts an operation. Returns a function that ends it. */
+  run(operation: Operation, forward: Forward, observer: Observer): () => void {
+    this.#lists = CachedLists.of(operation);
+    this.#lists?.onReset(this.#onReset);
+    const kind = getOperationAST(operation.query)?.operation;
+    if (kind === 'subscription') return this.#subscribe(operation, forward, observer);
+    if (kind === 'query') {
+      for (const name of rootFieldsOf(operation.query)) this.#rootFields.add(name);
+      return this.#pages.read(operation, forward, observer);
+    }
+    const mutation = forward(operation).subscribe(observer);
+    return () => mutation.unsubscribe();
+  }
+
+  /** Drops what the cache has from this link, and refetches the queries that show it. */
+  readAgain(): void {
+    this.#lists?.readAgain(this.#rootFields);
+  }
+
+  #subscribe(operation: Operation, forward: Forward, observer: Observer): () => void {
+    const stopped = new AbortController();
+    const resumable = withEventTokens(operation);
+    const stream = new EventStream({
+      operation,
+      resumable,
+      observer,
+      transport: this.#transport,
+      erased: this.#erased,
+    });
+    if (resumable === undefined || resumable.since != null) {
+      stream.open({ since: resumable?.since, onEvent: (result) => observer.next(result) }, stopped.signal);
+    } else {
+      this.#lists?.requireInternals();
+      const questions = new NodeQuestions(operation, forward);
+      const shared = { pages: this.#pages, lists: this.#lists, erased: this.#erased };
+      new ResumedSubscription({ operation, resumable, observer, stream, questions, ...shared }, stopped.signal).start();
+    }
+    return () => stopped.abort();
+  }
+}
