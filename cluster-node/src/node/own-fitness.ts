@@ -37,6 +37,7 @@ export class OwnFitness implements FitnessFacts {
 
   whyUnfit(duty: 'accept' | 'own'): Unfitness | undefined {
     if (this.outOfService === undefined) this.members?.reviewStart(duty);
+    if (duty === 'own') this.#reviewReserve();
     return whyUnfit(duty, this);
   }
 
@@ -50,12 +51,15 @@ export class OwnFitness implements FitnessFacts {
   }
 
   get isAtReserve(): boolean {
-    const { reserve, clock } = this.#parts;
-    if (reserve?.roomBytes === 0) this.#fullUntilMs = clock.monotonicMs() + reserveHoldMs;
-    return clock.monotonicMs() < this.#fullUntilMs;
+    return this.#parts.clock.monotonicMs() < this.#fullUntilMs;
   }
 
   get datesAheadMs(): number {
     return this.#driver.replica.lastDateMs - this.#parts.clock.wallMs() - maxLeadMs;
+  }
+
+  #reviewReserve(): void {
+    const { reserve, clock } = this.#parts;
+    if (reserve?.roomBytes === 0) this.#fullUntilMs = clock.monotonicMs() + reserveHoldMs;
   }
 }
