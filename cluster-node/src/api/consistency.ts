@@ -7,7 +7,12 @@ import {
   type Vector,
 } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
+
+/** How often a read that is held back checks again, in milliseconds. A comparison takes a second or more. */
+const recheckMs = 100;
 
 export interface Consistency {
   readonly consistency: string;
@@ -21,6 +26,20 @@ export interface Consistency {
 export async function awaitConsistency(service: ClusterNode, { consistency, waitMs }: Consistency): Promise<void> {
   if (await service.waitFor(decodeToken(consistency), waitMs)) return;
   throw notYet(service, waitMs);
+}
+
+/** Like `awaitConsistency`, but also waits while this node holds reads back because it may have missed an erasure. */
+export async function awaitReadable(service: ClusterNode, request: Consistency, clock: Clock): Promise<void> {
+  const endMs = clock.monotonicMs() + request.waitMs;
+  await awaitConsistency(service, request);
+  while (service.fitness.comparison?.reviewReadHold()) {
+    const leftMs = endMs - clock.monotonicMs();
+    if (leftMs < 1) {
+      const found = `Node ${service.name} may have missed erasures, and has yet to compare its messages.`;
+      throw new GrapevineError('NOT_YET', found, { extensions: { have: encodeToken(service.views.vector()) } });
+    }
+    await pause(Math.min(recheckMs, leftMs), undefined, clock);
+  }
 }
 
 function notYet(service: ClusterNode, waitMs: number): GrapevineError {

@@ -13,7 +13,7 @@ import type { Request, RequestHandler, Router } from 'express';
 import { z } from 'zod';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import { verifyCaller } from './authorize.ts';
-import { awaitConsistency, type Consistency } from './consistency.ts';
+import { awaitReadable, type Consistency } from './consistency.ts';
 import type { Forwarder } from './forwarder.ts';
 import { rejectOtherCells } from './other-cells.ts';
 import { resource, sendJson } from './routing.ts';
@@ -112,7 +112,7 @@ export function routeOperations(
         if (operation.node === 'owner') json = sent;
       }
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
-      if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
+      if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
       const requireCaller = (): void => {
         if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       };

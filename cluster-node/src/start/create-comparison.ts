@@ -44,6 +44,7 @@ export function createComparison(
       fetched += messages;
     },
     retire: (reason) => node.driver.retire(reason),
+    onOverdue: () => logger.warn('serving all reads again, although this node may still show erased messages'),
   });
   observeComparison(metrics, comparison, () => fetched);
   return comparison;

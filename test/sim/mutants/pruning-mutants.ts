@@ -85,6 +85,13 @@ export const pruningMutants: readonly Mutant[] = [
     'test/sim/pruning/reconciliation.long.test.ts',
   ),
   mutant(
+    'serves reads with a token before it has compared',
+    'api/consistency.ts',
+    'service.fitness.comparison?.reviewReadHold()',
+    'false',
+    'test/sim/pruning/reads-at-old-data.long.test.ts',
+  ),
+  mutant(
     'keeps writing to a log that ends inside a gap',
     'storage/lifecycle/comparison/comparison.ts',
     'if (isWriting)',

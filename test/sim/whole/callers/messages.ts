@@ -44,7 +44,9 @@ export async function readBack(world: World, ledger: Ledger, sent: Sent): Promis
   const mayLack = !ledger.isKept(sent) || world.excuses.readsMayLack;
   world.story.expect(isThere || mayLack, 'a read includes what its token covers', `${body} is ${found}`, body);
   if (!isThere || erased === undefined) return;
-  const mayReturn = world.excuses.had('fork') || world.excuses.hasMissedErasure(acknowledged, erased.token);
+  const stale = world.excuses.nodesThatMissed(acknowledged, erased.token);
+  const isOverdue = stale.some(({ name }) => world.story.tell(true).includes(`${name}: serving all reads again`));
+  const mayReturn = world.excuses.had('fork') || isOverdue;
   world.story.expect(mayReturn, 'nothing erased returns', `a reader got ${body}`, body);
 }
 

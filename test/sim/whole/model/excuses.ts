@@ -74,10 +74,10 @@ export class Excuses {
     return !this.#nodes.some((node) => node !== this.#suspect && node.disk.hasCopied(origin ?? '', seq));
   }
 
-  /** Whether a node that prunes has had a message, but got the record of its erasure only after that was gone too. */
-  hasMissedErasure({ origin = '', seq = 0 }: Written, erasureToken: string): boolean {
+  /** The nodes that prune and have had a message, but got the record of its erasure only after that was gone too. */
+  nodesThatMissed({ origin = '', seq = 0 }: Written, erasureToken: string): NodeHost[] {
     const ends = [...decodeToken(erasureToken)];
-    return this.#nodes.some(({ config, disk }) => {
+    return this.#nodes.filter(({ config, disk }) => {
       if (config.node.pruneAfterSeconds === undefined || !disk.hasCopied(origin, seq)) return false;
       return ends.some(([log, size]) => disk.mostFlushed(log) >= size && !disk.hasCopied(log, size - 1));
     });

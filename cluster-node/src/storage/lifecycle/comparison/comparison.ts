@@ -21,6 +21,7 @@ import { LeftoverSearch } from './leftover-search.ts';
 import { type LeftoverParts, Leftovers } from './leftovers.ts';
 import { OpenCases } from './open-cases.ts';
 import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
+import { ReadHold } from './read-hold.ts';
 import { askToVouch } from './vouching.ts';
 
 export interface ComparisonParts
@@ -35,6 +36,8 @@ export interface ComparisonParts
   readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined'>;
   /** Makes the node stop writing to its log, and take a new origin. */
   readonly retire: (reason: string) => void;
+  /** Called when reads are no longer held back, although this node may still have leftovers. */
+  readonly onOverdue: () => void;
 }
 
 /**
@@ -53,6 +56,7 @@ export class Comparison {
   readonly #rules: Uint8Array;
   readonly #leftoverSearch: LeftoverSearch;
   readonly #holeSearch: HoleSearch;
+  readonly #readHold: ReadHold;
   /** What the last rounds have left undecided. */
   #leftovers = new OpenCases();
   #holes = new OpenCases();
@@ -67,6 +71,7 @@ export class Comparison {
     this.#isNew = readHeads(parts.store.flushed).length === 0;
     this.#leftoverSearch = new LeftoverSearch(this.#parts);
     this.#holeSearch = new HoleSearch(timed);
+    this.#readHold = new ReadHold(parts.onOverdue);
   }
 
   /**
@@ -102,6 +107,15 @@ export class Comparison {
     const { flushed } = this.#parts.store;
     if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.stretchIn(flushed, origin);
     return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
+  }
+
+  /** Begins or ends the `ReadHold`, and returns whether reads with a consistency token have to wait. */
+  reviewReadHold(): boolean {
+    const { store, members } = this.#parts;
+    // The agreed time is 0 until a member has told its own, and gossip can bring the missed entries before that.
+    const mayHaveLeftovers = this.#hasUncomparedData(store.flushed, members.clock.usualMs());
+    this.#readHold.note(mayHaveLeftovers, members.clock.monotonicMs());
+    return this.#readHold.isHolding;
   }
 
   /** This node's response to a roll call. */
@@ -152,6 +166,7 @@ export class Comparison {
     if (failures.length > 0) throw failures[0];
     if (!this.isReconciled && replica.overtaken.size === 0) await this.#leftoverSearch.round(openCases, stop);
     this.#leftovers = openCases;
+    this.reviewReadHold();
     this.#disputedSinceMs = openCases.disputed > 0 ? (this.#disputedSinceMs ?? members.clock.monotonicMs()) : undefined;
     return !openCases.isEmpty;
   }
@@ -191,9 +206,9 @@ export class Comparison {
     await store.maintain((batch) => endOtherRules(batch, this.#rules, members.clock.wallMs()));
   }
 
-  #hasUncomparedData(reader: KeyValueReader): boolean {
+  #hasUncomparedData(reader: KeyValueReader, nowMs = this.#parts.members.clock.wallMs()): boolean {
     const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
-    const dueMs = Math.max(keptSinceMs(reader), members.clock.wallMs() - pruneAfterSeconds * 1_000);
+    const dueMs = Math.max(keptSinceMs(reader), nowMs - pruneAfterSeconds * 1_000);
     return this.#hasToCompare(reader, dueMs) && !members.isAlone;
   }
 

@@ -1,0 +1,36 @@
+/**
+ * The longest time for which reads are held back, in milliseconds. A comparison can wait for an absent member or an
+ * operator, and no other node may be able to serve the reads. Clients retry for three times as long.
+ */
+const maxHoldMs = 10_000;
+
+/**
+ * Holds back reads with a consistency token while this node may have leftovers. Once it has copied the gap in which an
+ * erasure was, it covers the token of that erasure, but still has the message.
+ */
+export class ReadHold {
+  readonly #onOverdue: () => void;
+  #state: 'open' | 'holding' | 'overdue' = 'open';
+  #endMs = 0;
+
+  /** `onOverdue` is called when a hold ends although this node may still have leftovers. */
+  constructor(onOverdue: () => void) {
+    this.#onOverdue = onOverdue;
+  }
+
+  get isHolding(): boolean {
+    return this.#state === 'holding';
+  }
+
+  note(mayHaveLeftovers: boolean, nowMs: number): void {
+    if (!mayHaveLeftovers) {
+      this.#state = 'open';
+    } else if (this.#state === 'open') {
+      this.#state = 'holding';
+      this.#endMs = nowMs + maxHoldMs;
+    } else if (this.#state === 'holding' && nowMs >= this.#endMs) {
+      this.#state = 'overdue';
+      this.#onOverdue();
+    }
+  }
+}
