@@ -3,6 +3,7 @@ import type * as Apollo from '@apollo/client';
 import type { Grapevine, Message } from '@grapevine/client/connect.ts';
 import { useMessages } from '@grapevine/client/react/hooks.ts';
 import { keepTrying } from '@grapevine/client/reading/keep-trying.ts';
+import { parse } from 'graphql';
 import { createElement, type FunctionComponent, Profiler, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { apolloRooms } from '../client-libraries/apollo-room.ts';
@@ -159,8 +160,22 @@ export function apolloInReact(version: ApolloVersion): Client {
 export function apolloWithOwnLinks(version: ApolloVersion): Client {
   return async (access) => {
     const { socket, client, follow } = await apolloGuide(version, 'resumeSubscriptions', access);
+    // graphql-ws closes a socket without subscriptions, which would hide one that outlives its token.
+    const query = parse('subscription { messageAdded(topic: "banners/*") { message { id } } }');
+    let banner: { unsubscribe(): void } | undefined;
     const renew = () => client.resetStore();
-    return { follow, close: () => dispose(socket), renew, servesNextUser: true, apollo: client };
+    // Each view starts the banner again, in case an expired token or a lost permission has ended it.
+    const followWithBanner: Follow = (...view) => {
+      const previous = banner;
+      banner = client.subscribe({ query }).subscribe({ next: () => undefined, error: () => undefined });
+      previous?.unsubscribe();
+      return follow(...view);
+    };
+    const close = (): void => {
+      banner?.unsubscribe();
+      dispose(socket);
+    };
+    return { follow: followWithBanner, close, renew, servesNextUser: true, apollo: client };
   };
 }
 
