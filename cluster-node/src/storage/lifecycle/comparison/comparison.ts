@@ -90,7 +90,10 @@ export class Comparison {
     return this.#leftovers.disputed === 0 && this.#hasUncomparedData(reader);
   }
 
-  /** Whether this node may hold messages that the other members have erased long ago. */
+  /**
+   * Whether this node may hold messages that the other members have erased long ago. Unlike `isReconciled`, it ignores
+   * missed entries that are too new to be records of erasures, because those are kept for `pruneAfterSeconds`.
+   */
   get hasUncomparedData(): boolean {
     return this.#hasUncomparedData(this.#parts.store.flushed);
   }
@@ -154,6 +157,9 @@ export class Comparison {
   /**
    * Lets logs continue that end inside a gap of the other members, and erases the messages whose erasure this node has
    * missed. Returns whether the votes of the members have left something undecided.
+   *
+   * It may run only while most members have this node's settings, which `start/erasing-by-rule.ts` ensures: the rules
+   * say which messages go without a vote, and without being set aside.
    */
   async removeLeftovers(stop: AbortSignal): Promise<boolean> {
     const { replica, members } = this.#parts;

@@ -28,8 +28,14 @@ export interface LeftoverParts {
   readonly setAside: (messages: readonly CompleteEntry[], kind: LeftoverKind) => Promise<boolean>;
 }
 
-/** A leftover is `routine` if a rule by size or key may have removed it. */
-export type LeftoverKind = 'routine' | 'unexplained' | 'only-copy';
+/** Leftovers are set aside before they are erased. Their kind says what happens if there is no room for that. */
+export type LeftoverKind =
+  /** A rule by size or key may have removed it. It gets less room than the others, and is erased even if unsaved. */
+  | 'routine'
+  /** No rule explains why the majority has erased it. It is erased even if unsaved. */
+  | 'unexplained'
+  /** It is at the end of an overtaken log, where no other node may ever have had it. It stays until it is saved. */
+  | 'only-copy';
 
 /** Entries of one segment. */
 export interface Leftover {

@@ -1,6 +1,7 @@
 /**
  * Decides from the votes of the other members whether a node erases a message, fetches one again, or removes one from
- * the archive. Each function gets one vote for every other member.
+ * the archive. Each function gets one vote for every other member, also for those that are down. Whether a member is a
+ * voter of the work queues does not matter here.
  */
 
 import {
