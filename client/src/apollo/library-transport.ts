@@ -47,7 +47,7 @@ export class LibraryTransport implements Transport {
 
   renew(): void {
     const { api, streams } = this.#client;
-    api.credentials.discard(api.credentials.ready);
+    api.credentials.forget();
     streams.switchToken(undefined);
   }
 

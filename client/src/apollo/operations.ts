@@ -11,8 +11,8 @@ import { ResumedSubscription } from './resumed-subscription.ts';
 /** Runs the operations of one link, and holds what they share. */
 export class Operations {
   readonly #transport: Transport;
-  readonly #pages = new ReadPages();
   readonly #erased = new RecentIds();
+  readonly #pages = new ReadPages(this.#erased);
   /** The root fields that this link reads. A restored cache can have lists before any query has been sent. */
   readonly #rootFields = new Set(['messages', 'topic']);
   /** Apollo shows a link its cache only with an operation, and urql never does. */

@@ -56,7 +56,7 @@ export function withPageField({ query, variables }: Request, added: 'consistency
   const pages = new Map<string, PageField>();
   const fields = new Set<FieldNode>();
   for (const [field, parents] of fieldsIn(query, getOperationAST(query)?.selectionSet)) {
-    if (field.name.value !== 'messages' || !mayHaveEdges(field)) continue;
+    if (!isPage(field)) continue;
     const [parent] = parents;
     const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
     const { topic = ofParent, before, ...others } = argumentsOf(field, variables);
@@ -80,6 +80,12 @@ export function withPageField({ query, variables }: Request, added: 'consistency
     FragmentSpread: (spread) => ({ ...spread }),
   });
   return { query: changed, pages: [...pages.values()] };
+}
+
+/** Returns the places of all pages in the result of a query, also of those with older messages. */
+export function pagePathsOf(query: DocumentNode): string[][] {
+  const fields = [...fieldsIn(query, getOperationAST(query)?.selectionSet)];
+  return fields.filter(([field]) => isPage(field)).map(([field, parents]) => [...parents, field].map(keyOf));
 }
 
 /** Returns the names of the fields at the top of an operation. */
@@ -155,7 +161,8 @@ export function withFields(data: unknown, [key, ...rest]: readonly string[], fie
 }
 
 /** A field with only `totalCount` or `pageInfo` shows no messages. Fragments are not inspected. */
-function mayHaveEdges({ selectionSet }: FieldNode): boolean {
+function isPage({ name, selectionSet }: FieldNode): boolean {
+  if (name.value !== 'messages') return false;
   return selectionSet?.selections.some((one) => one.kind !== Kind.FIELD || one.name.value === 'edges') === true;
 }
 

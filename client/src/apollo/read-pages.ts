@@ -1,5 +1,13 @@
+import type { RecentIds } from '../reading/recent-ids.ts';
 import type { Forward, Observer, Operation } from './link-types.ts';
-import { objectAt, type PageField, type ResumableSubscription, withFields, withPageField } from './position-fields.ts';
+import {
+  objectAt,
+  type PageField,
+  pagePathsOf,
+  type ResumableSubscription,
+  withFields,
+  withPageField,
+} from './position-fields.ts';
 
 /** Tokens to remember, about three for each room: more rooms than a user opens in one visit. */
 const maxTokens = 3_000;
@@ -9,6 +17,11 @@ export class ReadPages {
   readonly #tokens = new Map<string, string>();
   /** The pages that queries are reading, by the end of each query. */
   readonly #underWay = new Map<Promise<void>, readonly PageField[]>();
+  readonly #erased: RecentIds;
+
+  constructor(erased: RecentIds) {
+    this.#erased = erased;
+  }
 
   /** Forwards a query. Returns a function that cancels it. */
   read(operation: Operation, forward: Forward, observer: Observer): () => void {
@@ -21,7 +34,9 @@ export class ReadPages {
     this.#underWay.set(ended, pages);
     const subscription = results.subscribe({
       next: (result) => {
-        const data = pages.reduce((noted, page) => this.#note(page, noted), result.data);
+        let { data } = result;
+        for (const page of pages) data = this.#note(page, data);
+        for (const path of pagePathsOf(query)) data = this.#withoutErased(path, data);
         observer.next(data === result.data ? result : { ...result, data });
       },
       error: (error) => observer.error(error),
@@ -51,6 +66,14 @@ export class ReadPages {
     this.#tokens.set(key, token);
     const [oldest = ''] = this.#tokens.keys();
     if (this.#tokens.size > maxTokens) this.#tokens.delete(oldest);
+  }
+
+  /** An erasure can overtake the page with its message. After `fetchMore`, no subscription would repeat it. */
+  #withoutErased(path: readonly string[], data: unknown): unknown {
+    const { edges } = objectAt(data, path);
+    if (edges == null) return data;
+    const kept = edges.filter((edge) => !this.#erased.has(objectAt(edge, ['node']).id ?? ''));
+    return kept.length === edges.length ? data : withFields(data, path, { edges: kept });
   }
 
   #note({ path, selections }: PageField, data: unknown): unknown {

@@ -26,6 +26,8 @@ export class Credentials {
   readonly #isSession: boolean;
   /** The call of the application's function that has not returned. There is never a second one. */
   #loading: Promise<string> | undefined;
+  /** Whether `forget` was called after that call began. */
+  #isOutdated = false;
 
   constructor(source: TokenSource, { subject, issuer }: Omit<TokenClaims, 'grant'> = {}, isSession = false) {
     this.#source = source;
@@ -94,6 +96,12 @@ export class Credentials {
     if (this.#token === refused) this.#token = undefined;
   }
 
+  /** Forgets the token and the one that is being fetched, because another user may have signed in. */
+  forget(): void {
+    this.#token = undefined;
+    this.#isOutdated = true;
+  }
+
   /**
    * Gets a token that is issued after this call. The current one stays in use until then, and if this throws, as
    * `token` does.
@@ -116,6 +124,8 @@ export class Credentials {
 
   #next(): Promise<string> {
     this.#loading ??= this.#load()
+      // This asks again only once, because the application's function may itself cause `forget`.
+      .then((token) => (this.#isOutdated ? this.#load() : token))
       .then((token) => this.#accept(token))
       .finally(() => {
         this.#loading = undefined;
@@ -146,6 +156,7 @@ export class Credentials {
   }
 
   async #load(): Promise<string> {
+    this.#isOutdated = false;
     let token: unknown;
     try {
       token = typeof this.#source === 'function' ? await this.#source() : this.#source;
