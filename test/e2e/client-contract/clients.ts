@@ -64,6 +64,7 @@ export const library: Client = async ({ url, getToken }) => {
       reading.abort();
       reading = new AbortController();
       const { signal } = reading;
+      show([]);
       followByLibrary(grapevine, topic, size, show, signal).catch((error) => signal.aborted || onError(error));
     };
     const stopWatching = grapevine.watchToken(read);
@@ -105,8 +106,7 @@ export const hooks: Client = async ({ url, getToken }) => {
     const hook = mount({ client: grapevine }, function useList() {
       const { messages, error } = useMessages(topic, { pageSize });
       show(messages);
-      // The manual's room ignores `error`, so an error must not excuse messages that it still shows.
-      if (error !== undefined && messages.length === 0) onError(error);
+      if (error !== undefined) onError(error);
     });
     return () => hook[Symbol.dispose]();
   };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { gql } from '@apollo/client';
 import { useMessages } from '@grapevine/client/react/hooks.ts';
-import { createElement } from 'react';
+import { createElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Relay } from '../../fixtures/relay.ts';
 import { until } from '../../fixtures/until.ts';
@@ -23,6 +23,35 @@ const page = gql`query ($topic: String!) { messages(topic: $topic) { edges { nod
 const publish = gql`mutation ($topic: String!) { publish(input: { topic: $topic, body: "once" }) { heldBy } }`;
 const hasCode = (code) => (error) => (error.errors ?? error.graphQLErrors)[0].extensions.code === code;
 
+/** Renders the room of the Apollo guide. */
+function showRoom(t, App, topic, onError = assert.ifError) {
+  const container = window.document.createElement('div');
+  const root = createRoot(container);
+  t.after(() => root.unmount());
+  root.render(createElement(StrictMode, null, createElement(App, { topic, last: 2, onError })));
+  return {
+    shows: (text) => until(text, () => assert.equal(container.textContent, text) ?? true),
+    showsAlert: () => until('an alert', () => container.querySelector('[role=alert]') !== null),
+    click: (text) => [...container.querySelectorAll('button')].find((one) => one.textContent === text).click(),
+  };
+}
+
+/** Makes clients that connect from now on wait for `release` before they get a response to a request with `text`. */
+function holdResponses(t, text) {
+  const held = Promise.withResolvers();
+  const released = Promise.withResolvers();
+  const send = fetch;
+  t.mock.method(globalThis, 'fetch', async (url, request) => {
+    const response = await send(url, request);
+    if (request.body?.includes(text)) {
+      held.resolve();
+      await released.promise;
+    }
+    return response;
+  });
+  return { held: held.promise, release: released.resolve };
+}
+
 for (const version of [3, 4]) {
   describe(`Apollo Client ${version}`, () => {
     async function start(t, getToken = () => cluster.token('ada')) {
@@ -37,20 +66,99 @@ for (const version of [3, 4]) {
     test('the room loads older messages, and sends', async (t) => {
       const { App, topic } = await start(t);
       for (const body of 'abcde') await cluster.operator.publish(topic, body);
-      const container = window.document.createElement('div');
-      const root = createRoot(container);
-      t.after(() => root.unmount());
-      root.render(createElement(App, { topic, last: 2, onError: assert.ifError }));
-      const shows = (text) => until(text, () => assert.equal(container.textContent, text) ?? true);
+      const { shows, click } = showRoom(t, App, topic);
       await shows('OlderdeGreet');
       for (const [button, text] of [
         ['Older', 'OlderbcdeGreet'],
         ['Greet', 'OlderbcdeHelloGreet'],
         ['Older', 'abcdeHelloGreet'],
       ]) {
-        [...container.querySelectorAll('button')].find((one) => one.textContent === button).click();
+        click(button);
         await shows(text);
       }
+    });
+
+    test('an older page does not bring back a message that was erased while it was under way', async (t) => {
+      const older = holdResponses(t, '"before":');
+      const { App, client, topic } = await start(t);
+      const ids = {};
+      for (const body of 'abcd') ids[body] = (await cluster.operator.publish(topic, body)).id;
+      const { shows, click } = showRoom(t, App, topic);
+      await shows('OldercdGreet');
+      click('Older');
+      await older.held;
+      for (const body of 'bd') await cluster.operator.erase(ids[body]);
+      // Apollo renders no change while `fetchMore` runs, so only its cache shows that the erasures have arrived.
+      await until('the erasures', () => !JSON.stringify(client.extract().ROOT_QUERY).includes(ids.d));
+      older.release();
+      await shows('acGreet');
+    });
+
+    test('an older page that arrives after the user has lost the room is dropped', async (t) => {
+      const older = holdResponses(t, '"before":');
+      let scope = 'messages:read';
+      const { App, grapevine, topic } = await start(t, () => cluster.token('ada', scope));
+      for (const body of 'abcd') await cluster.operator.publish(topic, body);
+      const { shows, click } = showRoom(t, App, topic);
+      await shows('OldercdGreet');
+      click('Older');
+      await older.held;
+      scope = 'messages:read:other';
+      await grapevine.renewToken();
+      older.release();
+      await shows('Greet');
+    });
+
+    test('a room that was refused is live again once the user may read it', async (t) => {
+      let scope = 'messages:read';
+      const { App, grapevine, topic } = await start(t, () => cluster.token('ada', scope));
+      const { shows, showsAlert } = showRoom(t, App, topic, () => undefined);
+      await shows('Greet');
+      await cluster.operator.publish(topic, 'a');
+      await shows('aGreet');
+      scope = 'messages:post';
+      await grapevine.renewToken();
+      await showsAlert();
+      scope = 'messages:read';
+      await grapevine.renewToken();
+      await shows('aGreet');
+      await cluster.operator.publish(topic, 'b');
+      await shows('abGreet');
+    });
+
+    test('a list without React drops its messages when another user signs in', async (t) => {
+      let user = 'ada';
+      const { follow, grapevine, topic } = await start(t, () => cluster.token(user));
+      await cluster.operator.publish(topic, 'secret');
+      let shown = [];
+      const show = (messages) => {
+        shown = messages;
+      };
+      t.after(follow(topic, 2, show, () => undefined));
+      await until('the message', () => shown.length === 1);
+      user = 'bob';
+      await assert.rejects(grapevine.renewToken(), /another user/);
+      await until('an empty list', () => shown.length === 0);
+    });
+
+    test('a room waits for a token function that fails at first', async (t) => {
+      let calls = 0;
+      const { App, topic } = await start(t, () => (++calls < 3 ? assert.fail('offline') : cluster.token('ada')));
+      await showRoom(t, App, topic).shows('Greet');
+    });
+
+    test('after clearStore, a token that was requested for the previous user is not used', async (t) => {
+      const getToken = t.mock.fn(() => cluster.token('ada'));
+      const { client, grapevine, read } = await start(t, getToken);
+      await read();
+      const late = Promise.withResolvers();
+      getToken.mock.mockImplementation(() => late.promise);
+      grapevine.renewToken().catch(() => undefined);
+      await until('the request for a token', () => getToken.mock.callCount() === 2);
+      getToken.mock.mockImplementation(() => cluster.token('bob'));
+      await client.clearStore();
+      late.resolve(cluster.token('ada'));
+      await assert.rejects(read(), hasCode('UNAUTHENTICATED'));
     });
 
     test('after a lost response, a query is sent again, and a mutation is not', async (t) => {

@@ -165,7 +165,7 @@ export class Visit implements Disposable {
     this.#secrets.clear();
     if (this.#application?.renew !== undefined) {
       await this.#application.renew().catch(() => undefined);
-      const isClean = ({ topic, bodies, error }: OpenView) => readable.includes(topic) || error || bodies.length === 0;
+      const isClean = ({ topic, bodies }: OpenView) => readable.includes(topic) || bodies.length === 0;
       await until('the views drop the messages of the previous user', () => this.#views.every(isClean), quietMs);
     }
     for (const topic of this.#topics.filter((one) => !readable.includes(one))) {
@@ -304,7 +304,7 @@ export class Visit implements Disposable {
   /** A view has the end of its topic: at least a page, less what was erased. */
   #check(opened: OpenView, stored: readonly unknown[]): void {
     const { topic, size, bodies, error } = opened;
-    if (this.#account.readable.length === 0 && refusal.test(error?.message ?? '')) return;
+    if (this.#account.readable.length === 0 && bodies.length === 0 && refusal.test(error?.message ?? '')) return;
     if (error !== undefined && failedQuery.test(error.message)) this.#reopen(opened);
     assert.ifError(error);
     const erased = this.#erased.get(topic) ?? new Set();
