@@ -3,7 +3,7 @@ import type { Disturbance } from '../machine/links.ts';
 import { cutOff } from './disturb.ts';
 import type { Fault } from './fault.ts';
 import { repair } from './operator.ts';
-import { becomes, haveCopied } from './waiting.ts';
+import { becomes, haveCopied, mostlyLasting } from './waiting.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -20,7 +20,9 @@ export const fullDisk: Fault = {
 };
 
 export const slowDisk: Fault = {
-  async occur({ world, node: { name, disk }, last }) {
+  async occur(occurrence) {
+    const { world, node, last } = mostlyLasting(occurrence);
+    const { name, disk } = node;
     disk.flushMs = world.pick([100, 1_000, 3_000, 8_000]);
     await last(`the disk of ${name} takes ${disk.flushMs} ms for a flush`);
     disk.flushMs = 1;

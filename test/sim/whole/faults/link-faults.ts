@@ -2,7 +2,7 @@ import { narrowLinkOf } from '../machine/narrow-link.ts';
 import { service } from '../world.ts';
 import { cutOff, disturb } from './disturb.ts';
 import type { Fault, Occurrence } from './fault.ts';
-import { lastingAtLeast } from './waiting.ts';
+import { lastingAtLeast, mostlyLasting } from './waiting.ts';
 
 const uploadBytes = 50_000;
 
@@ -20,7 +20,7 @@ export const narrowLink: Fault = {
     await outage;
     world.links.narrowHosts.add(node.name);
     const what = `the link of ${node.name} carries ${kilobytesPerSecond} kB/s`;
-    await disturb(occurrence, what, narrowLinkOf(node.name, world.time, kilobytesPerSecond));
+    await disturb(mostlyLasting(occurrence), what, narrowLinkOf(node.name, world.time, kilobytesPerSecond));
     world.links.narrowHosts.delete(node.name);
     await uploaded;
   },

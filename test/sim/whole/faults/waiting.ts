@@ -1,5 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { NodeHost } from '../machine/node-host.ts';
+import { maxPauseMs } from '../model/progress.ts';
 import type { World } from '../world.ts';
 import type { Occurrence } from './fault.ts';
 
@@ -19,4 +20,9 @@ export function haveCopied(nodes: readonly NodeHost[], sizes: Vector | undefined
 /** Returns an occurrence that outlasts a limit which the usual durations seldom reach. */
 export function lastingAtLeast(ms: number, occurrence: Occurrence): Occurrence {
   return { ...occurrence, last: (what, isReported) => occurrence.last(what, isReported, ms) };
+}
+
+/** A fault that only slows a node down can break the promise of progress only if it lasts, so most of these do. */
+export function mostlyLasting(occurrence: Occurrence): Occurrence {
+  return occurrence.world.random.float() < 0.75 ? lastingAtLeast(2 * maxPauseMs, occurrence) : occurrence;
 }

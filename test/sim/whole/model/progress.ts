@@ -3,7 +3,7 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import { preferredOwner, slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
 import { service, type World } from '../world.ts';
 
-const maxPauseMs = 15_000;
+export const maxPauseMs = 15_000;
 /** Time after a decision until the next one is asked for. More decisions would cost CPU time. */
 const restMs = 4_000;
 /** While one is outstanding, a further caller comes this often. */
