@@ -26,7 +26,7 @@ export function describeOpen(resource: Resource, frames: readonly string[]): str
   if (resource instanceof UdpSocket) return isBound(resource) ? 'a UDP socket' : undefined;
   // A socket is also pending after it was passed to another process.
   if (resource instanceof Socket) return resource.destroyed || resource.pending ? undefined : 'a connection';
-  if (resource._destroyed) return undefined;
+  if (resource._destroyed || isSleepingSampler(resource, frames)) return undefined;
   if (resource._repeat !== null) return `an interval of ${resource._repeat} ms`;
   const counts = resource.hasRef() || resource._idleTimeout > longestTimeoutMs || isOwnTimeout(resource, frames);
   return counts ? `a timeout of ${Math.round(resource._idleTimeout)} ms` : undefined;
@@ -49,6 +49,11 @@ export function hasten(timer: Timer): void {
   timer._idleTimeout = 1;
   timer.refresh();
   timer._idleTimeout = ms;
+}
+
+/** The Prometheus client cannot stop the interval of its default metrics, so `withoutLoopTimers` puts it to sleep. */
+function isSleepingSampler(timer: Timer, [caller = '']: readonly string[]): boolean {
+  return timer._idleTimeout > longestTimeoutMs && !timer.hasRef() && caller.includes('/@prometheus-io/client/');
 }
 
 function isBound(socket: UdpSocket): boolean {
