@@ -29,7 +29,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        options: [--whole 2000, --sweep 1000, --queues 1000, --bad-member --sweep 500, --hours 168 --nodes 1, --hours 24, --mutants]
+        options:
+          - --whole 1000
+          - --whole 1000 --from 1001
+          - --sweep 1000
+          - --queues 1000
+          - --bad-member --sweep 500
+          - --hours 168 --nodes 1
+          - --hours 24
+          - --mutants
     steps:
       - uses: actions/checkout@v4
       - run: npm run sim -- ${{ matrix.options }}
