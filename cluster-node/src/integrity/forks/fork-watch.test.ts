@@ -67,6 +67,20 @@ describe('the fork watch', () => {
   const stop = () => Promise.all(schedulers.splice(0).map((one) => one.stop()));
   afterEach(stop);
 
+  it('finds a fork although another log cannot be compared, and ends none that it could not compare', async () => {
+    const bob = new OriginLog('bob');
+    const ofBob = [bob.segment(messages(3)), bob.segment(messages(3))];
+    await own.log.commit(ofBob.slice(0, 1));
+    const sound = historyOf((await storeWith([...ofBob, ...branch(40, 2, 'another story')])).log);
+    const pruned = { peaks: () => Promise.reject(new GrapevineError('PRUNED', 'These entries have been pruned.')) };
+    for (const treeOf of [(origin) => (origin === bob.id ? pruned : sound.treeOf(origin)), () => pruned]) {
+      history = { ...sound, treeOf };
+      await assert.rejects(watch.compareWith(peer), { code: 'PRUNED' });
+      assert.equal(reported.length, 1);
+      assert.equal(watch.counts.open, 1);
+    }
+  });
+
   it('does not report equal, longer or shorter logs as forks', async () => {
     for (const [common, further] of [
       [40, 5],

@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Fork, Member, SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
@@ -49,6 +50,13 @@ export interface ForkWatchParts {
   readonly onFork: (fork: Fork) => void;
 }
 
+/** The result of a comparison with one peer. */
+interface Findings {
+  readonly found: FoundFork[];
+  /** By origin, why a log could not be compared. */
+  readonly failures: Map<string, GrapevineError>;
+}
+
 /** Milliseconds between checks for new or suspected peers. */
 const checkIntervalMs = 1_000;
 /** Least time between two comparisons with the same peer, in milliseconds, even if it is suspected. */
@@ -95,25 +103,35 @@ export class ForkWatch implements Task {
    * reached or contradicts itself, and `DataDamage` if this node's own tree does.
    */
   async compareWith(peer: Member): Promise<readonly FoundFork[]> {
-    const { node, checks, clock, historyOf } = this.#parts;
+    const { clock, historyOf } = this.#parts;
     this.#comparedMs.set(processOf(peer), clock.monotonicMs());
-    const history = historyOf(peer);
-    if ((await history.root()) === node.root().root) {
-      await this.#record(peer, []);
-      return [];
-    }
-    const found: FoundFork[] = [];
+    const findings = await this.#compareLogs(peer, historyOf(peer));
+    await this.#record(peer, findings);
+    const [failure] = findings.failures.values();
+    if (failure !== undefined) throw failure;
+    return findings.found;
+  }
+
+  /** A log that cannot be compared, for example because one side has pruned it, must not hide the fork of another. */
+  async #compareLogs(peer: Member, history: PeerHistory): Promise<Findings> {
+    const { node, checks } = this.#parts;
+    const findings: Findings = { found: [], failures: new Map() };
+    if ((await history.root()) === node.root().root) return findings;
     const { heads } = await history.heads();
     for (const head of heads) {
       const own = node.head(head.origin);
       if (own === undefined) continue;
-      const tree = new ProvenTree(node.log.tree(head.origin), own, checks.hash);
-      const fork = await findForkAt(peer, tree, head, history.treeOf(head.origin), checks);
-      if (fork !== undefined) found.push(fork);
+      try {
+        const tree = new ProvenTree(node.log.tree(head.origin), own, checks.hash);
+        const fork = await findForkAt(peer, tree, head, history.treeOf(head.origin), checks);
+        if (fork !== undefined) findings.found.push(fork);
+      } catch (error) {
+        if (!(error instanceof GrapevineError) || error.code === 'UNAVAILABLE') throw error;
+        findings.failures.set(head.origin, error);
+      }
       await nextTurn();
     }
-    await this.#record(peer, found);
-    return found;
+    return findings;
   }
 
   /** Marks forks of `origin` from entry `seq` on as resolved, because this node has replaced its branch. */
@@ -201,11 +219,13 @@ export class ForkWatch implements Task {
   }
 
   /** Records the forks found at a peer, and marks forks that it showed earlier as resolved. */
-  async #record(peer: Member, found: readonly FoundFork[]): Promise<void> {
+  async #record(peer: Member, { found, failures }: Findings): Promise<void> {
     const { store, clock, logger, onFork } = this.#parts;
     const nowMs = clock.wallMs();
     const isResolved = (fork: Fork): boolean =>
-      fork.peer === peer.name && !found.some(({ origin, seq }) => origin === fork.origin && seq === fork.seq);
+      fork.peer === peer.name &&
+      !failures.has(fork.origin) &&
+      !found.some(({ origin, seq }) => origin === fork.origin && seq === fork.seq);
     if (found.length === 0 && this.counts.open === 0) return;
     const before = new Set(openForks(store.flushed).map(({ own, other }) => own.id + other.id));
     const noted = await store.maintain((batch) => {
