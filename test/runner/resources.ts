@@ -52,8 +52,9 @@ export function hasten(timer: Timer): void {
 }
 
 /** The Prometheus client cannot stop the interval of its default metrics, so `withoutLoopTimers` puts it to sleep. */
-function isSleepingSampler(timer: Timer, [caller = '']: readonly string[]): boolean {
-  return timer._idleTimeout > longestTimeoutMs && !timer.hasRef() && caller.includes('/@prometheus-io/client/');
+function isSleepingSampler(timer: Timer, frames: readonly string[]): boolean {
+  const isOfClient = frames.some((frame) => frame.includes('/@prometheus-io/client/'));
+  return isOfClient && timer._idleTimeout > longestTimeoutMs && !timer.hasRef();
 }
 
 function isBound(socket: UdpSocket): boolean {
