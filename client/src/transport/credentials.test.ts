@@ -190,3 +190,14 @@ test('says what came in the place of a token, without quoting it', async () => {
     await assert.rejects(new Credentials(() => value).token(), expected);
   }
 });
+
+test('the failure of a forgotten request for a token does not reach the next user', async () => {
+  for (const fail of [noBackend, async () => '']) {
+    const sources = [fail, async () => jwt('bob')];
+    const credentials = new Credentials(() => sources.shift()());
+    const earlier = credentials.token();
+    credentials.forget();
+    await Promise.all([earlier, credentials.token()]);
+    assert.equal(credentials.subject, 'bob');
+  }
+});

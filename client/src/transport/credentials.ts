@@ -125,7 +125,10 @@ export class Credentials {
   #next(): Promise<string> {
     this.#loading ??= this.#load()
       // This asks again only once, because the application's function may itself cause `forget`.
-      .then((token) => (this.#isOutdated ? this.#load() : token))
+      .then(
+        (token) => (this.#isOutdated ? this.#load() : token),
+        (error: unknown) => (this.#isOutdated ? this.#load() : Promise.reject(error)),
+      )
       .then((token) => this.#accept(token))
       .finally(() => {
         this.#loading = undefined;
