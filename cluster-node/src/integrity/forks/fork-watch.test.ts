@@ -81,6 +81,24 @@ describe('the fork watch', () => {
     }
   });
 
+  it('reports its own damage although an earlier log cannot be compared', async () => {
+    const bob = new OriginLog('bob');
+    const ofBob = [bob.segment(messages(3)), bob.segment(messages(3))];
+    await own.log.commit(ofBob.slice(0, 1));
+    const sound = historyOf((await storeWith([...ofBob, ...branch(40, 8, 'one story')])).log);
+    const errors = [
+      new GrapevineError('PRUNED', 'These entries have been pruned.'),
+      new DataDamage('A tile is wrong.'),
+    ];
+    history = {
+      ...sound,
+      treeOf() {
+        throw errors.shift();
+      },
+    };
+    await assert.rejects(watch.compareWith(peer), DataDamage);
+  });
+
   it('does not report equal, longer or shorter logs as forks', async () => {
     for (const [common, further] of [
       [40, 5],

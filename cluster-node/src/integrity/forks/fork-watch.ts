@@ -107,7 +107,9 @@ export class ForkWatch implements Task {
     this.#comparedMs.set(processOf(peer), clock.monotonicMs());
     const findings = await this.#compareLogs(peer, historyOf(peer));
     await this.#record(peer, findings);
-    const [failure] = findings.failures.values();
+    const failures = [...findings.failures.values()];
+    // Damage comes first, because only its report starts a repair.
+    const failure = failures.find((one) => one instanceof DataDamage) ?? failures[0];
     if (failure !== undefined) throw failure;
     return findings.found;
   }
