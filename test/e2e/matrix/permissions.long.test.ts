@@ -15,8 +15,11 @@ import { Matrix } from './matrix.ts';
 import { internalOperations, otherRows, rows } from './rows/all-rows.ts';
 
 /** Methods that call no server, or only through other methods. */
-const localMethods =
-  /^(constructor|session|watch\w+|reconnect|renewToken|close|audit|queue|expirations|queue\.job|job\.updates)$/;
+const localMethods = [
+  /^(constructor|transports|session|watch\w+|reconnect|renewToken|close|audit|queue|expirations)$/,
+  /^(queue\.job|job\.updates)$/,
+];
+const isLocal = (method) => localMethods.some((pattern) => pattern.test(method));
 
 /** Commands whose requests are those of other entries, many times. test/e2e/operators runs `load` as an end user. */
 const compositeCommands = ['load'];
@@ -44,7 +47,7 @@ test('the ways have every method of the library, and every command that takes a 
   const methods = Object.entries(classes).flatMap(([prefix, { prototype }]) =>
     Object.getOwnPropertyNames(prototype).map((name) => (name === 'constructor' ? name : prefix + name)),
   );
-  assert.deepEqual(distinct(methods.filter((name) => !localMethods.test(name))), distinct(entriesOf('library')));
+  assert.deepEqual(distinct(methods.filter((name) => !isLocal(name))), distinct(entriesOf('library')));
 
   const output = { colour: false, write: () => {} };
   const namesIn = ({ commands }, prefix = '') =>
