@@ -105,7 +105,7 @@ export class ListFeed {
 
   async #refetchIfBehind(signal: AbortSignal): Promise<void> {
     const { questions, resumable } = this.#host;
-    const missed = await questions.missed(resumable.topic, this.#position, signal);
+    const missed = await questions.missedIfKnown(resumable.topic, this.#position, signal);
     if (signal.aborted) return;
     this.#isUncounted = missed === undefined;
     if (missed !== undefined && missed > maxMissed) await this.#refetch();

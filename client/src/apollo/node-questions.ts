@@ -31,14 +31,26 @@ export class NodeQuestions {
     }, signal);
   }
 
-  /** Returns how many messages follow a position, or undefined if the question fails. */
-  async missed(topic: unknown, since: string, signal: AbortSignal): Promise<number | undefined> {
+  /** Returns how many messages follow a position. Waits for the end of an outage. */
+  missed(topic: unknown, since: string, signal: AbortSignal): Promise<number> {
+    return keepTrying(() => this.#count(topic, since, signal), signal);
+  }
+
+  /** Like `missed`, but returns undefined if the question fails or is slow. */
+  async missedIfKnown(topic: unknown, since: string, signal: AbortSignal): Promise<number | undefined> {
     const ended = endedBy(signal);
     const timer = setTimeout(() => ended.abort(), briefMs);
-    const result = await this.#ask(count, { topic, since }, ended.signal).catch(() => undefined);
+    const missed = await this.#count(topic, since, ended.signal).catch(() => undefined);
     clearTimeout(timer);
     ended.abort();
-    return objectAt(result?.data, ['messageCount']).count;
+    return missed;
+  }
+
+  async #count(topic: unknown, since: string, signal: AbortSignal): Promise<number> {
+    const result = await this.#ask(count, { topic, since }, signal);
+    const missed = objectAt(result.data, ['messageCount']).count;
+    if (missed === undefined) throw new Failure(result);
+    return missed;
   }
 
   #ask(text: string, variables: Variables, signal: AbortSignal): Promise<Result> {

@@ -174,8 +174,7 @@ export class ResumedSubscription {
     const { questions, resumable } = this.#parts;
     const positions = [...new Set(this.#matchingLists().flatMap(({ position }) => position ?? []))];
     if (positions.length < 2) return positions[0];
-    const counts = await Promise.all(positions.map((one) => questions.missed(resumable.topic, one, signal)));
-    const missed = counts.map((count) => count ?? 0);
+    const missed = await Promise.all(positions.map((one) => questions.missed(resumable.topic, one, signal)));
     return positions[missed.indexOf(Math.max(...missed))];
   }
 

@@ -213,6 +213,22 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
       await room.shows('2 3 4', 'b');
     });
 
+    test('a subscription starts at the list that is furthest behind, also after a network error', async (t) => {
+      const { server, client, open } = start(t);
+      const ahead = open();
+      await ahead.shows('1 2');
+      await open({ variables: { ...variables, last: 8 } }).shows('1 2');
+      server.publish();
+      await ahead.query.refetch();
+      server.failingPages = 2;
+      const ids = [];
+      const events = client.subscribe({ query: added }).subscribe(({ data }) => ids.push(data.messageAdded.message.id));
+      t.after(() => events.unsubscribe());
+      server.publish();
+      await until('the new message', () => ids.includes('4'));
+      assert.deepEqual(ids, ['3', '4']);
+    });
+
     test('a list takes a message that another list of its query has', async (t) => {
       const { server, client, open } = start(t);
       const room = open({ query: twoLists });
