@@ -104,7 +104,7 @@ export const conditionMutants: readonly Mutant[] = [
   mutant('writes only one empty plan', patch('rounds.ts', 'else if (this.#emptyPlans < 2)', 'else if (false)')),
   mutant(
     'compares versions instead of ids',
-    patch('conditions.ts', 'request.newest !== newest?.id', 'request.newest !== newest?.entry.headers[versionHeader]'),
+    patch('conditions.ts', 'expected === newest.id', 'expected === newest.entry.headers[versionHeader]'),
     patch(
       'test/sim/queues/conditions/condition-clients.ts',
       'expected?.id',

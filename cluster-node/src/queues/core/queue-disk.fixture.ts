@@ -131,6 +131,15 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     return this.erasures.has(idempotencyKey) ? undefined : this.#unlessDamaged(first);
   }
 
+  copiesOf(id: string): string[] {
+    const messages = this.entries();
+    const { author, idempotencyKey } = messages.find((message) => message.id === id)?.entry ?? {};
+    if (idempotencyKey === undefined) return [id];
+    return messages
+      .filter(({ entry }) => entry.idempotencyKey === idempotencyKey && entry.author === author)
+      .map((copy) => copy.id);
+  }
+
   #unlessDamaged(message: WholeEntry | undefined): WholeEntry | undefined | 'damaged' {
     return message !== undefined && this.damaged.has(message.id) ? 'damaged' : message;
   }

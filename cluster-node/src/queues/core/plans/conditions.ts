@@ -68,6 +68,8 @@ export interface KeyReader {
   newest(topic: string, key: string): StoredMessage | undefined | 'damaged';
   /** The message that owns an idempotency key, or did so until its erasure. */
   first(author: string, idempotencyKey: string): StoredMessage | ErasedMessage | undefined | 'damaged';
+  /** The ids of a message and of its hidden copies. After a takeover, readers can see either for a while. */
+  copiesOf(id: string): readonly string[] | 'damaged';
 }
 
 /** What one round does with the waiting requests. */
@@ -134,6 +136,15 @@ function callOf({ author, idempotencyKey, group, key, newest }: ConditionalPubli
   return refusedCall(author, [idempotencyKey, group, key, newest]);
 }
 
+/** Whether the newest message of a key is not the one that a condition expects. */
+function differs(expected: string | null, newest: StoredMessage | undefined, keys: KeyReader): boolean | 'damaged' {
+  if (newest === undefined) return expected !== null;
+  if (expected === null) return newest.entry.body?.length !== 0;
+  if (expected === newest.id) return false;
+  const copies = keys.copiesOf(newest.id);
+  return copies === 'damaged' ? copies : !copies.includes(expected);
+}
+
 function judge(
   request: ConditionalPublish,
   keys: KeyReader,
@@ -149,8 +160,8 @@ function judge(
   if (draft === undefined) return { kind: 'unacceptable' };
   const newest = keys.newest(request.group, request.key);
   if (newest === 'damaged') return { kind: 'unreadable' };
-  const isAbsent = newest === undefined || newest.entry.body?.length === 0;
-  const hasChanged = request.newest === null ? !isAbsent : request.newest !== newest?.id;
+  const hasChanged = differs(request.newest, newest, keys);
+  if (hasChanged === 'damaged') return { kind: 'unreadable' };
   const call = callOf(request);
   if (hasChanged || refusals.has(call)) {
     if (!refusals.hasRoomFor(call)) return { kind: 'too-many-refusals' };

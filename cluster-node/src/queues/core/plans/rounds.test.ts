@@ -30,11 +30,12 @@ function owner({
   at = now,
   newest,
   first = () => undefined,
+  copies = [],
   refusals = new Refusals(() => now.wallMs),
 } = {}) {
   const [effects, confirmations, plans] = [new Effects(), new Confirmations(['node-1']), new LatestPlans()];
   plans.apply(inherited);
-  const keys = { first, newest: () => newest };
+  const keys = { first, newest: () => newest, copiesOf: () => copies };
   const ports = {
     name: 'node-1',
     plans,
@@ -329,4 +330,19 @@ test('an owner that has been replaced does not append its messages below the cei
   one.plans.apply([{ slot: claim.slot, epoch: claim.epoch + 1, number: 1, validMs: 5_000, messages: [], hlc }]);
   const [messages] = one.confirm(plan);
   assert.deepEqual([messages.drafts[0].key, messages.window.ceiling], ['a', 0n]);
+});
+
+test('a condition can name either copy of a message that two owners have stored', () => {
+  const newest = { id: 'first', entry: { ...message('a'), hlc: 0n } };
+  for (const [condition, copies, winners] of [
+    ['second', ['first', 'second'], ['a']],
+    ['other', ['first', 'second'], []],
+    ['second', 'damaged', []],
+  ]) {
+    const slot = owner({ newest, copies });
+    slot.idle();
+    slot.serve('a', condition);
+    slot.rounds.wake(now);
+    assert.deepEqual(keysIn(slot.take()[0]), winners);
+  }
 });

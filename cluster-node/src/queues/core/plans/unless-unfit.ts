@@ -4,6 +4,7 @@ import type { KeyReader } from './conditions.ts';
 export function unlessUnfit(keys: KeyReader, mayDecide: () => boolean): KeyReader {
   return {
     first: (author, idempotencyKey) => keys.first(author, idempotencyKey),
+    copiesOf: (id) => keys.copiesOf(id),
     newest: (topic, key) => (mayDecide() ? keys.newest(topic, key) : 'damaged'),
   };
 }

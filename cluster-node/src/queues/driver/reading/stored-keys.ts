@@ -6,7 +6,7 @@ import type { KeyReader } from '../../core/plans/conditions.ts';
 
 /** Reads what conditional publishes depend on from the views. */
 export function storedKeys(
-  views: Pick<Views, 'earlierOfKey' | 'earlierPublish'>,
+  views: Pick<Views, 'earlierOfKey' | 'earlierPublish' | 'copiesOf'>,
   onDamage: (damage: DataDamage) => void,
 ): KeyReader {
   return {
@@ -15,6 +15,7 @@ export function storedKeys(
         const [newest] = views.earlierOfKey(keyOfTopic(topic, key));
         return newest;
       }, onDamage),
+    copiesOf: (id) => orDamaged(() => views.copiesOf(id), onDamage),
     first(author, idempotencyKey) {
       const earlier = orDamaged(() => views.earlierPublish(author, idempotencyKey), onDamage);
       if (typeof earlier !== 'object' || 'entry' in earlier) return earlier;
