@@ -129,7 +129,7 @@ export function openQueues({
   node.replica.isSlow = () => driver.progress.isSlow;
   node.replica.recognizedSlots = (origin) => (driver.hasStarted ? driver.queues.recognizedSlots(origin) : 0n);
   const work = new Expiry(driver, views);
-  const checking = { work, flushed: queueNode.flushed, isUsed: () => driver.queues.isUsed, clock };
+  const checking = { work, flushed: queueNode.flushed, clock };
   const checked = new CheckedWork({ ...checking, survey: () => driver.voters.survey() });
   const told = toldWork({
     ...checking,

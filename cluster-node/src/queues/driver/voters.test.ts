@@ -150,3 +150,11 @@ test('what a voter has passed on counts only while it runs, because it is not as
   assert.deepEqual(voters.owners(names), ['node-1', 'node-3']);
   for (state of ['left', 'dead']) assert.deepEqual(voters.owners(['node-2', 'node-3']), ['node-2', 'node-3']);
 });
+
+test('a survey asks for the entries only of voters that do not tell their groups', async () => {
+  const vector = new Map([['log', 9]]);
+  const vectorsWith = async (groups) =>
+    (await votersWith({ ...vote, vector, groups }).voters.survey({ wantsGroups: true })).vectors;
+  assert.deepEqual(await vectorsWith([]), [new Map()]);
+  assert.deepEqual(await vectorsWith(undefined), [vector]);
+});

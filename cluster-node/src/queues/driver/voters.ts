@@ -39,7 +39,7 @@ export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: n
 
 /** What the other voters have on disk. */
 export interface Survey {
-  /** The vectors of the voters that have responded and do not abstain. */
+  /** For each voter that has responded and does not abstain, the entries that this node needs to know its groups. */
   readonly vectors: readonly Vector[];
   /** How many of them make a majority, together with this node if it votes. */
   readonly needed: number;
@@ -144,11 +144,11 @@ export class Voters {
       .flatMap((voter) => this.#lastVotes.get(voter)?.waitMs ?? []);
   }
 
-  /** Asks all running voters now what they have. A voter whose work queues are off counts with an empty vector. */
+  /** Asks all running voters now what they have. */
   async survey(question: Pick<VoteQuestion, 'wantsGroups'> = {}): Promise<Survey> {
     const { name, voters } = this.#parts;
     const votes = [...(await this.#askRunning(question)).values()];
-    const vectors = votes.filter((vote) => vote?.isRecovering !== true).map((vote) => vote?.vector ?? new Map());
+    const vectors = votes.filter((vote) => vote?.isRecovering !== true).map(entriesWithGroups);
     const ownVotes = voters.includes(name) && !this.#abstains(name) ? 1 : 0;
     const groups = votes.flatMap((vote) => vote?.groups ?? []);
     return { vectors, needed: majorityOf(voters.length) - ownVotes, ...(question.wantsGroups && { groups }) };
@@ -299,4 +299,9 @@ export class Voters {
     else this.#recovering.delete(name);
     this.#parts.onResponse(name, vote);
   }
+}
+
+/** No entries are needed from a voter that has told its groups, or whose work queues are off. */
+function entriesWithGroups(vote: Vote | undefined): Vector {
+  return vote === undefined || vote.groups !== undefined ? new Map() : vote.vector;
 }

@@ -5,13 +5,13 @@ import { noWork } from '../../../storage/lifecycle/retention/unfinished-work.ts'
 import { CheckedWork } from './checked-work.ts';
 
 /** A voter with two messages and no groups. The other voters have `sizes` entries of a second log. */
-function voterAmong(sizes, isUsed = true) {
+function voterAmong(sizes) {
   const node = { flushed: new Map([['a', 2]]), sizes, surveys: 0, clock: new ManualClock() };
   const survey = async () => {
     node.surveys++;
     return { vectors: node.sizes.map((size) => new Map([['b', size]])), needed: 1 };
   };
-  const parts = { work: noWork, flushed: () => node.flushed, survey, isUsed: () => isUsed, clock: node.clock };
+  const parts = { work: noWork, flushed: () => node.flushed, survey, clock: node.clock };
   const work = new CheckedWork(parts);
   /** As retention asks. */
   const mayErase = async (seq) => {
@@ -34,15 +34,12 @@ test('messages can be erased once this node has what a majority had after it got
   assert.deepEqual([await mayErase(2), node.surveys], [true, 2]);
 });
 
-test('a node that is cut off soon stops erasing, unless the cluster has no work queues', async () => {
-  const [withQueues, without] = [true, false].map((isUsed) => voterAmong([0], isUsed));
-  for (const { node, mayErase } of [withQueues, without]) {
-    assert.equal(await mayErase(1), true);
-    node.sizes = [];
-    node.clock.advance(10_000);
-  }
-  await assert.rejects(withQueues.mayErase(1), { code: 'NO_QUORUM' });
-  assert.equal(await without.mayErase(1), true);
+test('a node that is cut off soon stops erasing, because the others may create their first group', async () => {
+  const { node, mayErase } = voterAmong([0]);
+  assert.equal(await mayErase(1), true);
+  node.sizes = [];
+  node.clock.advance(10_000);
+  await assert.rejects(mayErase(1), { code: 'NO_QUORUM' });
 });
 
 test('a node that stays behind says why it erases nothing, and erases once it has caught up', async () => {
@@ -58,5 +55,5 @@ test('a node that stays behind says why it erases nothing, and erases once it ha
 });
 
 test('a new node does not conclude from its own few entries that there are no work queues', async () => {
-  assert.equal(await voterAmong([5], false).mayErase(1), false);
+  assert.equal(await voterAmong([5]).mayErase(1), false);
 });

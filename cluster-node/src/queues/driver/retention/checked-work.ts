@@ -21,8 +21,6 @@ export interface CheckedWorkParts {
   /** What this node has on disk. */
   flushed(): Vector;
   survey(): Promise<Survey>;
-  /** Whether any group has ever had an owner, as far as this node knows. */
-  isUsed(): boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
@@ -75,7 +73,7 @@ export class CheckedWork implements UnfinishedWork {
     const check = this.#isValid(this.#open) ? this.#open : await this.#ask();
     const flushed = this.#parts.flushed();
     const covered = check.vectors.filter((vector) => covers(flushed, vector));
-    const hasPassed = covered.length >= Math.min(check.needed, check.vectors.length);
+    const hasPassed = covered.length >= check.needed;
     this.#open = hasPassed ? undefined : check;
     if (hasPassed) this.#passed = check;
     this.#behindSinceMs = hasPassed ? undefined : (this.#behindSinceMs ?? check.askedMs);
@@ -84,12 +82,11 @@ export class CheckedWork implements UnfinishedWork {
   }
 
   async #ask(): Promise<Check> {
-    const { clock, flushed, survey, isUsed } = this.#parts;
+    const { clock, flushed, survey } = this.#parts;
     const askedMs = clock.monotonicMs();
     const messages = new Map(flushed());
     const { vectors, needed } = await survey();
-    // In a cluster without work queues, the voters that respond are enough.
-    if (vectors.length >= needed || !isUsed()) return { askedMs, messages, vectors, needed };
+    if (vectors.length >= needed) return { askedMs, messages, vectors, needed };
     throw new GrapevineError(
       'NO_QUORUM',
       'Only a majority of the voters can tell which messages the work queues need.',

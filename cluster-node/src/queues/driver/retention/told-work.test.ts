@@ -13,7 +13,7 @@ test('a message stays if a voter knows a further group, topic or replay for it',
     const work = toldWork({
       work: { isNeeded: () => false },
       ownGroups: () => [own],
-      survey: async () => ({ vectors: [new Map([['log', 9]])], needed: 1, groups: [{ ...own, ...change }] }),
+      survey: async () => ({ vectors: [new Map()], needed: 1, groups: [{ ...own, ...change }] }),
       flushed: () => new Map([['log', 1]]),
       clock: { monotonicMs: () => 0 },
     });
@@ -22,4 +22,16 @@ test('a message stays if a voter knows a further group, topic or replay for it',
     await work.catchUp();
     assert.deepEqual(needed(), kept);
   }
+});
+
+test('a message stays while this node lacks entries of a voter that does not tell its groups', async () => {
+  const work = toldWork({
+    work: { isNeeded: () => false },
+    ownGroups: () => [],
+    survey: async () => ({ vectors: [new Map([['log', 9]])], needed: 1, groups: [] }),
+    flushed: () => new Map([['log', 1]]),
+    clock: { monotonicMs: () => 0 },
+  });
+  const isNeeded = () => work.isNeeded('a', { origin: 'log', seq: 0 });
+  assert.deepEqual([isNeeded(), await work.catchUp(), isNeeded()], [true, false, true]);
 });

@@ -29,8 +29,7 @@ export function toldWork({ work, ownGroups, survey, ...parts }: ToldWorkParts): 
       const told = groups.flatMap((group) => newTopicsOf(group, own.get(group.name)));
       // If no majority has responded, a group may be missing, so the topics from earlier surveys stay.
       unknownTopics = new Set(vectors.length >= needed ? told : [...unknownTopics, ...told]);
-      // With the groups of these voters, the node needs none of their entries.
-      return { vectors: vectors.map(() => new Map()), needed };
+      return { vectors, needed };
     },
   });
 }
