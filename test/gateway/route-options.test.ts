@@ -403,3 +403,9 @@ test('a raw path that a lenient decoder would climb in passes the rules of all r
     assert.equal(await gateway.status(`/files/${name}`), 200, name);
   }
 });
+
+test("OPTIONS with a key in the route's own header is checked like any other request", async (t) => {
+  const gateway = await start(t, [{ path: '/', scopes: 'authenticated', apiKeyHeader: 'apikey' }]);
+  assert.equal((await ask(gateway.url, { method: 'OPTIONS' })).status, 204);
+  assert.equal((await ask(gateway.url, { method: 'OPTIONS', headers: { apikey: 'wrong' } })).status, 401);
+});

@@ -79,7 +79,8 @@ function lostHttp2({ httpVersion, headers }: EdgeRequest): boolean {
 
 function reachesUpstream(match: Match, { headers }: EdgeRequest): boolean {
   if (!('route' in match)) return false;
-  return !match.needsCaller || headers.authorization !== undefined || headers['x-api-key'] !== undefined;
+  const credentialHeaders = ['authorization', 'x-api-key'].concat(match.apiKeyHeader ?? []);
+  return !match.needsCaller || credentialHeaders.some((name) => headers[name] !== undefined);
 }
 
 function verdictOf(match: Match, request: EdgeRequest): Verdict {
