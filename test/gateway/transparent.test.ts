@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { ask } from '@grapevine/gateway/testing/ask.ts';
 import { problemsOf, start } from './own-routes.fixture.ts';
@@ -36,7 +38,7 @@ test('its own options come before the defaults, and conflict with none of them',
   assert.match(problemsOf([{ path: '/', transparent: true, methods: 'GET' }]), /routes\.0\.methods/);
 });
 
-test('no spelling of a header forges an identity, an address or a claim', async (t) => {
+test('no spelling of a header forges an identity, an address, a path or a claim', async (t) => {
   const claimHeaders = { 'x-user': 'sub', 'x.team': 'team', 'x-api-key': 'key' };
   const gateway = await start(t, [
     { path: '/mine', scopes: 'authenticated', claimHeaders },
@@ -51,6 +53,10 @@ test('no spelling of a header forges an identity, an address or a claim', async 
     'x-forwarded-for',
     'x-real-ip',
     'x-original-url',
+    'SCRIPT-NAME',
+    'PATH-INFO',
+    'x-script-name',
+    'proxy',
   ];
   for (const separator of "-_.!#$%&'*+^`|~") {
     const forged = Object.fromEntries(names.map((name) => [name.replaceAll('-', separator), 'forged']));
@@ -81,4 +87,26 @@ test('no client can ask a process behind the gateway for the report on its files
   const gateway = await start(t, [{ path: '/bff/**', rewrite: '/', transparent: true }]);
   await gateway.raw('/bff/a', { 'grapevine-files': '1' });
   assert.equal(gateway.last().headers['grapevine-files'], undefined);
+});
+
+test('no other request gets a connection on which a user has signed in', async (t) => {
+  // This server ignores `Connection: close`. It responds with the number of requests that the connection has had.
+  const upstream = createServer((socket) => {
+    let requests = 0;
+    socket.on('data', () => socket.write(`HTTP/1.1 200 OK\r\ncontent-length: 0\r\nx-count: ${++requests}\r\n\r\n`));
+    socket.on('error', () => {});
+  });
+  t.after(() => upstream.close());
+  await once(upstream.listen(0, '127.0.0.1'), 'listening');
+  const engines = ['proxy', 'dispatch'];
+  const routes = engines.map((engine) => ({ path: `/${engine}`, transparent: true, engine }));
+  const web = { instances: [`http://127.0.0.1:${upstream.address().port}`], healthCheck: 'none' };
+  const gateway = await start(t, routes, { upstreams: { web } });
+  for (const engine of engines) {
+    for (const scheme of ['NTLM', 'negotiate', 'Kerberos', 'Basic']) {
+      assert.equal(await gateway.status(`/${engine}`, { authorization: `${scheme} YQ==` }), 200);
+      const next = await gateway.raw(`/${engine}`);
+      assert.equal(next.headers['x-count'] === '1', scheme !== 'Basic', `${engine} ${scheme}`);
+    }
+  }
 });

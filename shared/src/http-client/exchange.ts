@@ -17,6 +17,8 @@ export interface HttpRequestOptions {
   readonly body: string | Buffer | Readable | undefined;
   /** Whether the request asks for a WebSocket. */
   readonly upgrade: boolean;
+  /** Whether no other request may use its HTTP/1.1 connection afterwards. */
+  readonly closesConnection?: boolean;
 }
 
 /** By name in lower case. Repeated headers are lists. */

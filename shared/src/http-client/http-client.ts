@@ -58,7 +58,10 @@ export class HttpClient {
    * Never throws: `sink` gets all errors, possibly before this returns. Without `maxConnections`, the headers may be
    * changed afterwards.
    */
-  send({ method, path, headers, body, upgrade }: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
+  send(
+    { method, path, headers, body, upgrade, closesConnection }: HttpRequestOptions,
+    sink: ResponseSink,
+  ): OutgoingRequest {
     const request = new DispatchedRequest(body, sink);
     // undici does not change the headers.
     const options = {
@@ -67,6 +70,8 @@ export class HttpClient {
       headers: headers as string[],
       body: body ?? null,
       upgrade: upgrade ? 'websocket' : null,
+      // With `false`, undici would also keep the connections that it closes by its own rules.
+      ...(closesConnection && { reset: true }),
     };
     this.#pool.dispatch(options, request);
     return request;

@@ -1,5 +1,6 @@
 import { identityHeader, timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
+import { headerIndex } from '../../http/header-index.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
 import { StreamedBody } from './request-body.ts';
@@ -58,7 +59,14 @@ export class Exchange {
     this.#headers = options.headers;
     if (options.signIdentity !== undefined) this.#headers.push(identityHeader, '');
     this.#headers.push(timeLeftHeader, '');
-    this.#request = { method, path, headers: this.#headers, body, upgrade };
+    this.#request = {
+      method,
+      path,
+      headers: this.#headers,
+      body,
+      upgrade,
+      closesConnection: authenticatesConnection(this.#headers),
+    };
   }
 
   /** Whether the client no longer waits for a response. */
@@ -103,4 +111,10 @@ export class Exchange {
     for (const attempt of this.#attempts) attempt.cancel();
     if (this.options.body instanceof StreamedBody) this.options.body.destroy();
   }
+}
+
+/** With the schemes of Windows, a server may take all later requests on the connection for those of the same user. */
+function authenticatesConnection(headers: readonly string[]): boolean {
+  const index = headerIndex(headers, 'authorization');
+  return index !== -1 && /^(?:ntlm|negotiate|kerberos)\b/i.test(headers[index + 1] ?? '');
 }

@@ -71,15 +71,21 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   readonly #body: HttpRequestOptions['body'];
   /** Whether the client has stated the length of its body. The library adds a length of 0 to a DELETE without one. */
   readonly #hasLength: boolean;
+  readonly #closesConnection: boolean;
   /** Undefined once the attempt has ended. */
   #sink: ResponseSink | undefined;
   #outgoing: ClientRequest | undefined;
   #response: IncomingMessage | undefined;
 
   /** `host` is sent unless `headers` has one. */
-  constructor({ method, path, headers, body, upgrade }: HttpRequestOptions, host: string, sink: ResponseSink) {
+  constructor(
+    { method, path, headers, body, upgrade, closesConnection = false }: HttpRequestOptions,
+    host: string,
+    sink: ResponseSink,
+  ) {
     super(closedSocket);
     this.#body = body;
+    this.#closesConnection = closesConnection;
     this.#sink = sink;
     this.method = method;
     this.url = '/';
@@ -138,7 +144,8 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
       return;
     }
     this.#response = response;
-    if (this.#outgoing !== undefined && this.#mayLeaveBytes(response)) this.#outgoing.shouldKeepAlive = false;
+    const mustClose = this.#closesConnection || this.#mayLeaveBytes(response);
+    if (this.#outgoing !== undefined && mustClose) this.#outgoing.shouldKeepAlive = false;
     // `headers` has only the first line of some repeated headers.
     this.#sink?.started(statusCode, headersByName(response.rawHeaders), response);
     response.on('data', (chunk: Buffer) => this.#sink?.received(chunk));

@@ -62,9 +62,14 @@ const notForwarded = new Set([
   'x-original-host',
   'x-original-url',
   'x-rewrite-url',
+  'path-info',
+  'script-name',
+  'x-script-name',
   'x-http-method',
   'x-http-method-override',
   'x-method-override',
+  // CGI turns this into `HTTP_PROXY`, which tells a program where to send its own requests.
+  'proxy',
 ]);
 /** Only proxies may set these. */
 const forgeable = /^(?:proxy|x-forwarded)-/;
