@@ -406,3 +406,41 @@ test('a block among the extra routes closes no built-in API', () => {
   assert.equal(table.find({ url: '/web/graphql', method: 'POST', headers: {} }).route.name, 'web');
   assert.equal(outcomeOf(table, 'POST /shop/graphql'), 'blocked');
 });
+
+test('a server may remove the prefix of a rewrite once more, whichever route has sent the path', () => {
+  expectOutcomes(
+    [
+      needs('admin', '/api/v1/admin/**', { rewrite: '/admin' }),
+      open('/api/v1/**', { rewrite: '/', transparent: true }),
+      open('/shop/**', { rewrite: '/' }),
+      open('/other/**', { rewrite: '/', upstream: 'other' }),
+    ],
+    [
+      ['/api/v1/api/v1/admin/users', 'admin'],
+      ['/api/v1/API/v1%2Fadmin', 'admin'],
+      ['/api/v1/api/v1;a/admin', 'admin'],
+      ['DELETE /api/v1/api/v1', 'admin'],
+      ['/shop/api/v1/admin', 'admin'],
+      ['/api/v1/api/v1/users', 'open'],
+      ['/api/v1/api/admin', 'open'],
+      ['/shop/other/admin', 'open'],
+    ],
+  );
+});
+
+test('a route that leads to a path with the name of the prefix shows that the server has such paths', () => {
+  expectOutcomes(
+    [open('/orders/orders/**', { rewrite: '/orders' }), needs('admin', '/orders/**', { rewrite: '/' })],
+    [['/orders/orders/7', 'open']],
+  );
+});
+
+test('MERGE needs what PUT and PATCH need', () => {
+  for (const method of ['PUT', 'PATCH']) {
+    const routes = [needs('admin', '/a/b', { methods: [method] }), open('/**', { transparent: true })];
+    expectOutcomes(routes, [
+      ['MERGE /a', 'admin'],
+      ['MERGE /c', 'open'],
+    ]);
+  }
+});

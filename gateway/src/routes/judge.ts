@@ -15,14 +15,13 @@ import {
   everyPath,
   fold,
   type PathPattern,
-  parsePattern,
   withAllBelow,
 } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import { type Reach, siteOf } from '@grapevine/shared/config/gateway/reach/reach.ts';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
-import { type PathReader, type Reading, readingsOf } from './readings.ts';
+import { type PathReader, type Reading, readingsOf, withoutPrefixes } from './readings.ts';
 import type { Route } from './route.ts';
 import { type Check, ownVerdict, Verdict } from './verdict.ts';
 import { type Destination, destinationMethods, destinationOf, methodsOnTarget, reachesBelow } from './web-dav.ts';
@@ -61,6 +60,8 @@ export class Judge {
   readonly #routeOf: (config: GatewayRouteConfig) => Route;
   /** The routes for WebDAV on its upstream. */
   readonly #webDav: readonly Reach[];
+  /** The prefixes that its upstream may remove from a path. */
+  readonly #prefixes: readonly PathPattern[];
 
   constructor(entry: Entry, reader: PathReader, routeOf: (config: GatewayRouteConfig) => Route) {
     this.#route = routeOf(entry.reach.route);
@@ -68,11 +69,14 @@ export class Judge {
     this.#reader = reader;
     this.#routeOf = routeOf;
     this.#webDav = entry.all.filter(({ isWebDav }) => isWebDav);
+    this.#prefixes = reader === 'exact' ? [] : prefixesOf(entry);
   }
 
   /** Returns what the upstream may make of a client's path. That holds for every request with this path. */
   read(clientPath: string): readonly CoveredReading[] {
-    return readingsOf(this.#route.targetFor(clientPath), this.#reader).map(({ path, hasClimbed }) => ({
+    const whole = readingsOf(this.#route.targetFor(clientPath), this.#reader);
+    const shortened = whole.flatMap(({ path }) => withoutPrefixes(path, this.#prefixes));
+    return [...whole, ...shortened].map(({ path, hasClimbed }) => ({
       path,
       hasClimbed,
       covering: coverOf(path, this.#entry).covering,
@@ -159,8 +163,8 @@ export class Judge {
 
   /** The upstream gets `Destination` unchanged, but one that follows `X-Forwarded-Prefix` removes that itself. */
   #withoutPrefix(sent: PathPattern): PathPattern {
-    const prefix = parsePattern(`${this.#route.rewrite?.prefix ?? ''}/**`);
-    return covers(fold(prefix), fold(sent)) ? { ...sent, segments: sent.segments.slice(prefix.segments.length) } : sent;
+    const prefix = this.#entry.reach.removedPrefix ?? everyPath;
+    return covers(prefix, fold(sent)) ? { ...sent, segments: sent.segments.slice(prefix.segments.length) } : sent;
   }
 
   /** Whether a client could ask for this path directly. What no route leads to is closed to everyone. */
@@ -168,6 +172,11 @@ export class Judge {
     if (covers(this.#entry.reach.path, path)) return true;
     return covering.some((reach) => applies(reach) && methods.some((method) => reach.opens(path, method)));
   }
+}
+
+/** A route that leads only to paths below a prefix shows that the upstream has paths of its own there. */
+function prefixesOf({ reach, all }: Entry): readonly PathPattern[] {
+  return all.flatMap(({ removedPrefix }) => removedPrefix ?? []).filter((prefix) => !covers(prefix, reach.folded));
 }
 
 /** The service of `forwardAuth` is told the client's host. For another than the route's, it may have laxer rules. */

@@ -1,4 +1,4 @@
-import { everyPath, type PathPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
+import { everyPath, fold, overlaps, type PathPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import { ambiguousPath, pathSegments, rawSegments } from './request-target.ts';
 
 type Segments = readonly string[];
@@ -43,6 +43,21 @@ export function readingsOf(target: string, reader: PathReader): readonly Reading
   }
   if (reader !== 'exact' && sent.some(isUncertain)) return allReadings(sent);
   return [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }];
+}
+
+/**
+ * Returns what is left of a path without each of the folded `prefixes` with which it may begin. A server that knows its
+ * public prefix, as FastAPI does by `root_path`, removes that if it is still there.
+ */
+export function withoutPrefixes(path: PathPattern, prefixes: readonly PathPattern[]): readonly Reading[] {
+  if (prefixes.length === 0) return [];
+  const depth = prefixes.reduce((most, { segments }) => Math.max(most, segments.length), 0);
+  const start = fold({ ...path, segments: path.segments.slice(0, depth) });
+  const lengths = new Set(prefixes.filter((prefix) => overlaps(prefix, start)).map(({ segments }) => segments.length));
+  return [...lengths].map((length) => ({
+    path: { ...path, segments: path.segments.slice(length) },
+    hasClimbed: false,
+  }));
 }
 
 /** Servers differ too much here. But a raw path has no dot segment, so it stays below its plain beginning. */

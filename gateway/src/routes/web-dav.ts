@@ -10,6 +10,7 @@ import { isValidHost } from '@grapevine/shared/http/host-name.ts';
 const deepMethods = new Map([
   ['COPY', ['COPY', 'GET']],
   ['MOVE', ['MOVE', 'GET', 'DELETE']],
+  ['MERGE', ['MERGE', 'PUT', 'PATCH']],
   ['REPORT', ['REPORT', 'GET']],
   ['SEARCH', ['SEARCH', 'GET']],
 ]);

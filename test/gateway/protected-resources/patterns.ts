@@ -67,6 +67,14 @@ export function outerPath(route: Rewriting, path: Path): Path {
   return translate(path, upstreamPattern(route), outerPattern(route));
 }
 
+/** Returns what is left of an upstream's path if the server also removes the prefix that the route removes. */
+export function withoutPrefix(route: Rewriting, path: Path): Path {
+  const [outer, inner] = [outerPattern(route).segments, upstreamPattern(route).segments];
+  const prefix = outer.slice(0, outer.length - inner.length);
+  const onlyRemoves = [...prefix, ...inner].join('/') === outer.join('/');
+  return onlyRemoves && matches({ segments: prefix, isOpen: true }, path) ? path.slice(prefix.length) : path;
+}
+
 function translate(path: Path, from: Pattern, to: Pattern): Path {
   const fill = (segment: string): string =>
     isParameter(segment) ? (path[from.segments.indexOf(segment)] ?? segment) : segment;

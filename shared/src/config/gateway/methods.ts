@@ -3,6 +3,6 @@ export const usualMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'O
 
 /** Those of WebDAV and CalDAV. */
 export const webDavMethods = 'PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT'.split(' ');
-/** A route has to name these. */
-const furtherMethods = [...webDavMethods, 'SEARCH', 'QUERY', 'PURGE'];
+/** A route has to name these. Subversion commits with MERGE, and OData uses it like PATCH. */
+const furtherMethods = [...webDavMethods, 'MERGE', 'SEARCH', 'QUERY', 'PURGE'];
 export const allMethods: readonly string[] = [...usualMethods, ...furtherMethods];

@@ -22,6 +22,7 @@ export const pathSpellings: Readonly<Record<string, PathSpelling>> = {
   'encoded slash': (path, dice) => replaceSlashes(path, dice, dice.pick(encodedSlashes)),
   'other slash': (path, dice) => replaceSlashes(path, dice, dice.pick(otherSlashes)),
   'doubled slash': (path, dice) => replaceOne(path, /\//g, dice, () => dice.pick(['//', '//', '/%2F', '%2F/', '/;/'])),
+  'doubled prefix': (path) => path.replace(/^\/[^/]+/, '$&$&'),
   'final slash': (path, dice) => path + dice.pick(['/', '/', '/', '//', '%2F', '/.', '%2F.', '/;']),
   'dot segment': (path, dice) =>
     replaceOne(path, /\//g, dice, () => {

@@ -58,6 +58,15 @@ const claimingHeader: Respelling = {
   },
 };
 
+const scriptName: Respelling = {
+  name: 'prefix that a header removes',
+  apply: (request, dice) =>
+    withHeaders(
+      { ...request, target: `/app${request.target}` },
+      { [dice.pick(['script_name', 'x-script-name'])]: '/app' },
+    ),
+};
+
 const methodOverride: Respelling = {
   name: 'method override',
   apply(request, dice) {
@@ -115,7 +124,7 @@ const named = (name: string): Respelling[] => ofPath.filter((one) => one.name ==
 const times = (count: number, respellings: readonly Respelling[]): Respelling[] =>
   Array.from({ length: count }, () => respellings).flat();
 
-const forAll = [...ofPath, ...[detour, oddHost, absoluteTarget, claimingHeader, methodOverride, preflight]];
+const forAll = [...ofPath, ...[detour, oddHost, absoluteTarget, claimingHeader, scriptName, methodOverride, preflight]];
 
 /** What makes some respellings more likely to matter than others. */
 export interface Circumstances {

@@ -2,7 +2,7 @@
 import { forgedUser } from '../auth-service.ts';
 import type { PlainRequest, TestRequest, WrittenRequest } from '../cases/requests.ts';
 import type { Outcome } from '../exchange.ts';
-import { beginsBelow, matches, outerPath, upstreamPath, upstreamPattern } from '../patterns.ts';
+import { beginsBelow, matches, outerPath, upstreamPath, upstreamPattern, withoutPrefix } from '../patterns.ts';
 import {
   copiesUser,
   firstMatch,
@@ -51,8 +51,11 @@ export function routeThatMustForward(table: RouteTable, { plain, respellings }: 
   const entrance = firstMatch(table.routes, host, path, method);
   if (respellings.length > 0 || entrance === undefined || isProtected(entrance)) return undefined;
   if (!staysWithin(table, entrance, plain)) return undefined;
-  const isFree = (destination === undefined ? [path] : [path, destination]).every((outer) => {
-    const resource = { site: siteBehind(entrance, host), path: upstreamPath(entrance, outer), method };
+  const sent = upstreamPath(entrance, path);
+  const names = [sent, ...table.routes.map((route) => withoutPrefix(route, sent))];
+  if (destination !== undefined) names.push(upstreamPath(entrance, destination));
+  const isFree = names.every((name) => {
+    const resource = { site: siteBehind(entrance, host), path: name, method };
     const access = { table, entrance, host, resource };
     return table.routes
       .filter((route) => isProtected(route) || asksOnlyAtOtherHosts(route, host))

@@ -16,6 +16,7 @@ export async function startExpress(parent: string): Promise<RealServer> {
     response.set({ 'x-served-user': usersOf(request), 'cache-control': 'max-age=60' });
     next();
   });
+  app.use(removePrefix);
   for (const path of [...allPaths, ['users', ':id'], ['users', ':id', 'orders']]) app.all(textOf(path), serve(path));
   app.use(serveFiles(new SiteFolder(parent)));
   app.use(refuse);
@@ -30,6 +31,14 @@ export async function startExpress(parent: string): Promise<RealServer> {
     },
   };
 }
+
+/** Like gunicorn and FastAPI, this removes the prefix below which it is served, unless it has such a path itself. */
+const removePrefix: RequestHandler = (request, _response, next) => {
+  const prefix = request.get('script_name') ?? request.get('x-script-name') ?? request.get('x-forwarded-prefix') ?? '';
+  const isOwnPath = allPaths.some((path) => textOf(path) === prefix);
+  if (!isOwnPath && request.url.startsWith(`${prefix}/`)) request.url = request.url.slice(prefix.length);
+  next();
+};
 
 function siteOf({ hostname }: Request): string {
   return sites.find((site) => site === hostname?.toLowerCase()) ?? defaultSite;

@@ -4,6 +4,7 @@ import { acceptedMethods, refuses } from '../all-routes.ts';
 import { allMethods, usualMethods, webDavMethods } from '../methods.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import { covers, fold, overlaps, type PathPattern, parsePattern } from './path-pattern.ts';
+import { rewriteOf } from './rewrite.ts';
 
 /** The resources of one upstream that a route leads to or blocks: sites, methods, and paths after `rewrite`. */
 export class Reach {
@@ -16,6 +17,8 @@ export class Reach {
   readonly path: PathPattern;
   /** `path` in all its spellings. */
   readonly folded: PathPattern;
+  /** The paths that begin with what its route's `rewrite` removes, in all their spellings. */
+  readonly removedPrefix: PathPattern | undefined;
   /** The methods that its route forwards. */
   readonly methods: ReadonlySet<string>;
   /** A route that names no methods protects all, also those that it does not forward. */
@@ -32,6 +35,8 @@ export class Reach {
     this.upstream = upstream;
     this.path = path;
     this.folded = fold(path);
+    const prefix = rewriteOf(route)?.prefix;
+    this.removedPrefix = prefix === undefined ? undefined : fold(parsePattern(`${prefix}/**`));
     this.methods = acceptedMethods(route);
     this.protectedMethods = usualMethods.every((one) => this.methods.has(one)) ? new Set(allMethods) : this.methods;
     this.isWebDav = !refuses(route) && webDavMethods.some((method) => this.methods.has(method));
