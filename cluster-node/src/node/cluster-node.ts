@@ -118,6 +118,7 @@ export class ClusterNode {
     this.driver = new ReplicaDriver(parts, publishing, (peer) => this.integrity.forks.suspect(peer));
     this.replica = this.driver.replica;
     this.fitness = new OwnFitness(this.driver, parts);
+    this.replica.hasDiskTrouble = () => this.fitness.diskTrouble !== undefined;
     this.#erasures = new ErasureWriter(views, this.driver.publisher);
     this.integrity = parts.integrity(this);
     this.driver.start();

@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream';
 import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
@@ -32,6 +33,8 @@ export class KnownNode {
   readonly channel: NodeChannel;
   readonly health: NodeHealth;
   readonly hangs: HungNodeWatch;
+  /** The open streams that any other node could serve too. Their readers resume elsewhere if they are destroyed. */
+  readonly movableStreams = new Set<Readable>();
   /** `undefined` for a seed until a membership contains it. */
   name: string | undefined;
   readonly #works: RequestCombiner;

@@ -304,6 +304,16 @@ export class NodeDirectory {
       known: members.filter(({ state }) => state !== 'left').length,
     };
     this.#known = true;
+    this.#moveStreams();
+  }
+
+  /** A node that gets no new messages still sends keep-alives, so its streams would never end by themselves. */
+  #moveStreams(): void {
+    const nodes = [...this.#nodes.values()];
+    if (!nodes.some(({ health }) => health.isCurrent && health.isAsked)) return;
+    for (const { health, movableStreams } of nodes) {
+      if (!health.isCurrent) for (const stream of movableStreams) stream.destroy();
+    }
   }
 
   /**

@@ -20,7 +20,7 @@ const states = {
   slow: 4,
   /** The operation of the call has just failed there. */
   failing: 8,
-  /** It is far behind, so its responses would lack many messages. */
+  /** It is far behind or stands still, so its responses would lack many messages. */
   catchingUp: 16,
   /** By its own last report, it reaches no majority of the members. What it stores then has too few copies. */
   cutOff: 32,
@@ -107,6 +107,11 @@ export class NodeHealth {
   /** Whether refreshes of the membership would rather ask it than a node that is cut off. */
   get isAsked(): boolean {
     return this.#rankAsMember(true) < states.cutOff;
+  }
+
+  /** Whether the reports of the members give no reason to think that it misses new messages. */
+  get isCurrent(): boolean {
+    return this.memberState === 'alive' && !this.isCutOff && !this.isCatchingUp;
   }
 
   /** Milliseconds since the first of the current consecutive failures of the whole node; 0 after a success. */

@@ -63,7 +63,8 @@ export async function* followEvents<Event extends { readonly token: string }>(
 
 /**
  * Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is
- * over. That time begins with the first failure, because a node that hangs can take all of it.
+ * over. That time begins with the first failure, because a node that hangs can take all of it. The stream breaks
+ * when the members report that another node gets new messages, and its own does not.
  */
 export async function openSomewhere(
   calls: ClusterCalls,
@@ -81,7 +82,9 @@ export async function openSomewhere(
       const node = nodes.choose(tried, { operation: streams, affinity });
       if (node === undefined) throw new NodeFailure('refused', 'there are no further nodes');
       tried.add(node.url);
-      return await calls.open(caller, node, path, signal);
+      const body = await calls.open(caller, node, path, signal);
+      if (!body.destroyed) node.movableStreams.add(body);
+      return body.once('close', () => node.movableStreams.delete(body));
     } catch (error) {
       if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
       deadline ??= clock.monotonicMs() + calls.requestTimeoutMs;

@@ -68,6 +68,8 @@ export class Replica {
   recognizedSlots: (origin: string) => bigint = () => 0n;
   /** Whether the work queues find this node too slow. Callers should then use others, as during a catch-up. */
   isSlow = (): boolean => false;
+  /** The node replaces this, because only its store notices a write that hangs. */
+  hasDiskTrouble = (): boolean => false;
   readonly #log: LogReader;
   readonly #erasures: ErasureGuard;
   readonly #tips: LogTips;
@@ -132,6 +134,7 @@ export class Replica {
       isBesideStream: (origin) => this.#catchUp.isBusyWithOtherLogs(origin) && !this.#isPaused,
       recognizedSlots: (origin) => this.recognizedSlots(origin),
       catchingUp: () => this.#catchUp.busy || this.isSlow(),
+      hasDiskTrouble: () => this.hasDiskTrouble(),
       // Without encryption, anyone could make this node send requests to any address by claiming to be a member there.
       catchUp: (peer, sizes, nowMs) => !options.seedsOnly && this.#catchUp.begin(peer, sizes, signer.origin, nowMs),
     });

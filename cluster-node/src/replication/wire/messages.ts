@@ -166,6 +166,6 @@ export interface MemberDigest {
   readonly http: Address;
   /** Whether its HTTP API requires TLS. */
   readonly tls: boolean;
-  /** Whether it is so far behind that it streams missing segments. Reads should go to other nodes. */
+  /** Whether it streams missing segments, stands still, or is a slow voter. Calls should go to other nodes. */
   readonly catchingUp: boolean;
 }

@@ -27,6 +27,7 @@ import { type PullEnd, Puller, type ReceivedSegments } from './puller.ts';
 import { Pusher } from './pusher.ts';
 import { Rounds } from './rounds.ts';
 import { StableClocks } from './stable-clocks.ts';
+import { Standstill } from './standstill.ts';
 
 export interface GossipOptions extends MembershipOptions, MessageSenderOptions {
   /** This node's own record. Its boot epoch must exceed those of earlier starts under this name. */
@@ -75,6 +76,7 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly recognizedSlots: (origin: string) => bigint;
   /** Whether a stream is open, or this node does not keep up for another reason. */
   readonly catchingUp: () => boolean;
+  readonly hasDiskTrouble: () => boolean;
   /** Reports that a peer has as many entries as this node, but different ones. */
   readonly contradicted: (peer: string) => void;
   /**
@@ -113,6 +115,7 @@ export class Gossip {
   readonly #nudgeFanout: NudgeFanout;
   readonly #pusher = new Pusher();
   readonly #rounds: Rounds;
+  readonly #standstill: Standstill;
   readonly #guard: AmnesiaGuard;
   readonly #comparison: MemberComparison;
   readonly #seedContacts = new SeedContacts();
@@ -144,6 +147,11 @@ export class Gossip {
     this.#puller = new Puller(ports.tips, ports.random);
     this.#nudgeFanout = new NudgeFanout(options.fanout);
     this.#rounds = new Rounds(options);
+    this.#standstill = new Standstill(options.self.origin, {
+      size: (origin) => ports.flushed.size(origin),
+      heldBy: (peer) => this.knowledge.heldBy(peer),
+      hasDiskTrouble: ports.hasDiskTrouble,
+    });
     this.#guard = new AmnesiaGuard(options.expectsPeers || options.seeds.length > 0);
   }
 
@@ -208,6 +216,7 @@ export class Gossip {
     }
     const sizes = 'heads' in message ? message.heads : message.vector;
     this.knowledge.note(sender, peer.bootEpoch, sizes, this.#ports.flushed.vector);
+    if ('vector' in message) this.#standstill.note(sender, sizes, nowMs);
     if ('recognizedSlots' in message) {
       this.knowledge.noteEndorsement(sender, peer.bootEpoch, sizes, message.recognizedSlots);
     }
@@ -354,7 +363,8 @@ export class Gossip {
     this.membership.health.round(lateMs, intervalMs);
     if (lateMs > suspectAfterMs / 2) this.membership.forgive(nowMs);
     if (restedMs + lateMs > suspectAfterMs) this.#wakeUp();
-    this.membership.beat(this.#ports.catchingUp());
+    const standsStill = this.#standstill.review(this.membership.reachable(), nowMs);
+    this.membership.beat(standsStill || this.#ports.catchingUp());
     this.#notify(this.membership.sweep(nowMs), nowMs);
     this.#forgetNonMembers();
     const reachable = this.membership.reachable();
