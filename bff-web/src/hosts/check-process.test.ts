@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
@@ -40,4 +41,14 @@ test('a healthy process gets one request', async () => {
     serveHealth(request, response);
   });
   assert.equal(requests, 1);
+});
+
+test('a known host is checked without the name server', async ({ mock }) => {
+  await using server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const planned = { role: 'gateway', host: 'a.test', url: 'http://a.test', publicPort: server.address().port };
+  const failures = [null, Object.assign(new Error('the name server does not respond'), { code: 'EAI_AGAIN' })];
+  const found = [{ address: '127.0.0.1', family: 4 }];
+  mock.method(dns, 'lookup', (_host, _options, done) => setImmediate(done, failures.shift(), found));
+  for (let check = 0; check < 2; check++) assert.deepEqual(await checkProcess(planned, async () => ''), planned);
 });

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { PlannedProcess } from '@grapevine/shared/config/planned-processes.ts';
 import { padding, paddingHeader } from '@grapevine/shared/contracts/cluster/health-headers.ts';
+import { lastingLookup } from '@grapevine/shared/http-client/lasting-lookup.ts';
 import type { AskProcess } from './ask-process.ts';
 
 export interface ProcessReport extends PlannedProcess {
@@ -79,6 +80,6 @@ function troubleOf(failure: Failure, timeoutMs: number): Trouble {
 }
 
 async function connectOnce(host: string, port: number, signal: AbortSignal): Promise<void> {
-  const socket = connect(port, host);
+  const socket = connect({ port, host, lookup: lastingLookup });
   await once(socket, 'connect', { signal }).finally(() => socket.destroy());
 }

@@ -1,5 +1,6 @@
 import type { LookupFunction, Socket } from 'node:net';
 import { buildConnector } from 'undici';
+import { lastingLookup } from './lasting-lookup.ts';
 
 type WriteCallback = (error?: Error | null) => void;
 
@@ -8,14 +9,19 @@ export interface ConnectorOptions {
   readonly timeoutMs: number;
   /** Opens connections with certificates of our own, as `MutualTls` does. Default: the certificates of the system. */
   readonly tls?: { connector(timeoutMs: number, lookup?: LookupFunction): buildConnector.connector } | undefined;
-  /** Resolves names. Default: that of the system. */
+  /** Resolves names. Default: `lastingLookup`. */
   readonly lookup?: LookupFunction;
   /** Called when the server closes a connection. */
   readonly onEnd?: (() => void) | undefined;
 }
 
 /** Returns a function that opens connections for HTTP/1.1. Those with TLS share their sessions. */
-export function connector({ timeoutMs, tls, lookup, onEnd }: ConnectorOptions): buildConnector.connector {
+export function connector({
+  timeoutMs,
+  tls,
+  lookup = lastingLookup,
+  onEnd,
+}: ConnectorOptions): buildConnector.connector {
   // The type also requires a port, which is taken from the URL.
   const options = { timeout: timeoutMs, lookup, allowH2: false } as buildConnector.BuildOptions;
   const connect = tls?.connector(timeoutMs, lookup) ?? buildConnector(options);

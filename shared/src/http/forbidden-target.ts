@@ -1,5 +1,6 @@
 import { lookup as systemLookup } from 'node:dns';
 import { BlockList, isIP, type LookupFunction } from 'node:net';
+import { lastingLookup } from '../http-client/lasting-lookup.ts';
 
 /**
  * Link-local addresses (RFC 3927, RFC 4291 section 2.5.6) and the metadata addresses of clouds that use others.
@@ -38,5 +39,5 @@ export function checkedLookup(
   };
 }
 
-/** Resolves names like the system's `lookup`, but fails for names that resolve to a forbidden address. */
-export const guardedLookup = checkedLookup(forbiddenTarget);
+/** Resolves names like `lastingLookup`, but fails for names that resolve to a forbidden address. */
+export const guardedLookup = checkedLookup(forbiddenTarget, lastingLookup);

@@ -1,4 +1,5 @@
 import { connect, type LookupFunction } from 'node:net';
+import { lastingLookup } from '../http-client/lasting-lookup.ts';
 
 /** Timeout for a test connection: enough for one lost packet, which TCP retransmits after a second. */
 const connectMs = 1_250;
@@ -118,7 +119,7 @@ export class HostWatch {
       const socket = connect({
         host: hostname.replace(/^\[|\]$/g, ''),
         port: Number(port) || (protocol === 'https:' ? 443 : 80),
-        ...(this.#options.lookup === undefined ? {} : { lookup: this.#options.lookup }),
+        lookup: this.#options.lookup ?? lastingLookup,
       });
       socket.unref();
       const finish = (result: ConnectResult): void => {

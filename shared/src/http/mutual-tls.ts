@@ -3,6 +3,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import type { Logger } from 'pino';
 import { buildConnector } from 'undici';
 import { WatchedFiles } from '../files/watched-files.ts';
+import { lastingLookup } from '../http-client/lasting-lookup.ts';
 import { PeerClients, type PeerFetch } from '../http-client/peer-fetch.ts';
 import type { Stoppable } from '../process/lifecycle.ts';
 import { decodePem, requireCertificates, requireKeyPair } from './pem.ts';
@@ -61,9 +62,9 @@ export class MutualTls implements Stoppable {
   /**
    * Returns a function that opens connections for undici with the current credentials. It rejects `http` URLs, so a
    * member cannot disable TLS by advertising one. `timeoutMs` limits the time to connect. Default: 10 s. `lookup`
-   * resolves names. Default: that of the system.
+   * resolves names.
    */
-  connector(timeoutMs?: number, lookup?: LookupFunction): buildConnector.connector {
+  connector(timeoutMs?: number, lookup: LookupFunction = lastingLookup): buildConnector.connector {
     let credentials: SecureContextOptions | undefined;
     let connect: buildConnector.connector | undefined;
     return (options, callback) => {
@@ -78,7 +79,7 @@ export class MutualTls implements Stoppable {
           secureContext: createSecureContext(credentials),
           allowH2: false,
           ...(timeoutMs === undefined ? {} : { timeout: timeoutMs }),
-          ...(lookup === undefined ? {} : { lookup }),
+          lookup,
         });
       }
       connect(options, callback);

@@ -1,6 +1,6 @@
 import { type LookupAddress, V4MAPPED } from 'node:dns';
-import { lookup as systemLookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { lastingAddresses } from '@grapevine/shared/http-client/lasting-lookup.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { isOneMachine } from '@grapevine/shared/registry/one-machine.ts';
 import { LRUCache } from 'lru-cache';
@@ -12,7 +12,7 @@ export type Resolve = (host: string, family: number) => Promise<LookupAddress>;
 
 /** For IPv6 sockets, hosts that only have an IPv4 address are returned in mapped form. */
 export const systemResolve: Resolve = (host, family) =>
-  systemLookup(host, { family, hints: family === 6 ? V4MAPPED : 0 });
+  lastingAddresses(host, { family, hints: family === 6 ? V4MAPPED : 0 }).then(([first]) => first);
 
 /**
  * Maps an IPv4 address for an IPv6 socket (RFC 4291, section 2.5.5.2), since a socket that listens on `::` supports
