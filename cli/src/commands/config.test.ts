@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { symlink, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { grapevine } from '@grapevine/test/e2e/command.ts';
+import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { runCommand } from './command.fixture.ts';
 
@@ -36,6 +37,13 @@ test('warns of a node that has seeds but no voters', async () => {
 test('warns of the development mode if other machines can reach the web BFF', async () => {
   assert.match(await warningsOf('bffWeb: {host: 0.0.0.0}'), /bffWeb\.mode is development/);
   assert.equal(await warningsOf('bffWeb: {host: 0.0.0.0, mode: production}'), '');
+});
+
+test('warns of a certificate with the key of another one', async () => {
+  await using folder = await temporaryFolder();
+  const authority = new CertificateAuthority(folder.path, 'ca');
+  const tls = { ...authority.issue('own'), keyFile: authority.issue('other').keyFile };
+  assert.match(await warningsOf(JSON.stringify({ node: { tls } })), /own.pem or .*other.key.* does not belong/);
 });
 
 test('checks a folder as services read it, and suggests the folder for a file in it', async () => {

@@ -1,3 +1,4 @@
+import { invalidKeyPairs, namedKeyPairs } from '@grapevine/shared/config/key-pairs.ts';
 import { checkConfig, checkExpressions } from '@grapevine/shared/config/load.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { configWarnings } from '@grapevine/shared/config/warnings.ts';
@@ -25,7 +26,11 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
       const problems =
         checked.config === undefined ? checked.problems : await checkExpressions(checked.config, sources);
       if (problems.length > 0) setExitCode(exitCodes.failed);
-      const warnings = checked.config === undefined ? [] : configWarnings(checked.config, checked.options, sources);
+      const invalid = await invalidKeyPairs(namedKeyPairs(checked.config));
+      const warnings = [
+        ...(checked.config === undefined ? [] : configWarnings(checked.config, checked.options, sources)),
+        ...invalid.map(({ name, reason }) => `${name} would stop a start: ${reason}.`),
+      ];
       if (json === true) {
         context.stdout.write(`${printableJson({ problems, warnings })}\n`);
         return;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
+import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { loadConfig } from '../config/load.ts';
 import { fileInventory } from '../files/file-inventory.ts';
@@ -31,6 +32,11 @@ test('a process reports each file that would stop its next start, until it is re
     return fileInventory.report();
   };
 
+  const authority = new CertificateAuthority(folder.path, 'ca');
+  const [{ certFile, keyFile }, { keyFile: wrongKey }] = [authority.issue('own'), authority.issue('other')];
+  const withKey = (path) => texts[file].replace('auth:', `tls: {certFile: ${certFile}, keyFile: ${path}}, auth:`);
+  assert.deepEqual((await reportWith(file, withKey(keyFile))).rejected, []);
+
   for (const [changed, text, flaw, path = changed] of [
     ...Object.keys(texts).flatMap((one) => [
       [one, undefined, 'missing'],
@@ -40,6 +46,8 @@ test('a process reports each file that would stop its next start, until it is re
     [file, 'leaked: secret', 'invalid'],
     [file, `${texts[file]}\nnode: {name: other}`, 'meant for another host'],
     [file, naming(other), 'missing', other],
+    [file, withKey(other), 'missing', other],
+    [file, withKey(wrongKey), 'invalid', `${certFile} or ${wrongKey}`],
   ]) {
     const report = await reportWith(changed, text);
     assert.deepEqual(report.rejected, [{ path, flaw }]);

@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises';
+import { invalidKeyPairs, namedKeyPairs } from '../config/key-pairs.ts';
 import { type ConfigSources, loadConfig } from '../config/load.ts';
 import { namedFiles } from '../config/missing-files.ts';
 import type { Config } from '../config/schema.ts';
 import { sharedFiles, sharedSettings } from '../config/shared-options.ts';
 import { decodeText } from '../files/decode-text.ts';
 import type { NextStart } from '../files/file-inventory.ts';
+import type { RejectedFile } from '../files/file-report.ts';
 import { flawedFiles } from '../files/flawed-files.ts';
 
 /**
@@ -37,11 +39,19 @@ export async function nextStartReader(running: Config, sources: ConfigSources): 
     const rejected = (await flawedIn(config)).filter((one) => !unneeded.has(one.path));
     if (written === undefined && !rejected.some((one) => one.path === path)) rejected.push({ path, flaw: 'invalid' });
     if (isOfOtherHost(config, running)) rejected.push({ path, flaw: 'meant for another host' });
+    rejected.push(...(await invalidNewKeyPairs(config, running)));
     const settings = Object.entries(sharedSettings(config)).map(([option, value]) => ({ option, path, value }));
     // A process can use the file that an option named at its start, or the one that it names now.
     const files = new Map([running, config].flatMap(sharedFiles).map((one) => [`${one.option} ${one.path}`, one]));
     return { rejected, files: [...files.values()], settings };
   };
+}
+
+/** The process watches the certificates that it has started with, but reads others only at its next start. */
+async function invalidNewKeyPairs(next: Config, running: Config): Promise<RejectedFile[]> {
+  const pairs = namedKeyPairs(next);
+  for (const name of namedKeyPairs(running).keys()) pairs.delete(name);
+  return (await invalidKeyPairs(pairs)).map(({ name }) => ({ path: name, flaw: 'invalid' }));
 }
 
 /** A node keeps its name as long as its data. */
