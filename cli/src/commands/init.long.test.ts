@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { appendFile, copyFile, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { appendFile, copyFile, cp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { checkConfig, loadConfig } from '@grapevine/shared/config/load.ts';
@@ -262,6 +262,25 @@ test('explains wrong hosts and incomplete deployments', async () => {
   const { code, stderr } = await runCommand(['init', '--out', '/dev/null/x', '--nodes', 'a.test']);
   assert.equal(code, 1);
   assert.match(stderr, /^grapevine: cannot write the deployment: ENOTDIR[^\n]*\n$/);
+});
+
+test('lost secrets, a copied host and a foreign key of the authority change nothing at the hosts', async () => {
+  for (const [spoil, expected] of [
+    [(out) => rm(`${out}/secrets`, { recursive: true }), /secrets is missing/],
+    [(out) => cp(`${out}/a.test`, `${out}/b.test`, { recursive: true }), /a.test and b.test have the same node.name/],
+    [(out) => copyFile(`${out}/a.test/tls.key`, `${out}/secrets/ca.key`), /ca.key.*does not belong/],
+  ]) {
+    await using folder = await temporaryFolder();
+    const out = folder.path;
+    await init(out, '--nodes', 'a.test');
+    const names = await readdir(`${out}/a.test`);
+    const read = () => Promise.all(names.map((name) => readFile(`${out}/a.test/${name}`, 'utf8')));
+    const before = await read();
+    await spoil(out);
+    const { code, stderr } = await runCommand(['init', '--out', out]);
+    assert.match(stderr, expected);
+    assert.deepEqual([code, await read()], [1, before]);
+  }
 });
 
 test('the deployment ignores itself in git', async () => {

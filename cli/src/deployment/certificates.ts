@@ -4,6 +4,7 @@ import { X509Certificate as Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { writePrivateFile } from '@grapevine/shared/files/private-file.ts';
+import { requireKeyPair } from '@grapevine/shared/http/pem.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import {
   AuthorityKeyIdentifierExtension,
@@ -48,9 +49,16 @@ export class CertificateAuthority {
   /** Opens the authority in `dir` (`ca.pem` and `ca.key`), or creates it if there is none. */
   static async open(dir: string, clock: Clock): Promise<CertificateAuthority> {
     if ((await readIfExists(`${dir}/ca.pem`)) === undefined) await createAuthority(dir, clock);
-    const der = PemConverter.decodeFirst(await readFile(`${dir}/ca.key`, 'utf8'));
+    const pem = await readFile(`${dir}/ca.pem`, 'utf8');
+    const keyPem = await readFile(`${dir}/ca.key`, 'utf8');
+    try {
+      requireKeyPair(pem, keyPem);
+    } catch (cause) {
+      throw new CommandError(`cannot use ca.pem and ca.key in ${dir}: ${(cause as Error).message}.`, 1, { cause });
+    }
+    const der = PemConverter.decodeFirst(keyPem);
     const key = await crypto.subtle.importKey('pkcs8', der, algorithm, false, ['sign']);
-    return new CertificateAuthority(await readFile(`${dir}/ca.pem`, 'utf8'), key, clock);
+    return new CertificateAuthority(pem, key, clock);
   }
 
   /** Throws if `dir` has a certificate that `ensureCertificate` would replace, although no run of `init` issued it. */

@@ -77,6 +77,7 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   const secrets = `${folder}/secrets`;
   const lastRun = await readLastRun(`${secrets}/${lastRunFile}`);
   const configs = await readConfigs(folder, lastRun);
+  requireSecrets(folder, configs);
   const isAdopted = checkCell(configs, options.hosts);
   addHosts(configs, options.hosts, isAdopted);
   requireSeparateCells(configs);
@@ -133,6 +134,14 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   return { hosts, gateway: urls[0], gateways: urls, warnings: [...warningsOf(configs)] };
 }
 
+/** New secrets would replace the hosts' copies, which may be the last ones, and lock out every client. */
+function requireSecrets(folder: string, configs: readonly HostConfig[]): void {
+  if (existsSync(`${folder}/secrets`) || !configs.some(({ host }) => existsSync(`${folder}/${host}/ca.pem`))) return;
+  throw new CommandError(
+    `${folder}/secrets is missing. Restore it. To replace all keys, API keys and certificates instead, create it empty.`,
+  );
+}
+
 function* warningsOf(configs: readonly HostConfig[]): Generator<string> {
   // As after the folder of a dead host was deleted.
   for (const name of [...clustersOf(configs).values()].flatMap(missingVotersOf)) {
@@ -186,6 +195,7 @@ function connectHosts(configs: readonly HostConfig[], gateways: readonly HostCon
     const existing = members.find(({ hadNode }) => hadNode);
     const pruneAfterSeconds = existing === undefined ? weekSeconds : existing.config.node.pruneAfterSeconds;
     requireComplete(cell, addresses, gateways.length > 0);
+    requireDistinctNames(members);
     for (const member of members) {
       member.connectNodes(addresses);
       member.setVoters(voters);
@@ -274,6 +284,17 @@ function missingVotersOf(configs: readonly HostConfig[]): string[] {
 
 function nodesOf(configs: readonly HostConfig[]): HostConfig['config']['node'][] {
   return configs.filter(({ roles }) => roles.includes('node')).map(({ config }) => config.node);
+}
+
+/** Two nodes get the same name if an operator copies the folder of a host. */
+function requireDistinctNames(members: readonly HostConfig[]): void {
+  const nodes = members.filter(({ roles }) => roles.includes('node'));
+  for (const [first, second] of Map.groupBy(nodes, ({ config }) => config.node.name).values()) {
+    if (first === undefined || second === undefined) continue;
+    throw new CommandError(
+      `${first.host} and ${second.host} have the same node.name. Move the copy away, or change its node.name and node.advertiseHost.`,
+    );
+  }
 }
 
 function requireComplete(cell: string | undefined, { nodes, web }: Addresses, hasGateways: boolean): void {
