@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
 import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
 import { becomes } from './faults/waiting.ts';
+import { diskBytes } from './machine/disk.ts';
 import { narrowLinkOf } from './machine/narrow-link.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { statusOf } from './model/status.ts';
@@ -61,6 +62,38 @@ for (const flushMs of [300, 700, 2_000]) {
     for (const { disk } of nodes) disk.flushMs = 1;
     await time.sleep(10_000);
     assert.deepEqual(seen.moves(), [0, 0, 0]);
+  });
+}
+
+/** Each begins while node-2, which takes the first topic from node-3, can still call node-3. */
+const changesBehindFirewall = {
+  async 'is fit again'({ nodes, time }, block) {
+    nodes[2].disk.flushMs = 4_000;
+    await time.sleep(10_000);
+    block();
+    nodes[2].disk.flushMs = 1;
+  },
+  async 'has restarted'({ nodes }, block) {
+    block();
+    await nodes[2].stop();
+    nodes[2].start();
+  },
+  async 'cannot write'({ nodes }, block) {
+    block();
+    nodes[2].disk.otherBytes = diskBytes;
+  },
+};
+
+for (const [change, cause] of Object.entries(changesBehindFirewall)) {
+  withCallers(`slots come to rest if one voter cannot call another that ${change}`, {}, async (world, seen) => {
+    const firewall = (from, to, protocol) =>
+      from === 'node-2' && to === 'node-3' && protocol === 'tcp' ? Number.POSITIVE_INFINITY : 0;
+    await cause(world, () => world.links.disturbances.add(firewall));
+    await world.time.sleep(25_000);
+    const moves = seen.moves();
+    await world.time.sleep(10_000);
+    assert.deepEqual(seen.moves(), moves);
+    assert.ok(seen.pauseMs() < 15_000, `${seen.pauseMs()}`);
   });
 }
 

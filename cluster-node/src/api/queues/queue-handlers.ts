@@ -94,7 +94,7 @@ export function queueHandlers(
     },
     listGroups: (part, { identity }) => queues.list(part, (group, topics) => mayInspect(identity, group, topics)),
     vote(question) {
-      const { requestId, agreed, vector, isRecovering, doubts, rank, unfitOthers, waitMs, groups } =
+      const { requestId, agreed, vector, isRecovering, doubts, rank, reached, waitMs, groups } =
         queues.vote(question);
       return {
         requestId,
@@ -103,7 +103,7 @@ export function queueHandlers(
         isRecovering,
         doubts: [...doubts],
         rank,
-        unfitOthers,
+        reached,
         waitMs,
         groups,
         knownSettings: Object.keys(addedSettings),

@@ -21,12 +21,18 @@ export function rankOf(unfitness: Unfitness | undefined): Rank {
   return unfitness.isLastResort ? 'last-resort' : 'unfit';
 }
 
+/** What a voter passes on about another, for those that cannot call it. */
+interface ReachedVoter {
+  readonly name: string;
+  readonly rank: Rank;
+}
+
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
   /** Set if the voter takes part, but is not fit. */
   readonly rank?: Exclude<Rank, 'fit'> | undefined;
-  /** The other voters that respond to this one, and say that they are not fit. Release 0.6.0 does not tell them. */
-  readonly unfitOthers?: string[] | undefined;
+  /** The other voters that respond to this one. Release 0.6.0 does not tell them. */
+  readonly reached?: ReachedVoter[] | undefined;
   /** See `Progress`. Release 0.6.0 does not tell it. */
   readonly waitMs?: number | undefined;
   /** Those of the `addedSettings` of groups that its release follows. */
@@ -117,17 +123,18 @@ export class Voters {
    */
   available(): readonly string[] {
     const { name, voters } = this.#parts;
-    const isCapable = (voter: MemberDigest): boolean => this.#capable.get(voter.name) === voter.bootEpoch;
     const running = this.others().filter(
       (voter) => voter.state === 'alive' && this.#leaving.get(voter.name) !== voter.bootEpoch,
     );
     const isVoter = voters.includes(name);
     for (const voter of running) {
-      if (!isCapable(voter)) this.#probe(voter, probeMs);
+      if (!this.#isCapable(voter)) this.#probe(voter, probeMs);
       else if (this.#isInDoubt(voter.name)) this.#probe(voter, doubtProbeMs);
       else if (isVoter && this.#parts.isUsed()) this.#probe(voter, watchMs);
     }
-    const capable = running.filter(isCapable).map((voter) => voter.name);
+    const capable = running
+      .filter((voter) => this.#isCapable(voter) || this.#toldRank(voter.name) !== undefined)
+      .map((voter) => voter.name);
     return this.#doubts.undoubted([...(isVoter ? [name] : []), ...capable].sort(), this.#ownDoubts());
   }
 
@@ -170,12 +177,12 @@ export class Voters {
   }
 
   /** What this node says in each vote about itself and the others. */
-  assessment(): Pick<Vote, 'doubts' | 'rank' | 'unfitOthers'> {
+  assessment(): Pick<Vote, 'doubts' | 'rank' | 'reached'> {
     const { name } = this.#parts;
     const doubts = this.#ownDoubts();
     const rank = this.#parts.rank();
-    const unfitOthers = [...this.#ranks.keys()].filter((voter) => this.#lastVotes.has(voter));
-    const ofOthers = { doubts, ...(unfitOthers.length > 0 && { unfitOthers }) };
+    const reached = this.#reached();
+    const ofOthers = { doubts, ...(reached.length > 0 && { reached }) };
     return rank === 'fit' || doubts.includes(name) ? ofOthers : { ...ofOthers, rank };
   }
 
@@ -213,13 +220,32 @@ export class Voters {
     return new Map(responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : [])));
   }
 
-  /** A voter that only the others reach stays available, so they have to tell when it gives up its slots. */
+  #isCapable({ name, bootEpoch }: MemberDigest): boolean {
+    return this.#capable.get(name) === bootEpoch;
+  }
+
   #rankOf(voter: string): Rank {
     if (voter === this.#parts.name) return this.#parts.rank();
-    const isSaidToBeUnfit =
-      this.#doubts.isFailing(voter) &&
-      this.#running().some(({ name }) => this.#lastVotes.get(name)?.unfitOthers?.includes(voter));
-    return this.#ranks.get(voter) ?? (isSaidToBeUnfit ? 'last-resort' : 'fit');
+    return this.#toldRank(voter) ?? this.#ranks.get(voter) ?? 'fit';
+  }
+
+  /**
+   * The rank of a voter that this node cannot call, as another voter has last heard it. By its own outdated knowledge,
+   * this node would take slots from that voter again and again, or leave them without an owner.
+   */
+  #toldRank(voter: string): Rank | undefined {
+    if (!this.#doubts.isFailing(voter)) return undefined;
+    const reached = this.#running().flatMap(({ name }) => this.#lastVotes.get(name)?.reached ?? []);
+    return reached.find(({ name }) => name === voter)?.rank;
+  }
+
+  #reached(): ReachedVoter[] {
+    return this.#running()
+      .filter((voter) => this.#isCapable(voter) && this.#lastVotes.has(voter.name))
+      .map(({ name }) => ({
+        name,
+        rank: this.#doubts.doubtsItself(name) ? 'unfit' : (this.#ranks.get(name) ?? 'fit'),
+      }));
   }
 
   #ownDoubts(): Doubts {

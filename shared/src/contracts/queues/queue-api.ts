@@ -260,8 +260,8 @@ export const voteResponseSchema = z.object({
   doubts: z.array(z.string()),
   /** Set if the voter is not fit to own slots. */
   rank: z.enum(['last-resort', 'unfit']).optional(),
-  /** The other voters that respond to this one, and have a `rank`. */
-  unfitOthers: z.array(z.string()).optional(),
+  /** The other voters that respond to this one. One that doubts itself counts as unfit. */
+  reached: z.array(z.object({ name: z.string(), rank: z.enum(['fit', 'last-resort', 'unfit']) })).optional(),
   /** The longest time for which the voter has lately waited for a majority, in milliseconds. */
   waitMs: z.number().nonnegative().optional(),
   /** The groups that the voter knows, for a node that has no room to copy their records. */
