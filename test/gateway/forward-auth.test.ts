@@ -76,6 +76,21 @@ test('a refusal or a redirect goes to the client', async (t) => {
   assert.equal(gateway.web.started(), 0);
 });
 
+test('each challenge of a refusal keeps its own line, and a composed route names all of them', async (t) => {
+  const gateway = await start(t, [
+    { path: '/all', compose: { one: { path: '/one' } }, upstream: undefined },
+    { path: '/**', ...asking() },
+  ]);
+  const challenges = ['Bearer', 'Basic realm="a"'];
+  gateway.mobile.respondWith(responding(401, { 'www-authenticate': challenges }));
+  const challengesOf = async (path) => {
+    const [response] = await once(get(gateway.url + path), 'response');
+    return response.resume().headersDistinct['www-authenticate'];
+  };
+  assert.deepEqual(await challengesOf('/one'), challenges);
+  assert.deepEqual(await challengesOf('/all'), [challenges.join(', ')]);
+});
+
 test('a failure or a timeout admits nobody', async (t) => {
   const gateway = await start(t, [
     { path: '/quick', ...asking({ timeoutMs: 10 }) },

@@ -76,8 +76,8 @@ export class Composition {
     this.#responses.push(response);
     this.#ports.app(request, response);
     const received = await response.received.finally(() => request.context.finish());
-    const challenge = received.headers['www-authenticate'];
-    if (!optional && challenge !== undefined) this.#request.context.setResponseHeader('www-authenticate', challenge);
+    const challenges = [received.headers['www-authenticate'] ?? []].flat().join(', ');
+    if (!optional && challenges !== '') this.#request.context.setResponseHeader('www-authenticate', challenges);
     return partJson(received, maxBytes);
   }
 

@@ -36,12 +36,18 @@ const contradicted: Readonly<Record<string, string | undefined>> = {
   expires: '0',
 };
 
+/**
+ * Headers of which clients read one value from each line. RFC 9110 allows several challenges in one, but Chromium takes
+ * them for the first.
+ */
+const keptApart = new Set(['set-cookie', 'www-authenticate']);
+
 /** Lists that the gateway parses in calls too, and needs as one string. */
 const listsOfHttp = new Set(['cache-control', 'connection', 'sec-websocket-protocol']);
 
 /**
- * Returns one string for each header, as the types of `node:http` require; only `Set-Cookie` stays a list. Repeated
- * lines are joined (RFC 9110 section 5.3), except for the metadata of a call, where each is a value of its own.
+ * Returns one string for each header, as the types of `node:http` require. Repeated lines are joined (RFC 9110
+ * section 5.3), except for cookies, challenges and the metadata of a call, which stay lists.
  */
 export function combinedHeaders(received: ReceivedHeaders, isCall = false): IncomingHttpHeaders {
   if (hasOnlyStrings(received)) return received;
@@ -67,7 +73,7 @@ function hasOnlyStrings(received: ReceivedHeaders): received is Readonly<Record<
 
 function combinedLines(name: string, lines: readonly string[], isCall: boolean): string | string[] | undefined {
   const [first] = lines;
-  if (name === 'set-cookie') return [...lines];
+  if (keptApart.has(name)) return [...lines];
   if (lines.length === 1 || firstCounts.has(name)) return first;
   if (Object.hasOwn(contradicted, name)) return lines.every((line) => line === first) ? first : contradicted[name];
   return isCall && isMetadata(name) ? [...lines] : lines.join(', ');

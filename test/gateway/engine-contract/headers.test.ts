@@ -41,8 +41,9 @@ const repeated: readonly (readonly [name: string, sent: readonly string[], retur
     // A response with two expiry times is stale (RFC 9111 section 4.2.1).
     ['expires', [date, date], [date]],
     ['expires', [date, earlier], ['0']],
-    // The only header whose lines cannot be joined (RFC 6265 section 3).
+    // Clients read one cookie (RFC 6265 section 3) or one challenge from each line.
     ['set-cookie', ['a=1; Path=/', 'b=2'], ['a=1; Path=/', 'b=2']],
+    ['www-authenticate', ['Bearer', 'Basic realm="a"'], ['Bearer', 'Basic realm="a"']],
   ];
 
 /** A directive that forbids sharing, on its own line before or after one that allows it. */
