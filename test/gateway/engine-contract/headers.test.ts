@@ -291,3 +291,28 @@ for (const engine of engines) {
     assert.equal((await ask(`${gateway.url}/x`)).status, 502);
   });
 }
+
+for (const [kind, type, body] of [
+  ['a short response', 'text/plain', Buffer.alloc(5)],
+  ['a long response', 'text/plain', Buffer.alloc(500_000)],
+  ['a call', 'application/grpc', Buffer.alloc(5)],
+] as const) {
+  test(`a header that a route removes is missing from the hints and trailers of ${kind}`, async () => {
+    const sent = { 'x-internal': 'db7', 'x-other': '1' };
+    const route = { answerHeaders: { remove: ['x-internal'], set: { 'x-added': '1' } } };
+    const respond = (_request, response) => {
+      response.writeEarlyHints({ link: '</a>; rel=preload', ...sent });
+      response.writeHead(200, { 'content-type': type, ...sent }).addTrailers(sent);
+      response.end(body);
+    };
+    await using gateway = await startEngineGateway('http2', respond, { route });
+    const session = connect(gateway.url);
+    const stream = session.request({ ':path': '/a' }).resume();
+    const blocks = await Promise.all(['headers', 'response', 'trailers'].map((event) => once(stream, event)));
+    session.destroy();
+    assert.deepEqual(
+      blocks.map(([headers]) => ['x-internal', 'x-other', 'x-added'].filter((name) => name in headers)),
+      [['x-other'], ['x-other', 'x-added'], ['x-other']],
+    );
+  });
+}

@@ -48,7 +48,7 @@ export class CallStream implements ResponseReader {
       this.#response.end();
     } else {
       this.#context.grpcStatus = grpcStatusOf(trailers);
-      this.#response.endWithTrailers(returnedTrailers(trailers));
+      this.#response.endWithTrailers(returnedTrailers(trailers, this.#context));
     }
   }
 

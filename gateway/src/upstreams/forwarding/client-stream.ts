@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { EdgeResponse } from '../../request/request-context.ts';
+import type { EdgeResponse, RequestContext } from '../../request/request-context.ts';
 import type { ResponseReader, ResponseStream } from '../engines/upstream-response.ts';
-import { returnedHeaders } from './forwarded-headers.ts';
+import { returnedTrailers } from './returned-trailers.ts';
 
 /** The two ways to end an event that HTML allows and servers use. */
 const eventEnds = ['\n\n', '\r\n\r\n'];
@@ -13,13 +13,15 @@ const goingAwayMessage = ': the server goes away\n\n';
 export class ClientStream implements ResponseReader {
   readonly #body: ResponseStream;
   readonly #response: EdgeResponse;
+  readonly #context: RequestContext;
   #lastChunk: Buffer | undefined = undefined;
   /** Node emits an error for a write after the end, until a slow client has read everything. */
   #hasEnded = false;
 
-  constructor(body: ResponseStream, response: EdgeResponse) {
+  constructor(body: ResponseStream, response: EdgeResponse, context: RequestContext) {
     this.#body = body;
     this.#response = response;
+    this.#context = context;
     response.on('drain', () => body.resume());
     body.pipeTo(this);
     // The head of a stream must not wait for the first chunk.
@@ -34,7 +36,7 @@ export class ClientStream implements ResponseReader {
   end(trailers?: IncomingHttpHeaders): void {
     this.#hasEnded = true;
     if (trailers === undefined) this.#response.end();
-    else this.#response.endWithTrailers(returnedHeaders(trailers, []));
+    else this.#response.endWithTrailers(returnedTrailers(trailers, this.#context));
   }
 
   abort(): void {

@@ -13,7 +13,7 @@ import { acceptClient } from './accept-client.ts';
 import { CallStream } from './call-stream.ts';
 import { ClientStream } from './client-stream.ts';
 import { compressed } from './compressed-response.ts';
-import { returnedHeaders } from './forwarded-headers.ts';
+import { returnedExtraHeaders, returnedHeaders } from './forwarded-headers.ts';
 import { returnedTrailers } from './returned-trailers.ts';
 import { Tunnel } from './tunnel.ts';
 
@@ -56,7 +56,7 @@ export function deliverInterim(
   response: EdgeResponse,
 ): void {
   if (request.httpVersion !== '1.0' && !response.headersSent && !request.context.isAccepted) {
-    response.writeInformation(status, returnedHeaders(headers, []));
+    response.writeInformation(status, returnedExtraHeaders(headers, request.context));
   }
 }
 
@@ -81,7 +81,7 @@ function deliverWhole(
   if (trailers !== undefined) {
     writeHead(response, status, headers);
     if (body.length > 0) response.write(body);
-    response.endWithTrailers(returnedTrailers(trailers));
+    response.endWithTrailers(returnedTrailers(trailers, context));
     return;
   }
   if (status !== 204 && status !== 304 && method !== 'HEAD' && received['content-length'] === undefined) {
@@ -103,7 +103,7 @@ function deliverStream(
     context.beginStream(() => call.endSoon());
     return;
   }
-  const stream = new ClientStream(body, response);
+  const stream = new ClientStream(body, response, context);
   if (isEventStream(headers)) context.beginStream(() => stream.endEvents());
   else if (isGrpcWebText(headers)) context.beginStream(() => stream.abort());
 }

@@ -174,6 +174,15 @@ export function returnedHeaders(
   return returned;
 }
 
+/**
+ * Returns the headers of an interim response, or the trailers, for the client. The route's rules remove the same ones
+ * as from the final head, but add none.
+ */
+export function returnedExtraHeaders(headers: IncomingHttpHeaders, { verdict }: RequestContext): string[] {
+  const rules = verdict?.answerHeaders;
+  return returnedHeaders(headers, [], rules && { ...rules, set: [] });
+}
+
 function append(list: string[], name: string, value: string | readonly string[] | undefined): void {
   if (typeof value === 'string') list.push(name, value);
   else if (value !== undefined) for (const one of value) list.push(name, one);
