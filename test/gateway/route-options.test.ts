@@ -45,6 +45,7 @@ test('a rewrite moves paths and parameters, names its prefix, and is undone in a
     ['/old/a/', '/v2/a/', undefined, `${own}/v2/b`, '/old/b'],
     ['/git/a%20b/1?x', '/users/a%20b/repos/1?x', undefined, `${own}/users/c/repos/2`, '/git/c/2'],
     ['/a', '/a', undefined, `${own}/b`, '/b'],
+    ['/a', '/a', undefined, Buffer.from(`${own}/é?音#é`).toString('latin1'), '/%C3%A9?%E9%9F%B3#%C3%A9'],
     ['/a', '/a', undefined, `${own}//other.test/`, '/.//other.test/'],
   ]) {
     gateway.web.respondWith(

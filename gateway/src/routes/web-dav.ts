@@ -2,6 +2,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isValidHost } from '@grapevine/shared/http/host-name.ts';
+import { withEncodedBytes } from '../http/encoded-url-bytes.ts';
 
 /**
  * What these methods do to their target and to everything below it. A query can return the content of members whatever
@@ -57,6 +58,5 @@ export function destinationOf(method: string, headers: IncomingHttpHeaders): Des
   }
   // Servers disagree on where a query begins, and on whether `//` begins a host.
   if (path.includes('?') || !/^(https?:|\/[^/])/i.test(destination)) return { host, path: undefined };
-  // Some clients do not encode the names of files. Node gives each byte of a header one character.
-  return { host, path: path.replace(/[ \x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`) };
+  return { host, path: withEncodedBytes(path) };
 }

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
+import { withEncodedBytes } from '../../http/encoded-url-bytes.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
 import type { Route } from '../../routes/route.ts';
 import type { RouteTable } from '../../routes/route-table.ts';
@@ -50,7 +51,7 @@ function isMemberOf(collection: string, target: string): boolean {
 
 /** Returns `location` as a URL if it names the host of `instance`. */
 function urlAt(instance: URL, location: string): URL | undefined {
-  const url = URL.parse(location.startsWith('//') ? instance.protocol + location : location);
+  const url = URL.parse(withEncodedBytes(location.startsWith('//') ? instance.protocol + location : location));
   // A service that follows `X-Forwarded-Proto` combines the client's scheme with its own host.
   return url?.host === instance.host ? url : undefined;
 }
