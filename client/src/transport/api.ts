@@ -32,6 +32,12 @@ const briefIfLeftMs = briefMs + 4_000;
  */
 const refusedLaterMs = 1_000;
 
+/**
+ * A token's `iat` has whole seconds, so revoking a user also covers the tokens that are issued in the rest of that
+ * second. The next token is requested after this time, in milliseconds.
+ */
+const afterRevocationMs = 1_000;
+
 /** Browsers keep up to so many connections to a host. */
 const pooledConnections = 6;
 
@@ -265,6 +271,7 @@ export class Api {
       if (!(error instanceof GrapevineError)) throw error;
       const hasExpired = options.isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
       if (refusals.includes(error.code) && (mayRenew || hasExpired)) {
+        if (error.code === 'REVOKED') await pause(afterRevocationMs, options.signal);
         credentials.discard(token);
         return this.#sendAuthorized(call, options, false);
       }

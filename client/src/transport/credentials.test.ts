@@ -170,6 +170,31 @@ test('a listener that reads again causes no loop while every new token is refuse
   assert.equal(changes, 1);
 });
 
+for (const [kind, seconds, outcomes] of [
+  ['a revocation', 0, ['sent', 'sent']],
+  ['a ban', 3_600, ['REVOKED', 'REVOKED']],
+]) {
+  test(`after ${kind} of the user, a client tries a token of a later second`, async (t) => {
+    const { gateway, clientWith, pass } = startGateway(t);
+    const nowSeconds = () => Math.floor(Date.now() / 1_000);
+    const lastRevokedSecond = nowSeconds() + seconds;
+    const token = t.mock.fn(() => {
+      const next = jwt('ada');
+      if (nowSeconds() <= lastRevokedSecond) gateway.revoked.add(next);
+      return next;
+    });
+    const client = clientWith({ token });
+    const calls = [client.messages('room'), client.publish('room', 'Hello')].map((call) =>
+      call.then(
+        () => 'sent',
+        ({ code }) => code,
+      ),
+    );
+    await pass(5);
+    assert.deepEqual([await Promise.all(calls), token.mock.callCount()], [outcomes, 2]);
+  });
+}
+
 test('without a storage, an outbox is empty and says why it takes nothing', async (t) => {
   const outbox = startGateway(t)
     .clientWith({ token: jwt('ada') })

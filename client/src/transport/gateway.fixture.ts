@@ -31,6 +31,7 @@ class Gateway {
   /** The connections of `fetch` that have no request. */
   idle: Connection[] = [];
   readonly expired = new Set<string>();
+  readonly revoked = new Set<string>();
   /** Such as `ada: Hello`. */
   readonly stored: string[] = [];
   readonly signals: { readonly body: unknown; readonly second: number }[] = [];
@@ -67,6 +68,7 @@ class Gateway {
   #respond(token: string, request: Request): Response {
     const { items, query } = request;
     if (this.expired.has(token)) return Response.json({ code: 'UNAUTHENTICATED' }, { status: 401 });
+    if (this.revoked.has(token)) return Response.json({ code: 'REVOKED' }, { status: 401 });
     for (const { body } of items ?? []) this.stored.push(`${claimsOf(token).subject}: ${body}`);
     if (items) return Response.json({ results: items.map(() => ({ id: '1', heldBy: 1 })), token: 'AQAA' });
     const errors = query.startsWith('mutation') ? this.takeSignal(request) : undefined;
