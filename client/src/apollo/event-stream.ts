@@ -2,7 +2,7 @@ import { print } from 'graphql';
 import { keepTrying } from '../reading/keep-trying.ts';
 import type { RecentIds } from '../reading/recent-ids.ts';
 import { throwIfAborted } from '../transport/retry.ts';
-import { report } from './failure.ts';
+import { Failure, report } from './failure.ts';
 import type { Ending, Observer, Operation, Result, Transport } from './link-types.ts';
 import { objectAt, type ResumableSubscription } from './position-fields.ts';
 
@@ -22,6 +22,8 @@ interface Reader {
   beforeAttempt?(): Promise<void> | undefined;
   /** Is called before the observer is told of the end. */
   beforeEnd?(): void;
+  /** Is called if the stream has ended for want of credentials. If it returns true, the observer is not told. */
+  awaitCredentials?(): boolean;
 }
 
 /** The events of one subscription of an application, over as many connections as it takes. */
@@ -41,7 +43,11 @@ export class EventStream {
       .finally(() => signal.aborted || reader.beforeEnd?.())
       .then(
         () => signal.aborted || observer.complete(),
-        (error) => signal.aborted || report(error, observer),
+        (error) => {
+          if (signal.aborted) return;
+          const isSuspended = error instanceof Failure && error.needsCredentials && reader.awaitCredentials?.();
+          if (!isSuspended) report(error, observer);
+        },
       );
   }
 

@@ -1,9 +1,12 @@
+import { userIsGone } from '../transport/user-is-gone.ts';
 import type { Observer, Result } from './link-types.ts';
 
 /** Why a request of the link has failed, in the form that the library's `keepTrying` understands. */
 export class Failure extends Error {
   readonly retryable: boolean;
   readonly retryAfterSeconds: number;
+  /** Whether all requests fail in this way until the client has new credentials. */
+  readonly needsCredentials: boolean;
 
   /** `cause` is a result with errors, or what Apollo or one of its links has thrown. */
   constructor(cause: unknown) {
@@ -16,6 +19,7 @@ export class Failure extends Error {
     const [first] = errors ?? [];
     this.retryable = first === undefined ? !isRefused : first.extensions?.retryable === true;
     this.retryAfterSeconds = Number(first?.extensions?.retryAfter ?? 0);
+    this.needsCredentials = userIsGone.includes(first?.extensions?.code);
   }
 }
 

@@ -40,6 +40,7 @@ export class ListFeed {
   #isUncounted = false;
   /** Whether the feed has started again for that since it last took an event. A second time would not help. */
   #hasRecounted = false;
+  #isSuspended = false;
 
   constructor(host: FeedHost, position: string) {
     this.#host = host;
@@ -49,6 +50,11 @@ export class ListFeed {
   /** The token of the last event that was delivered, or else the start. */
   get position(): string {
     return this.#position;
+  }
+
+  /** Whether the feed has lost its credentials, and has to be opened again when one of its lists gets a page. */
+  get isSuspended(): boolean {
+    return this.#isSuspended;
   }
 
   /** Adds a list that ends at `position`. */
@@ -64,6 +70,7 @@ export class ListFeed {
   /** With `isNewPage`, the position has just been read, so the first attempt need not ask what it has missed. */
   open(isNewPage: boolean): void {
     const signal = this.#nextStep();
+    this.#isSuspended = false;
     let attempts = 0;
     const beforeAttempt = () => {
       const isCurrent = attempts++ === 0 && isNewPage;
@@ -78,7 +85,9 @@ export class ListFeed {
       if (mustRecount) this.open(false);
       else this.#receive(result);
     };
-    this.#host.stream.open({ since: this.#position, beforeAttempt, onEvent, beforeEnd: () => this.#flush() }, signal);
+    const beforeEnd = (): void => this.#flush();
+    const awaitCredentials = (): boolean => this.#suspend();
+    this.#host.stream.open({ since: this.#position, beforeAttempt, onEvent, beforeEnd, awaitCredentials }, signal);
   }
 
   stop(): void {
@@ -116,6 +125,17 @@ export class ListFeed {
     this.#hasRefetched = true;
     await refetch(this.#lists(), signal);
     if (!signal.aborted) this.open(false);
+  }
+
+  /**
+   * Lets the queries show the error instead of ending the subscription. They are read again with the next valid token,
+   * and would then look live without it. Returns false if a list has no query.
+   */
+  #suspend(): boolean {
+    const lists = this.#lists();
+    this.#isSuspended = lists.length > 0 && lists.every(({ query }) => query);
+    if (this.#isSuspended) void refetch(lists, this.#nextStep());
+    return this.#isSuspended;
   }
 
   /** The first event is delivered at once. Those behind it wait for a timer, which shows how many came together. */

@@ -134,7 +134,10 @@ export class ResumedSubscription {
     }
     if (feeds.size === 0 && this.#state.name !== 'feeding lists') return;
     this.#enter({ name: 'feeding lists', feeds: [...feeds.values()] });
-    for (const feed of feeds.values()) if (!running.includes(feed)) feed.open(ofNewPages.has(feed));
+    for (const feed of feeds.values()) {
+      const isNewPage = ofNewPages.has(feed);
+      if (!running.includes(feed) || (feed.isSuspended && isNewPage)) feed.open(isNewPage);
+    }
   }
 
   #feedHost(): FeedHost {

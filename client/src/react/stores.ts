@@ -1,9 +1,7 @@
 import type { Grapevine, GrapevineError, Outbox } from '../connect.ts';
+import { userIsGone } from '../transport/user-is-gone.ts';
 import { type CreateModel, type Live, Store } from './store.ts';
 import { WaitingWrites } from './waiting-writes.ts';
-
-/** The errors with which a client fails whose user has left. */
-const userIsGone = ['UNAUTHENTICATED', 'SIGNED_OUT', 'REVOKED'];
 
 /** The kind of a store and its arguments, such as `['state', 'cards']`. */
 export type StoreName = readonly unknown[];

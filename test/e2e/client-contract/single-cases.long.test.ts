@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { gql } from '@apollo/client';
+import { GrapevineError } from '@grapevine/client/client-error.ts';
 import { useMessages } from '@grapevine/client/react/hooks.ts';
 import { createElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
@@ -126,6 +127,30 @@ for (const version of [3, 4]) {
       await cluster.operator.publish(topic, 'b');
       await shows('abGreet');
     });
+
+    for (const [how, refusal] of [
+      ['throws', () => Promise.reject(new GrapevineError('UNAUTHENTICATED', 'You are signed out.'))],
+      ['returns a page', () => '<html>'],
+    ]) {
+      test(`a room shows the error while the token function ${how}, and is live again with a token`, async (t) => {
+        const user = crypto.randomUUID();
+        const token = await cluster.token(user);
+        const getToken = t.mock.fn(() => token);
+        const { App, grapevine, topic } = await start(t, getToken);
+        const { shows, showsAlert } = showRoom(t, App, topic, () => undefined);
+        await shows('Greet');
+        await cluster.operator.publish(topic, 'a');
+        await shows('aGreet');
+        getToken.mock.mockImplementation(refusal);
+        await cluster.operator.revoke({ token });
+        await showsAlert();
+        getToken.mock.mockImplementation(() => cluster.token(user));
+        await grapevine.renewToken();
+        await shows('aGreet');
+        await cluster.operator.publish(topic, 'b');
+        await shows('abGreet');
+      });
+    }
 
     test('a list without React drops its messages when another user signs in', async (t) => {
       let user = 'ada';
