@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { jwt, startGateway } from '../transport/gateway.fixture.ts';
+import { pause } from '../transport/retry.ts';
 import { memoryStorage } from './memory-storage.fixture.ts';
 
 test('an outbox divides a request that is too large, and refuses only what does not fit alone', async (t) => {
@@ -17,6 +18,26 @@ test('an outbox divides a request that is too large, and refuses only what does 
   await pass(5);
   assert.deepEqual([gateway.stored.map((text) => text.at(-1)).join(''), refused], ['abcd', ['X']]);
 });
+
+for (const [what, count, length, seconds] of [
+  ['a backlog', 60, 4_000, 100],
+  ['a large message', 1, 240_000, 150],
+]) {
+  test(`an outbox sends ${what} over a line that takes 5 kB a second`, async (t) => {
+    const { gateway, clientWith, pass } = startGateway(t);
+    const fetch = async (url, init) => {
+      await pause(init.body.length / 5, init.signal);
+      return gateway.fetch(url, init);
+    };
+    const storage = memoryStorage();
+    const offline = clientWith({ token: jwt('ada') }).outbox({ storage });
+    offline.close();
+    for (let i = 0; i < count; i++) await offline.publish('room', 'x'.repeat(length));
+    clientWith({ token: jwt('ada'), fetch }).outbox({ storage });
+    await pass(seconds);
+    assert.equal(gateway.stored.length, count);
+  });
+}
 
 test('an outbox leaves other keys alone that begin with its name', async (t) => {
   const { gateway, clientWith, pass } = startGateway(t);

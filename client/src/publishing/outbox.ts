@@ -4,7 +4,7 @@ import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentF
 import type { Api } from '../transport/api.ts';
 import { untilClosed } from '../transport/cut-offs.ts';
 import { endsWithin } from '../transport/ends-within.ts';
-import { isTooLarge } from '../transport/json-request.ts';
+import { defaultTimeoutMs, isTooLarge } from '../transport/json-request.ts';
 import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
 import { whenAwake } from '../transport/waking.ts';
 import { FullTopics } from './full-topics.ts';
@@ -59,6 +59,11 @@ const maxBodyLength = 2 ** 20;
 /** Attempts to read an item, with growing pauses, before it counts as lost. A storage can fail for a moment. */
 const maxReads = 8;
 
+/** The size of requests after a failure, which may be due to the line. On a poor one, so much takes a few seconds. */
+const charactersAfterFailure = 16 * 1024;
+/** The slowest upload that a gateway accepts. A large message cannot be divided, so it gets the time that it needs. */
+const slowestCharactersPerMs = 1;
+
 interface Stored {
   readonly key: string;
   readonly draft: Draft;
@@ -86,6 +91,8 @@ export class Outbox {
   /** Ends the wait for room after `QUEUE_FULL`. */
   #waiting: AbortController | undefined;
   #lastPlace = 0;
+  /** The limit of a request. After a failure, it stays low until nothing waits. */
+  #maxCharacters = charactersPerRequest;
   /** The item that could not be read last, and how often in a row. */
   #failedKey: string | undefined;
   #failedReads = 0;
@@ -233,6 +240,7 @@ export class Outbox {
         if (!this.#mustLookAgain && !signal.aborted) await this.#awaitRoom();
       } catch (error) {
         this.#mustLookAgain = true;
+        this.#maxCharacters = charactersAfterFailure;
         // Messages also wait if the token is refused, because a later one can send them. A session reports its own end.
         if (error instanceof GrapevineError && error.code !== 'SIGNED_OUT') connection.fails(this, error);
         else connection.remove(this);
@@ -240,6 +248,7 @@ export class Outbox {
       }
     }
     connection.remove(this);
+    this.#maxCharacters = charactersPerRequest;
     this.#sending = undefined;
   }
 
@@ -258,7 +267,8 @@ export class Outbox {
     const stored = await this.#next(maxItems);
     if (stored.length === 0 || signal.aborted) return false;
     const items = stored.map(({ draft }) => draft);
-    const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0, isBrief }).catch(
+    const timeoutMs = defaultTimeoutMs + JSON.stringify(items).length / slowestCharactersPerMs;
+    const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0, isBrief, timeoutMs }).catch(
       (error: unknown) => {
         if (!isTooLarge(error)) throw error;
         // A message that does not fit into a request even alone must not hold up the others for ever.
@@ -324,7 +334,7 @@ export class Outbox {
           continue;
         }
         characters += text.length;
-        if (next.length > 0 && characters > charactersPerRequest) break;
+        if (next.length > 0 && characters > this.#maxCharacters) break;
         if (next.push({ key, draft }) === maxItems) break;
       } catch (error) {
         if (key !== this.#failedKey) this.#failedReads = 0;
