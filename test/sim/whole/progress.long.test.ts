@@ -140,3 +140,23 @@ withCallers('a worker leaves an owner whose disk is too slow to store the next c
   assert.equal((await leased).jobs.length, 1);
   assert.ok(time.nowMs - startedMs < 15_000);
 });
+
+withCallers('a BFF leaves a former owner that cannot copy what a condition has to see', {}, async (world) => {
+  const { time, nodes, operator } = world;
+  const [topic] = topics;
+  const attempt = (key, consistency?) => {
+    const request = { message: { topic, key, body: 'x', idempotencyKey: key }, newest: null, consistency };
+    return operator.publishIf(service, request).then(
+      () => 'stored',
+      ({ code }) => code,
+    );
+  };
+  assert.equal(await attempt('before'), 'stored');
+  const { disk } = nodes[2];
+  disk.otherBytes += disk.space.freeBytes;
+  await time.sleep(15_000);
+  const { token } = await world.edge.publish(service, { messages: [{ topic: 'mails', body: 'x' }], acks: 2 });
+  // The first attempt goes to the owner that the BFF remembers.
+  await attempt('after', token);
+  assert.equal(await attempt('after', token), 'stored');
+});

@@ -168,8 +168,10 @@ export class Search<Name extends OperationName> {
     const error = failure instanceof GrapevineError ? failure : failureAsError(failure, call.repeatable, this.#whom);
     const named = ownerIn(error);
     const isMoving = named !== undefined || (owner !== undefined && mayHaveMoved(error));
-    if (call.ownerOf === undefined || !isMoving) return this.#failWith(error);
-    nodes.owners.set(call.ownerOf, named);
+    if (call.ownerOf === undefined) return this.#failWith(error);
+    // A former owner that is behind or full can refuse every call before it names its successor.
+    if (isMoving || mayRetryElsewhere(error, true)) nodes.owners.set(call.ownerOf, named);
+    if (!isMoving) return this.#failWith(error);
     this.#current = undefined;
     // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each other.
     const ms = named === undefined || this.#owners.includes(named) ? takeoverMs : 0;
