@@ -271,8 +271,12 @@ export class Api {
       if (!(error instanceof GrapevineError)) throw error;
       const hasExpired = options.isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
       if (refusals.includes(error.code) && (mayRenew || hasExpired)) {
-        if (error.code === 'REVOKED') await pause(afterRevocationMs, options.signal);
-        credentials.discard(token);
+        try {
+          if (error.code === 'REVOKED') await pause(afterRevocationMs, options.signal);
+        } finally {
+          // Also if the call is aborted. Otherwise, calls with short deadlines would keep this token for ever.
+          credentials.discard(token);
+        }
         return this.#sendAuthorized(call, options, false);
       }
       if (error.code === 'FORBIDDEN' && mayRenew) {

@@ -195,6 +195,21 @@ for (const [kind, seconds, outcomes] of [
   });
 }
 
+test('calls that give up within a second still replace a revoked token', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const revoked = jwt('ada');
+  gateway.revoked.add(revoked);
+  const tokens = [revoked];
+  const client = clientWith({ token: () => tokens.pop() ?? jwt('ada') });
+  for (const body of ['first', 'second']) {
+    const deadline = new AbortController();
+    setTimeout(() => deadline.abort(), 500);
+    client.publish('room', body, { signal: deadline.signal }).catch(() => undefined);
+    await pass(2);
+  }
+  assert.deepEqual(gateway.stored, ['ada: second']);
+});
+
 test('without a storage, an outbox is empty and says why it takes nothing', async (t) => {
   const outbox = startGateway(t)
     .clientWith({ token: jwt('ada') })
