@@ -94,8 +94,7 @@ export function queueHandlers(
     },
     listGroups: (part, { identity }) => queues.list(part, (group, topics) => mayInspect(identity, group, topics)),
     vote(question) {
-      const { requestId, agreed, vector, isRecovering, doubts, rank, reached, waitMs, groups } =
-        queues.vote(question);
+      const { requestId, agreed, vector, isRecovering, doubts, rank, reached, waitMs, groups } = queues.vote(question);
       return {
         requestId,
         agreed: [...agreed],

@@ -142,7 +142,9 @@ test('what a voter has passed on counts only while it runs, because it is not as
     rank: () => 'fit',
     clock: { monotonicMs: () => 0 },
     ask: async ({ name }) =>
-      name === 'node-1' ? { ...vote, reached: [{ name: 'node-2', rank: 'unfit' }] } : Promise.reject(new Error('no response')),
+      name === 'node-1'
+        ? { ...vote, reached: [{ name: 'node-2', rank: 'unfit' }] }
+        : Promise.reject(new Error('no response')),
     onResponse: () => {},
   });
   voters.ask(names, { requestId: 0, claims: [] });
