@@ -70,3 +70,14 @@ test('a connection is replaced after many cancelled requests, and closes after i
   response.end();
   await Promise.all([next, lasting, once(session, 'close')]);
 });
+
+test('a connection that is given up before it is open fails its request, and not the process', async (t) => {
+  const { send, streams, upstream } = await start(t);
+  const early = send();
+  const { session } = streams[0];
+  const closed = new Promise((resolve) => session.once('close', resolve));
+  upstream.destroy();
+  await assert.rejects(early, /The gateway closed the connection/);
+  await closed;
+  await send();
+});

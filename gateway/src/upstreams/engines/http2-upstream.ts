@@ -117,7 +117,8 @@ class Connection {
     const connecting = setTimeout(() => session.destroy(new Error('The connection timed out.')), connectMs);
     session.once('connect', () => {
       clearTimeout(connecting);
-      session.setLocalWindowSize(connectionWindowBytes);
+      // Node also emits this event for a session that was destroyed while it connected.
+      if (!session.destroyed) session.setLocalWindowSize(connectionWindowBytes);
     });
     session.once('close', () => clearTimeout(connecting));
     session.on('remoteSettings', ({ maxConcurrentStreams = maxStreams }) => {
