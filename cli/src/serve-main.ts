@@ -4,11 +4,14 @@ import { runService } from '@grapevine/shared/run-service/run-service.ts';
 import { allServices } from './all-services.ts';
 import { runTool } from './run-tool.ts';
 import { guardCrashes } from './supervisor/crash-guard.ts';
-import { startHost } from './supervisor/start-host.ts';
+import { serviceSections, startHost } from './supervisor/start-host.ts';
 
 forbidGeneratedCode(process);
 
 const context = { root: resolve(import.meta.dirname, '../..'), host: process };
 const crashesCheck = async (folder: string) => (await runTool(context, ['fsck', folder], () => {})).signal !== null;
 const services = { ...allServices, 'cluster-node': guardCrashes(allServices['cluster-node'], crashesCheck) };
-await runService({ name: 'serve', start: (...given) => startHost(services, ...given) }, process);
+await runService(
+  { name: 'serve', optionalSections: serviceSections, start: (...given) => startHost(services, ...given) },
+  process,
+);

@@ -19,6 +19,7 @@ const layers: readonly Readonly<Record<string, ServiceName>>[] = [
   { gateway: 'gateway' },
   { webhooks: 'webhooks', bridge: 'bridge' },
 ];
+export const serviceSections = layers.flatMap(Object.keys);
 /** Longest wait for the layer below, in milliseconds. While a node opens a large database, BFFs can use other nodes. */
 const headStartMs = 10_000;
 
@@ -62,7 +63,7 @@ export async function startHost(
     await Promise.race([started, delay(headStartMs, undefined, { ref: false })]);
   }
   if (failures.length === hosted.size) {
-    const sections = layers.flatMap(Object.keys).join(', ');
+    const sections = serviceSections.join(', ');
     throw failures[0] ?? new GrapevineError('CONFIG_INVALID', `${sources.file} needs one of the sections ${sections}.`);
   }
   const startAdded = (): void => void all.map(startMissing);

@@ -70,3 +70,21 @@ test('a process reports each file that would stop its next start, until it is re
     ['gateway.auth'],
   );
 });
+
+test('the default files of a removed section count only if its service would still start', async () => {
+  await using folder = await temporaryFolder();
+  const [file, token] = [`${folder.path}/grapevine.yaml`, `${folder.path}/webhooks.key`];
+  await writeFile(token, 'secret');
+  await writeFile(file, `node: {}\nwebhooks: {tokenFile: ${token}}`);
+  const sources = { file, environment: {} };
+  const ofHost = await nextStartReader(loadConfig(sources), sources, ['node', 'webhooks']);
+  const ofService = await nextStartReader(loadConfig(sources), sources);
+  const missing = [{ path: 'data/secrets/webhooks.token', flaw: 'missing' }];
+
+  await writeFile(file, 'node: {}\nwebhooks: {}');
+  assert.deepEqual((await ofHost()).rejected, missing);
+
+  await writeFile(file, 'node: {}');
+  assert.deepEqual((await ofHost()).rejected, []);
+  assert.deepEqual((await ofService()).rejected, missing);
+});

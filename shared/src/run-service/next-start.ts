@@ -8,24 +8,33 @@ import { decodeText } from '../files/decode-text.ts';
 import type { NextStart } from '../files/file-inventory.ts';
 import type { RejectedFile } from '../files/file-report.ts';
 import { flawedFiles } from '../files/flawed-files.ts';
+import { parseYaml } from '../files/parse-yaml.ts';
 
 /**
  * Returns a function that finds out what a start would read now. That includes files that nothing watches. `running` is
- * the configuration with which the process has started.
+ * the configuration with which the process has started. A start reads no file of those `optionalSections` that the
+ * configuration file lacks.
  */
-export async function nextStartReader(running: Config, sources: ConfigSources): Promise<() => Promise<NextStart>> {
+export async function nextStartReader(
+  running: Config,
+  sources: ConfigSources,
+  optionalSections: readonly string[] = [],
+): Promise<() => Promise<NextStart>> {
   const { file } = sources;
-  const flawedIn = (config: Config) => flawedFiles([file ?? [], namedFiles(config).map(({ path }) => path)].flat());
+  const flawedIn = (options: object) => flawedFiles([file ?? [], namedFiles(options).map(({ path }) => path)].flat());
   // The process has started without these, so they are unused defaults, or belong to other services.
   const unneeded = new Set((await flawedIn(running)).map(({ path }) => path));
-  let last: { readonly text: string; readonly config: Config } | undefined;
+  let last: { readonly text: string; readonly config: Config; readonly needed: object } | undefined;
 
   async function readConfig(): Promise<Config | undefined> {
     if (file === undefined || unneeded.has(file)) return running;
     try {
       const text = decodeText(await readFile(file));
       if (text.trim() === '') return undefined;
-      if (text !== last?.text) last = { text, config: loadConfig({ ...sources, text }) };
+      if (text !== last?.text) {
+        const config = loadConfig({ ...sources, text });
+        last = { text, config, needed: neededSections(config, text, optionalSections) };
+      }
       return last.config;
     } catch {
       return undefined;
@@ -36,7 +45,7 @@ export async function nextStartReader(running: Config, sources: ConfigSources): 
     const written = await readConfig();
     const config = written ?? last?.config ?? running;
     const path = file ?? 'the environment';
-    const rejected = (await flawedIn(config)).filter((one) => !unneeded.has(one.path));
+    const rejected = (await flawedIn(last?.needed ?? running)).filter((one) => !unneeded.has(one.path));
     if (written === undefined && !rejected.some((one) => one.path === path)) rejected.push({ path, flaw: 'invalid' });
     if (isOfOtherHost(config, running)) rejected.push({ path, flaw: 'meant for another host' });
     rejected.push(...(await invalidNewKeyPairs(config, running)));
@@ -45,6 +54,13 @@ export async function nextStartReader(running: Config, sources: ConfigSources): 
     const files = new Map([running, config].flatMap(sharedFiles).map((one) => [`${one.option} ${one.path}`, one]));
     return { rejected, files: [...files.values()], settings };
   };
+}
+
+/** `config` has every section, with defaults for those that `text` lacks. */
+function neededSections(config: Config, text: string, optional: readonly string[]): object {
+  const written = Object.keys(parseYaml(text).value ?? {});
+  const isNeeded = (section: string): boolean => written.includes(section) || !optional.includes(section);
+  return Object.fromEntries(Object.entries(config).filter(([section]) => isNeeded(section)));
 }
 
 /** The process watches the certificates that it has started with, but reads others only at its next start. */

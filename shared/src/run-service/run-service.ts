@@ -40,6 +40,8 @@ export interface Service {
   readonly instance?: (config: Config) => string;
   /** Loads the configuration. Default: from the file and the environment. */
   readonly loadConfig?: () => Promise<Config>;
+  /** Sections of the configuration whose services run only if the file has them. */
+  readonly optionalSections?: readonly string[];
   /** `sources` are the sources of `config`, for services that reload it. */
   start(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService>;
 }
@@ -60,7 +62,7 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     name = service.instance?.(config) ?? name;
     const logger = createLogger({ name, level: config.log.level, journalStream: port.env['JOURNAL_STREAM'] });
     opened = logger;
-    fileInventory.readNextStart = await nextStartReader(config, sources);
+    fileInventory.readNextStart = await nextStartReader(config, sources, service.optionalSections);
     const started = await service.start(config, logger, sources).catch((error: unknown) => {
       throw misplacedFileError(error, config, sources) ?? error;
     });
