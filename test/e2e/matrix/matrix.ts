@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
+import { Agent, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { type NodeApi, nodeApis } from '../node-api.ts';
@@ -51,6 +52,7 @@ export class Matrix {
 
   /** Starts one node, so that every read sees all earlier writes. `resources` stops it. */
   static async start(resources: AsyncDisposableStack, settings: object = {}): Promise<Matrix> {
+    closeIdleConnectionsSoon(resources);
     const { path } = resources.use(await temporaryFolder());
     const config = join(path, 'grapevine.yaml');
     const gateway = { ...(await startOwnBff(resources)), rateLimit: { principal: highRate, address: highRate } };
@@ -121,6 +123,16 @@ export class Matrix {
       tokenOf(this.#cluster.dataDir, subject, { scope }),
     );
   }
+}
+
+/**
+ * After each aborted stream, `fetch` opens a spare connection and keeps it for minutes. The gateway closes one that has
+ * sent nothing after 10 s, and a call that chose it at that moment would fail.
+ */
+function closeIdleConnectionsSoon(resources: AsyncDisposableStack): void {
+  const usual = getGlobalDispatcher();
+  setGlobalDispatcher(resources.adopt(new Agent({ keepAliveMaxTimeout: 4_000 }), (agent) => agent.destroy()));
+  resources.defer(() => setGlobalDispatcher(usual));
 }
 
 /** Runs `task` for all items, `width` at a time, and returns what they have returned. */
