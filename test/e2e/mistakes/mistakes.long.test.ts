@@ -44,7 +44,7 @@ let token: string;
 before(async () => {
   ({ path: dataDir } = resources.use(await temporaryFolder()));
   cluster = resources.use(await MixedCluster.create(dataDir));
-  await Promise.all(cluster.nodes.map(({ name }) => cluster.run(name, root, rules)));
+  await runAll(rules);
   await Promise.all(['bff-web', 'bff-mobile', 'bff-service'].map((name) => cluster.run(name, root)));
   await cluster.run('gateway', root);
   token = await tokenOf(dataDir, 'operator', {
@@ -53,6 +53,8 @@ before(async () => {
   const { acknowledged } = await cluster.nodes[1].publish({ messages: invoices, acks: 3, timeoutMs: 20_000 });
   assert.ok(acknowledged);
 });
+
+const runAll = (variables) => Promise.all(cluster.nodes.map(({ name }) => cluster.run(name, root, variables)));
 
 const run = (...args) => grapevine(...args, '--url', cluster.gateway, '--token', token);
 
@@ -126,7 +128,10 @@ test('a mistyped rule is named, erases nothing, and costs an emptied node nothin
 
 test('a node whose clock is a year ahead keeps its messages, accepts none, and its clock is named', async () => {
   const [, second, { name, url }] = cluster.nodes;
-  await cluster.launch(name, root, { ...rules, ...shiftedClock(yearMs) });
+  // With voters, its retention would pause and prove nothing about the clock, because they refuse its calls.
+  const withoutVoters = { ...rules, GRAPEVINE_NODE__QUEUES__VOTERS: '[]' };
+  await runAll(withoutVoters);
+  await cluster.launch(name, root, { ...withoutVoters, ...shiftedClock(yearMs) });
   const key = readIdentityKey(join(dataDir, 'secrets/cluster.key'), 'node-identity');
   const clock = { ...systemClock, wallMs: () => Date.now() + yearMs };
   const ahead = new NodeApi(name, url, new IdentitySigner(key, 'node', clock));
@@ -144,11 +149,10 @@ test('a node whose clock is a year ahead keeps its messages, accepts none, and i
   assert.equal(ending, 2);
   assert.doesNotMatch(stdout, /node-3 (does|did) not respond/);
 
-  await cluster.run(name, root, rules);
+  await runAll(rules);
   await untilNoWarning(3);
 });
 
-// This comes after the wrong clock: once queues are in use, a node that reaches no voters erases nothing.
 test('a node with a mistyped rule gives away no taken name, and skips no job', async (t) => {
   const client = connect({ url: cluster.gateway, token });
   t.after(() => client.close());
