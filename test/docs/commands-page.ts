@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream';
+import { isDeepStrictEqual } from 'node:util';
 import { buildProgram } from '../../cli/src/program.ts';
 import { root } from '../runner/test-files.ts';
 import { blocks, code, codeBlock, linkTo, listOf, prose, table } from './markdown.ts';
@@ -14,6 +15,8 @@ and \`grapevine --version\` the release and its commit.
 
 /** The options with which many commands find their cluster. They are described once. */
 const targetFlags = ['--data-dir', '--url', '--token'];
+/** Fewer options that an earlier command has too are printed again, because a link would save the reader little. */
+const fewestShared = 3;
 
 /** The content of docs/reference/commands.md. */
 export function commandsPage(): string {
@@ -22,14 +25,14 @@ export function commandsPage(): string {
   const program = buildProgram(context, () => undefined);
   const commands = subcommandsOf(program);
   const groups = [...Map.groupBy(commands, (command) => command.helpGroup().replace(/:$/, ''))];
-  const overview = groups.flatMap(([group, members]) => [[`**${group}**`, ''], ...members.map(overviewRow)]);
+  const overview = groups.map(([group, members]) => `**${group}:** ${linksTo(members)}`);
   const targetRows = commands
     .filter(hasTarget)
     .slice(0, 1)
     .flatMap((one) => optionRows(one, (flag) => targetFlags.includes(flag)));
   return `${blocks(
     introduction,
-    table(['command', 'description'], overview),
+    ...overview,
     ...notesOf(program),
     '## Choosing the cluster',
     `These options apply to ${listOf(commands.flatMap(namesWithTarget).map(code))}.`,
@@ -41,11 +44,10 @@ export function commandsPage(): string {
 function commandText(command: Command, headingMark: string): string {
   const subcommands = subcommandsOf(command);
   const twin = earlierTwinOf(command);
-  const links = subcommands.map((one) => linkTo(nameOf(one), code(one.name())));
   return blocks(
     `${headingMark} ${code(nameOf(command))}`,
     prose(command.description()),
-    links.length === 0 ? '' : `**Commands:** ${links.join(', ')}`,
+    subcommands.length === 0 ? '' : `**Commands:** ${linksTo(subcommands)}`,
     twin === undefined ? usageOf(command) : `It is called like ${linkTo(nameOf(twin), code(nameOf(twin)))}.`,
     ...subcommands.map((one) => commandText(one, `${headingMark}#`)),
   );
@@ -54,24 +56,47 @@ function commandText(command: Command, headingMark: string): string {
 /** Returns the arguments, options, notes and examples of a command. */
 function usageOf(command: Command): string {
   const help = command.createHelp();
-  const shared = hasTarget(command) ? targetFlags : [];
-  const rows = [
-    ...command.registeredArguments.map((one) => [code(one.name()), prose(help.argumentDescription(one))]),
-    ...optionRows(command, (flag) => !shared.includes(flag)),
-  ];
+  const argumentRows = command.registeredArguments
+    // The usage line already says that much.
+    .filter((one) => one.description !== `the name of the ${one.name()}`)
+    .map((one) => [code(one.name()), prose(help.argumentDescription(one))]);
+  const shared = sharedOptionsOf(command);
+  const options = ownOptionRows(command).filter(([flags = '']) => !shared?.flags.includes(flags));
   return blocks(
     command.registeredArguments.length === 0 ? '' : codeBlock('text', help.commandUsage(command)),
-    table([command.registeredArguments.length === 0 ? 'option' : 'argument or option', 'description'], rows),
+    table([argumentRows.length === 0 ? 'option' : 'argument or option', 'description'], [...argumentRows, ...options]),
+    shared === undefined ? '' : `It has ${listOf(shared.flags)} as in ${linkTo(shared.name, code(shared.name))}.`,
     ...notesOf(command),
   );
+}
+
+function ownOptionRows(command: Command): readonly (readonly string[])[] {
+  return optionRows(command, (flag) => !hasTarget(command) || !targetFlags.includes(flag));
+}
+
+/** Finds an earlier command that describes several options of this one in the same words. */
+function sharedOptionsOf(command: Command): { readonly name: string; readonly flags: readonly string[] } | undefined {
+  const own = ownOptionRows(command);
+  return earlierSiblingsOf(command)
+    .map((earlier) => ({
+      name: nameOf(earlier),
+      flags: own
+        .filter((row) => ownOptionRows(earlier).some((other) => isDeepStrictEqual(row, other)))
+        .map(([flags = '']) => flags),
+    }))
+    .find(({ flags }) => flags.length >= fewestShared);
+}
+
+function earlierSiblingsOf(command: Command): readonly Command[] {
+  const siblings = command.parent === null ? [] : subcommandsOf(command.parent);
+  return siblings.slice(0, siblings.indexOf(command));
 }
 
 /** Finds an earlier command whose usage differs only in its name, as those of the services do. */
 function earlierTwinOf(command: Command): Command | undefined {
   const unnamed = (one: Command): string => usageOf(one).replaceAll(nameOf(one), '');
   const own = unnamed(command);
-  const siblings = command.parent === null ? [] : subcommandsOf(command.parent);
-  return siblings.slice(0, siblings.indexOf(command)).find((one) => own !== '' && unnamed(one) === own);
+  return earlierSiblingsOf(command).find((one) => own !== '' && unnamed(one) === own);
 }
 
 /** Names the commands that call a cluster. A command stands for its subcommands if all of them do. */
@@ -81,8 +106,8 @@ function namesWithTarget(command: Command): readonly string[] {
   return applies ? [command.name()] : subcommands.flatMap(namesWithTarget).map((name) => `${command.name()} ${name}`);
 }
 
-function overviewRow(command: Command): readonly string[] {
-  return [linkTo(nameOf(command), code(command.name())), prose(command.description())];
+function linksTo(commands: readonly Command[]): string {
+  return commands.map((one) => linkTo(nameOf(one), code(one.name()))).join(', ');
 }
 
 function optionRows(command: Command, includes: (flag: string) => boolean): readonly (readonly string[])[] {

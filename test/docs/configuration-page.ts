@@ -38,6 +38,8 @@ gateway:
 const longestDefault = 500;
 /** A single option that an earlier section has too is printed again, because a link would save the reader nothing. */
 const fewestShared = 2;
+/** In characters, with the targets of links. */
+const longestRepeated = 100;
 const formats: Readonly<Record<string, string>> = {
   uri: 'URL',
   date: 'date',
@@ -75,11 +77,24 @@ export function configurationPage(): string {
       links.length === 0 ? '' : `**Sections:** ${links.join(', ')}`,
       table(
         ['option', 'values', 'default', 'description'],
-        own.map((option) => rowOf(section, option, find)),
+        withoutRepeatedValues(own.filter(isChoice).map((option) => rowOf(section, option, find))),
       ),
     );
   });
   return `${blocks(introduction, ...texts)}\n`;
+}
+
+/** False for an option such as `kind: dns`, if the heading of its section says all about it. */
+function isChoice([, option]: Option): boolean {
+  return option.const === undefined || option.description !== undefined;
+}
+
+/** Refers to the row above instead of repeating a long list of values. */
+function withoutRepeatedValues(rows: readonly (readonly string[])[]): readonly (readonly string[])[] {
+  return rows.map((row, index) => {
+    const [, values = ''] = row;
+    return values.length > longestRepeated && values === rows[index - 1]?.[1] ? row.with(1, 'as above') : row;
+  });
 }
 
 function allOptionsOf(schema: Schema): Options {

@@ -3,7 +3,7 @@ import ts from 'typescript';
 import { commentOf, type Declaration, type Export } from './declarations.ts';
 import { blocks, code, codeBlock, linkTo, prose, table } from './markdown.ts';
 import { mentionedBy, type Shape } from './members.ts';
-import { isComputedType, signatureOf, typeOf } from './signatures.ts';
+import { isOpaqueType, signatureOf, typeOf } from './signatures.ts';
 
 export interface Entry extends Export, Shape {}
 
@@ -12,13 +12,14 @@ const mostWithoutIndex = 4;
 
 /** The parts of the source that the section shows. */
 export function shownOf({ declaration, members, bases }: Entry): readonly ts.Node[] {
-  if (isComputedType(declaration)) return [];
+  if (isOpaqueType(declaration)) return [];
   const hasMembers = ts.isClassDeclaration(declaration) || ts.isInterfaceDeclaration(declaration);
   return hasMembers ? [...bases, ...members] : [declaration];
 }
 
 export function entryText(entry: Entry, link: (to: Declaration) => string): string {
-  const { name, declaration, members, bases } = entry;
+  const { name, declaration, bases } = entry;
+  const members = isOpaqueType(declaration) ? [] : entry.members;
   // A method of an interface without a comment is only a row.
   const methods = members.filter(isMethod).filter((one) => ts.isClassElement(one) || commentOf(one).description !== '');
   const isRow = (node: ts.Node): boolean => !methods.some((method) => method === node);

@@ -9,6 +9,8 @@ its workers together. Each series carries \`service\` and \`instance\` (scrape w
 the runtime (\`nodejs_…\`, \`process_…\`) are there as well. Labels have few values: routes are patterns, never paths, and no label names a
 topic. Only \`grapevine_limited_principal_refusals\` names principals, for the console; prometheus.yml drops it.
 
+A metric whose name ends in \`_total\` is a counter. The others are gauges, unless they are marked as histograms.
+
 \`node test/docs/main.ts\` generates this page from a running cluster. A metric that several kinds of processes have is listed once, under a heading that names them.
 `;
 
@@ -60,9 +62,10 @@ export function metricsPage(texts: ReadonlyMap<string, string>): string {
 }
 
 function rowOf({ name, type, help }: MetricDescription): string {
-  return `| \`${name}\` | ${type} | ${help.replaceAll('|', '\\|')} |`;
+  const usualType = name.endsWith('_total') ? 'counter' : 'gauge';
+  return `| \`${name}\`${type === usualType ? '' : ` (${type})`} | ${help.replaceAll('|', '\\|')} |`;
 }
 
 function section(title: string, rows: readonly string[]): string {
-  return `## Metrics of ${title}\n\n| metric | type | meaning |\n| --- | --- | --- |\n${rows.join('\n')}\n`;
+  return `## Metrics of ${title}\n\n| metric | meaning |\n| --- | --- |\n${rows.join('\n')}\n`;
 }

@@ -7,13 +7,16 @@ import type { Declaration } from './declarations.ts';
 /** The width at which the project's code is formatted. */
 const lineWidth = 120;
 
+/** Their bodies only repeat the types of other libraries, or the codes in errors.md. */
+const opaqueTypes = new Set(['ErrorCode', 'ObservableClass', 'RequestHandler', 'SocketClient', 'UrqlForwarder']);
+
 /**
  * A class or interface is only its first line, with the given `bases`. It is empty if it would only repeat the name.
  */
 export function signatureOf(node: Declaration | ts.SignatureDeclaration, bases: readonly ts.Node[] = []): string {
   const name = node.name?.getText() ?? '';
   if (ts.isTypeAliasDeclaration(node)) {
-    return isComputedType(node) ? `type ${name}${typeParametersOf(node)}` : node.getText().replace(/^export |;$/g, '');
+    return isOpaqueType(node) ? `type ${name}${typeParametersOf(node)}` : node.getText().replace(/^export |;$/g, '');
   }
   if (ts.isClassDeclaration(node) || ts.isInterfaceDeclaration(node)) {
     if (node.typeParameters === undefined && bases.length === 0) return '';
@@ -29,8 +32,12 @@ export function signatureOf(node: Declaration | ts.SignatureDeclaration, bases: 
   return line.length <= lineWidth ? line : `${start}\n${parameters.map((one) => `  ${one},\n`).join('')}${end}`;
 }
 
-/** A conditional type is a program for the compiler. Like a function, it is shown with its comment but no body. */
-export function isComputedType(node: Declaration): boolean {
+/**
+ * Whether a type is shown with its comment but no body, like a function. That also suits a conditional type, which is a
+ * program for the compiler.
+ */
+export function isOpaqueType(node: Declaration): boolean {
+  if (opaqueTypes.has(node.name?.getText() ?? '')) return true;
   return ts.isTypeAliasDeclaration(node) && ts.isConditionalTypeNode(node.type);
 }
 
