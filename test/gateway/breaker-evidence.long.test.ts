@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '../fixtures/library-timers.ts';
 import { until } from '../fixtures/until.ts';
 
 const routes = [

@@ -8,8 +8,8 @@ import {
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { timeBreakersBy } from '../fixtures/breaker-timers.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
+import { timeBreakersBy } from '../fixtures/library-timers.ts';
 import { until } from '../fixtures/until.ts';
 
 const ok: RequestHandler = (request, response) => void request.resume().once('end', () => response.end('ok'));

@@ -5,7 +5,7 @@ import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
 import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ada, clientFor, startScriptedNode } from './cluster-client.fixture.ts';
 

@@ -6,6 +6,7 @@ import { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principal
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { timeQuotasByDate } from '@grapevine/test/fixtures/library-timers.ts';
 import { Registry } from '@prometheus-io/client';
 import { Feeds } from '../cluster-client/feeds/feeds.ts';
 import { ModelCluster } from '../cluster-client/feeds/model-cluster.fixture.ts';
@@ -14,6 +15,7 @@ import { Quotas } from './quotas.ts';
 
 function start(t, config) {
   t.mock.timers.enable({ apis: ['Date'] });
+  timeQuotasByDate(t);
   const clock = { ...systemClock, monotonicMs: () => Date.now() };
   const registry = new Registry();
   const quotas = new Quotas(endUsersSchema.parse(config), new LimitedPrincipals(registry, clock), clock);

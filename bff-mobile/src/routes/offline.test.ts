@@ -3,6 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { holdQuotaPeriods } from '@grapevine/test/fixtures/library-timers.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import type { z } from 'zod';
 import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
@@ -312,8 +313,7 @@ test('an outbox learns all refusals from one request to a node, each with its ow
 test('invalid items of a short outbox use up the quota for parsing', async (t) => {
   const mobile = await startMobile(1);
   t.after(() => mobile.stop());
-  const nowMs = Date.now();
-  t.mock.method(Date, 'now', () => nowMs);
+  holdQuotaPeriods(t);
   const request = post({ items: Array(100).fill({}) }, mobile.identity({ scopes: ['messages:post:a'] }));
   const statuses = [];
   for (let i = 0; i < 9; i++) statuses.push((await mobile.call('/outbox', request)).status);

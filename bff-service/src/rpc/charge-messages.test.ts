@@ -5,6 +5,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { createAsyncIterable, encodeEnvelope } from '@connectrpc/connect/protocol';
 import { Quotas } from '@grapevine/bff-core/quotas/quotas.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { holdQuotaPeriods } from '@grapevine/test/fixtures/library-timers.ts';
 import { PublishRequestSchema } from '../generated/grapevine/v1/messages_pb.ts';
 import { protocols, type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
 import { countFields } from './count-fields.ts';
@@ -58,8 +59,7 @@ for (const [way, request] of Object.entries(ways)) {
 }
 
 test('refused messages use up the quota for parsing, but only of their sender', async (t) => {
-  const nowMs = Date.now();
-  t.mock.method(Date, 'now', () => nowMs);
+  holdQuotaPeriods(t);
   const [path, headers] = ways.binary;
   const user = newUser();
   const statusOf = async (sender) => (await send(path, headers, unknownFields(16_000), sender)).slice(0, 3);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { on, once } from 'node:events';
 import { after, before, test } from 'node:test';
+import { holdQuotaPeriods } from '@grapevine/test/fixtures/library-timers.ts';
 import { getIntrospectionQuery } from 'graphql';
 import { WebSocket } from 'ws';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
@@ -61,9 +62,9 @@ const inputs = {
 
 for (const [transport, send] of Object.entries(transports)) {
   for (const [input, paramsOf] of Object.entries(inputs)) {
-    test(`an end user is charged for ${input} by ${transport}, and a service is not`, async () => {
+    test(`an end user is charged for ${input} by ${transport}, and a service is not`, async (t) => {
+      holdQuotaPeriods(t);
       const subject = `${transport} ${input}`;
-      // A new second may begin between two requests.
       const repeated = (who) => Array.fromAsync({ length: 5 }, () => send(who, paramsOf()));
       const [first, ...later] = await repeated(userOf(subject));
       assert.doesNotMatch(first, /RATE_LIMITED/);
@@ -73,7 +74,8 @@ for (const [transport, send] of Object.entries(transports)) {
   }
 }
 
-test('documents that arrive together are charged one after the other', async () => {
+test('documents that arrive together are charged one after the other', async (t) => {
+  holdQuotaPeriods(t);
   const responses = await overWebSocket(userOf('eve'), ...Array.from({ length: 50 }, inputs['refused documents']));
   assert.ok(responses.filter((response) => response.includes('RATE_LIMITED')).length >= 48);
 });
@@ -98,14 +100,14 @@ test('on a WebSocket too, and they keep their place among the other operations',
   assert.deepEqual([codes[1], codes[3], codes[5]], Array(3).fill('BAD_REQUEST'));
 });
 
-test('even the shortest documents are charged for their validation and their errors', async () => {
+test('even the shortest documents are charged for their validation and their errors', async (t) => {
+  holdQuotaPeriods(t);
   for (const [query, most] of [
     ['{ a }', 10],
     ['{ a b c d e f g h i j }', 4],
   ]) {
     const responses = await overWebSocket(userOf(query), ...Array(50).fill({ query }));
-    // A new second may begin between two of them.
-    assert.ok(responses.filter((response) => !response.includes('RATE_LIMITED')).length <= 2 * most, query);
+    assert.ok(responses.filter((response) => !response.includes('RATE_LIMITED')).length <= most, query);
   }
 });
 

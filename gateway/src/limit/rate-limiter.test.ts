@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { holdQuotaPeriods } from '@grapevine/test/fixtures/library-timers.ts';
 import { KeyedRateLimiter } from './rate-limiter.ts';
 
 async function allowed(limiter: KeyedRateLimiter, key: string, count: number): Promise<number> {
@@ -25,7 +26,8 @@ test('without a burst, only the rate is announced', () => {
   assert.equal(new KeyedRateLimiter('x', { perSecond: 7, burst: 8 }, 1).policy, '"x";q=7;w=1, "x-burst";q=1;w=2');
 });
 
-test('at most maxKeys keys are counted; a forgotten one starts with a full rate', async () => {
+test('at most maxKeys keys are counted; a forgotten one starts with a full rate', async (t) => {
+  holdQuotaPeriods(t);
   const limiter = new KeyedRateLimiter('x', { perSecond: 1, burst: 3 }, 3);
   assert.equal(await allowed(limiter, 'a', 5), 3);
   for (let key = 0; key < 1_000; key++) await limiter.charge(`other ${key}`);
@@ -33,7 +35,8 @@ test('at most maxKeys keys are counted; a forgotten one starts with a full rate'
   assert.equal(await allowed(limiter, 'a', 5), 3);
 });
 
-test('a rejected key is not forgotten when it retries', async () => {
+test('a rejected key is not forgotten when it retries', async (t) => {
+  holdQuotaPeriods(t);
   const limiter = new KeyedRateLimiter('x', { perSecond: 1, burst: 1 }, 2);
   await limiter.charge('a');
   for (let key = 0; key < 10; key++) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '../../fixtures/library-timers.ts';
 import { becomes } from './faults/waiting.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { service, World } from './world.ts';

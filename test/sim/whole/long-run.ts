@@ -3,7 +3,7 @@ import { mock } from 'node:test';
 import { queryObjects } from 'node:v8';
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
-import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '../../fixtures/library-timers.ts';
 import { SimProcess } from './machine/sim-process.ts';
 import { service, World } from './world.ts';
 

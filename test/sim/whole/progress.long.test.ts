@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
-import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '../../fixtures/library-timers.ts';
 import { becomes } from './faults/waiting.ts';
 import { diskBytes } from './machine/disk.ts';
 import { narrowLinkOf } from './machine/narrow-link.ts';

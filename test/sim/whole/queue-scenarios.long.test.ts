@@ -5,7 +5,7 @@ import { preferredOwner, slotOf } from '@grapevine/cluster-node/queues/core/owne
 import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '../../fixtures/library-timers.ts';
 import { becomes, haveCopied } from './faults/waiting.ts';
 import { startBff } from './machine/bff-host.ts';
 import { SimProcess } from './machine/sim-process.ts';

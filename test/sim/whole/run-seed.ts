@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { mock } from 'node:test';
-import { timeBreakersBy } from '../../fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '../../fixtures/library-timers.ts';
 import type { Activity } from './callers/activity.ts';
 import { allCallers } from './callers/all-callers.ts';
 import { allFaults } from './faults/all-faults.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { NodeHealth } from './node-health.ts';
 
 const host = { away: false, doubtful: false };

@@ -4,8 +4,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { forwardHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
-import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
+import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { ada, clientInMemory } from '../cluster-client.fixture.ts';
 import { mayBeStored } from './responses.ts';
 

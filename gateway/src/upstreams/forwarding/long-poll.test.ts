@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { timeBreakersBy } from '@grapevine/test/fixtures/breaker-timers.ts';
+import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startRunningGateway } from '../../testing/running-gateway.ts';
 
