@@ -7,6 +7,8 @@ type WriteCallback = (error?: Error | null) => void;
 export interface ConnectorOptions {
   /** Longest time to open a connection. */
   readonly timeoutMs: number;
+  /** With `tls`: longest time for the handshake, which then does not count for `timeoutMs`. */
+  readonly handshakeMs?: number;
   /** Opens connections with certificates of our own, as `MutualTls` does. Default: the certificates of the system. */
   readonly tls?: { connector(timeoutMs: number, lookup?: LookupFunction): buildConnector.connector } | undefined;
   /** Resolves names. Default: `lastingLookup`. */
@@ -16,15 +18,9 @@ export interface ConnectorOptions {
 }
 
 /** Returns a function that opens connections for HTTP/1.1. Those with TLS share their sessions. */
-export function connector({
-  timeoutMs,
-  tls,
-  lookup = lastingLookup,
-  onEnd,
-}: ConnectorOptions): buildConnector.connector {
-  // The type also requires a port, which is taken from the URL.
-  const options = { timeout: timeoutMs, lookup, allowH2: false } as buildConnector.BuildOptions;
-  const connect = tls?.connector(timeoutMs, lookup) ?? buildConnector(options);
+export function connector(options: ConnectorOptions): buildConnector.connector {
+  const { onEnd } = options;
+  const connect = plainOrSecure(options);
   return (address, done) =>
     connect(address, (...result) => {
       const [error, socket] = result;
@@ -32,6 +28,22 @@ export function connector({
       if (onEnd !== undefined) socket?.once('end', onEnd);
       done(...result);
     });
+}
+
+function plainOrSecure(options: ConnectorOptions): buildConnector.connector {
+  const { timeoutMs, handshakeMs, tls, lookup = lastingLookup } = options;
+  // The type also requires a port, which is taken from the URL.
+  const open = buildConnector({ timeout: timeoutMs, lookup, allowH2: false } as buildConnector.BuildOptions);
+  if (tls === undefined) return open;
+  const secure = tls.connector(handshakeMs ?? timeoutMs, lookup);
+  if (handshakeMs === undefined) return secure;
+  return (address, done) => {
+    // `secure` refuses other protocols.
+    if (address.protocol !== 'https:') return secure(address, done);
+    open({ ...address, protocol: 'http:', port: address.port || '443' }, (...[error, httpSocket]) =>
+      error === null ? secure({ ...address, httpSocket }, done) : done(error, null),
+    );
+  };
 }
 
 /**

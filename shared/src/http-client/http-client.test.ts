@@ -140,6 +140,53 @@ test('above the limit of connections, requests wait in order; cancelled ones are
   assert.deepEqual(paths, ['/a', '/b', '/d']);
 });
 
+/** Starts a client that opens connections gradually. Each is opened when the test calls its function in `openings`. */
+async function startGradual(t, respond) {
+  const openings = [];
+  const hold = (address, done) => openings.push(() => connect(address, done));
+  return { ...(await start(t, rawServer(respond), { connect: hold, opensGradually: true })), openings };
+}
+
+test('while a server accepts no more connections, requests take the open one in order', async (t) => {
+  const paths = [];
+  const { client, openings } = await startGradual(t, (socket, head) => {
+    paths.push(Number(head.split(' ')[1].slice(1)));
+    socket.write(empty);
+  });
+  const requests = Array.from({ length: 20 }, (_, i) => send(client, { path: `/${i}` }));
+  assert.equal(openings.length, 2);
+  requests[10].outgoing.cancel();
+  openings[0]();
+  assert.equal((await requests[19].outcome).status, 200);
+  assert.ok(openings.length <= 4);
+  const served = [0, ...[...requests.keys()].slice(openings.length)].filter((i) => i !== 10);
+  assert.deepEqual(paths, served);
+});
+
+test('a server that accepts promptly gets twice as many connections in each round', async (t) => {
+  const nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
+  let requests = 0;
+  const { client, openings } = await startGradual(t, () => requests++);
+  for (let i = 0; i < 30; i++) send(client);
+  for (const expected of [2, 4, 8, 16]) {
+    const before = requests;
+    assert.equal(openings.length, expected);
+    for (const open of openings.splice(0)) open();
+    await until(() => requests === before + expected);
+  }
+});
+
+test('requests that are held back fail if no connection can be opened, or if the client is destroyed', async (t) => {
+  const refuse = (_address, done) => setImmediate(done, new Error('refused'), null);
+  for (const hold of [refuse, () => {}]) {
+    const { client } = await start(t, createServer(), { connect: hold, opensGradually: true });
+    const outcomes = Array.from({ length: 10 }, () => ask(client));
+    if (hold !== refuse) client.destroy();
+    for (const { error, sent } of await Promise.all(outcomes)) assert.ok(error !== undefined && !sent);
+  }
+});
+
 test('a receiver that throws fails only its own request', async (t) => {
   const { client } = await start(
     t,

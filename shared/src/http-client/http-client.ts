@@ -2,12 +2,15 @@ import { type Duplex, Readable } from 'node:stream';
 import { type buildConnector, type Dispatcher, Pool } from 'undici';
 import { Connection, type ConnectionHandler } from './connection.ts';
 import type { Flow, HttpRequestOptions, OutgoingRequest, ReceivedHeaders, ResponseSink } from './exchange.ts';
+import { OpeningLimit } from './opening-limit.ts';
 
 export interface HttpClientOptions {
   /** See `connector`. */
   readonly connect: buildConnector.connector;
   /** Further requests wait for a free connection. Default: no limit. */
   readonly maxConnections?: number;
+  /** Whether it opens only a few connections at a time; see `OpeningLimit`. */
+  readonly opensGradually?: boolean;
   /** Longest time until the head of a response. Default: no limit. */
   readonly headMs?: number;
   /** Longest time without data during the body of a response. Default: no limit. */
@@ -34,11 +37,15 @@ export const maxResponseHeaderBytes = 48 * 1024;
  */
 export class HttpClient {
   readonly #pool: Pool;
+  readonly #opening: OpeningLimit | undefined;
   #closed: Promise<void> | undefined;
 
   /** Only the origin of `url` is used. */
   constructor(url: string, options: HttpClientOptions) {
-    const { connect, maxConnections, headMs = 0, silenceMs = 0, idleMs = defaultIdleMs } = options;
+    const { maxConnections, headMs = 0, silenceMs = 0, idleMs = defaultIdleMs } = options;
+    const opening = options.opensGradually ? new OpeningLimit(() => this.#pool.stats.free > 0) : undefined;
+    const connect = opening?.counting(options.connect) ?? options.connect;
+    this.#opening = opening;
     const limits = {
       maxHeaderSize: maxResponseHeaderBytes,
       headersTimeout: headMs,
@@ -50,7 +57,12 @@ export class HttpClient {
       connect,
       connections: maxConnections ?? null,
       allowH2: false,
-      factory: (origin) => new Connection(origin, limits, connect),
+      factory: (origin) => {
+        const connection = new Connection(origin, limits, connect);
+        // The pool listens after this, and only then counts the connection as free.
+        if (opening !== undefined) connection.on('drain', () => queueMicrotask(() => opening.release()));
+        return connection;
+      },
     });
   }
 
@@ -73,12 +85,14 @@ export class HttpClient {
       // With `false`, undici would also keep the connections that it closes by its own rules.
       ...(closesConnection && { reset: true }),
     };
-    this.#pool.dispatch(options, request);
+    if (this.#opening === undefined) this.#pool.dispatch(options, request);
+    else request.withdraw = this.#opening.admit(() => this.#pool.dispatch(options, request));
     return request;
   }
 
   /** Accepts no more requests. Resolves when the open ones have ended and all connections are closed. */
   close(): Promise<void> {
+    this.#opening?.releaseAll();
     this.#closed ??= this.#pool.close();
     return this.#closed;
   }
@@ -87,6 +101,7 @@ export class HttpClient {
   destroy(): void {
     const destroyed = this.#pool.destroy();
     this.#closed ??= destroyed;
+    this.#opening?.releaseAll();
   }
 }
 
@@ -98,6 +113,8 @@ const cancelled = new Error('the request was cancelled');
 class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   sent = false;
   connection: Connection | undefined = undefined;
+  /** Removes it from the requests that are held back. */
+  withdraw: (() => void) | undefined = undefined;
   readonly #body: HttpRequestOptions['body'];
   /** Undefined once the request has ended. */
   #sink: ResponseSink | undefined;
@@ -115,6 +132,7 @@ class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   cancel(): void {
     const controller = this.#controller;
     this.#end();
+    this.withdraw?.();
     controller?.abort(cancelled);
   }
 

@@ -69,3 +69,25 @@ test('a reason for doubt during a test or shortly after it is not forgotten', as
   await until('the watch notices that the server has stopped', () => watch.away);
   watch.stop();
 });
+
+test('quiet requests cause no further test until the server has taken the last one', async (t) => {
+  const held = [];
+  const server = createServer({ allowHalfOpen: true }, (socket) => held.push(socket.resume()));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const watch = new HostWatch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  t.after(() => {
+    watch.stop();
+    server.close();
+    for (const socket of held) socket.destroy();
+  });
+  const suspect = t.mock.method(watch, 'suspect');
+  watch.quiet();
+  await until(() => held[0]?.readableEnded && !watch.doubtful);
+  watch.quiet();
+  assert.equal(suspect.mock.callCount(), 1);
+  held[0].end();
+  await until(() => {
+    watch.quiet();
+    return held.length === 2;
+  });
+});

@@ -1,10 +1,12 @@
-import { connect, type LookupFunction } from 'node:net';
+import { connect, type LookupFunction, type Socket } from 'node:net';
 import { lastingLookup } from '../http-client/lasting-lookup.ts';
 
 /** Timeout for a test connection: enough for one lost packet, which TCP retransmits after a second. */
 const connectMs = 1_250;
 /** Time between two test connections. */
 const retryMs = 500;
+/** Longest time for which a test connection that the server's process has not taken yet delays the next one. */
+const untakenMs = 5_000;
 
 /** Result of a test connection: a server accepted it, the host refused it, or there was no reaction. */
 type ConnectResult = 'accepted' | 'refused' | 'no-reaction';
@@ -29,7 +31,9 @@ export class HostWatch {
   #state: 'present' | 'refusing' | 'vanished' = 'present';
   /** Whether a test connection is being opened. */
   #trying = false;
-  #heard = false;
+  /** The last test connection. The server's process closes it when it takes it from the host's queue. */
+  #socket: Socket | undefined = undefined;
+  #heardAtMs = Number.NEGATIVE_INFINITY;
   /** Whether there was another reason for a test since the last one began. */
   #isSuspect = false;
   readonly #waiting = new Set<() => void>();
@@ -56,6 +60,11 @@ export class HostWatch {
     return this.away || this.#trying;
   }
 
+  /** Milliseconds since the server last sent data. */
+  get silentMs(): number {
+    return performance.now() - this.#heardAtMs;
+  }
+
   /**
    * Calls `listener` once when the host vanishes. The returned function cancels this. For streams, which may send no
    * data for a long time.
@@ -66,8 +75,16 @@ export class HostWatch {
   }
 
   /**
-   * Reports a request that has received no data for a while, or a response after which the server closes the
-   * connection: it may be stopping, and requests on other idle connections would be lost.
+   * Reports a request that has received no data for a while. No test begins while the last one still waits in the
+   * host's queue: the server is busy then, and further tests would only delay the connections of requests.
+   */
+  quiet(): void {
+    if (this.#socket?.destroyed !== false) this.suspect();
+  }
+
+  /**
+   * Reports a reason for a test, such as a response after which the server closes the connection: it may be stopping,
+   * and requests on other idle connections would be lost.
    */
   suspect(): void {
     this.#isSuspect = true;
@@ -82,17 +99,18 @@ export class HostWatch {
 
   /** Reports data from the server. */
   heard(): void {
-    this.#heard = true;
+    this.#heardAtMs = performance.now();
   }
 
   stop(): void {
     this.#stopped = true;
+    this.#socket?.destroy();
     clearTimeout(this.#timer);
   }
 
   async #test(): Promise<void> {
     this.#trying = true;
-    this.#heard = false;
+    const startedMs = performance.now();
     this.#isSuspect = false;
     const result = await this.#connect();
     this.#trying = false;
@@ -100,7 +118,7 @@ export class HostWatch {
     const wasAway = this.away;
     if (result === 'refused') this.#state = 'refusing';
     // A server whose queue of new connections is full still responds on existing ones.
-    else this.#state = result === 'accepted' || this.#heard ? 'present' : 'vanished';
+    else this.#state = result === 'accepted' || this.#heardAtMs > startedMs ? 'present' : 'vanished';
     if (wasAway !== this.away) (wasAway ? this.#options.onBack : this.#options.onAway)?.();
     if (this.vanished) {
       for (const listener of this.#waiting) listener();
@@ -121,10 +139,16 @@ export class HostWatch {
         port: Number(port) || (protocol === 'https:' ? 443 : 80),
         lookup: this.#options.lookup ?? lastingLookup,
       });
-      socket.unref();
+      this.#socket?.destroy();
+      this.#socket = socket.unref();
       const finish = (result: ConnectResult): void => {
         clearTimeout(timer);
-        socket.destroy();
+        if (result === 'accepted')
+          socket
+            .setTimeout(untakenMs, () => socket.destroy())
+            .end()
+            .resume();
+        else socket.destroy();
         resolve(result);
       };
       // Node runs timers before network events. After a busy period, `setImmediate` lets the connection's events come

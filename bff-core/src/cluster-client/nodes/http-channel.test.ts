@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { createServer as createHttpsServer } from 'node:https';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
+import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startVanishingHost } from '@grapevine/test/fixtures/vanishing-host.ts';
 import { HttpChannel } from './http-channel.ts';
@@ -90,4 +96,59 @@ test('a long poll ends when another call finds that the host has vanished', asyn
   await assert.rejects(channel.request(call), /has vanished/);
   await poll;
   channel.host.stop();
+});
+
+/** A node with TLS that begins a handshake only when the test calls `accept`. */
+async function startBusyNode(t) {
+  await using folder = await temporaryFolder();
+  const files = new CertificateAuthority(folder.path, 'ours').issue('node');
+  const tls = await MutualTls.open({ files, logger: recordingLog().log });
+  await tls.stop();
+  const node = createHttpsServer(tls.credentials, (_request, response) => response.end('{}'));
+  const handshakes = [];
+  // Test connections send nothing.
+  const host = createServer((socket) =>
+    socket
+      .on('error', () => {})
+      .once('readable', () => (socket.readableLength > 0 ? handshakes.push(socket) : socket.destroy())),
+  );
+  await once(host.listen(0, '127.0.0.1'), 'listening');
+  const channel = new HttpChannel(`https://127.0.0.1:${host.address().port}`, tls);
+  t.after(() => {
+    host.close();
+    for (const socket of handshakes) socket.destroy();
+    return channel.close();
+  });
+  return { channel, handshakes, accept: (socket) => node.emit('connection', socket) };
+}
+
+test('a call leaves a node that begins no handshake, but its connection waits for later calls', async (t) => {
+  const { channel, handshakes, accept } = await startBusyNode(t);
+  for (let i = 0; i < 2; i++) await assert.rejects(channel.request(call), { kind: 'refused' });
+  const third = channel.request(call);
+  accept(handshakes[0]);
+  assert.equal((await third).status, 200);
+});
+
+test('a stream leaves such a node too', async (t) => {
+  const { channel } = await startBusyNode(t);
+  await assert.rejects(ways.stream(channel), { kind: 'refused', message: /sends nothing/ });
+});
+
+test('a channel that closes waits for its calls, but not for their handshakes', async (t) => {
+  const { channel, handshakes, accept } = await startBusyNode(t);
+  const controller = new AbortController();
+  const served = channel.request(call);
+  await until(() => handshakes.length === 1);
+  const abandoned = assert.rejects(channel.request({ ...call, signal: controller.signal }), { name: 'AbortError' });
+  await until(() => handshakes.length === 2);
+  const closed = channel.close();
+  controller.abort();
+  accept(handshakes[0]);
+  assert.equal((await served).status, 200);
+  await Promise.all([abandoned, closed]);
+  handshakes[1].resume();
+  await nextTurn();
+  await nextTurn();
+  assert.equal(handshakes[1].readableEnded, false, 'the handshake has timed out');
 });

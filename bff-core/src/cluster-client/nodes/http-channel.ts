@@ -20,6 +20,11 @@ const maxLongPolls = 16_384;
  * own timeouts.
  */
 const connectTimeoutMs = 3_000;
+/**
+ * A node without spare CPU time takes seconds to begin a handshake. If connections were given up before that, it would
+ * spend its time on dead ones, and no new one would ever be established.
+ */
+const handshakeMs = 30_000;
 /** A node that has not begun a stream after this time hangs, and another one is tried. */
 const streamHeadMs = 10_000;
 /** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
@@ -41,12 +46,13 @@ export class HttpChannel implements NodeChannel {
   /** Long polls and streams have connections of their own, because they would occupy all those of short calls. */
   readonly #longPolls: HttpClient;
   readonly #streams: HttpClient;
+  readonly #openCalls = new Set<JsonCall>();
 
   constructor(url: string, tls?: MutualTls) {
     this.url = url;
     this.host = new HostWatch(url);
-    const connect = connector({ timeoutMs: connectTimeoutMs, tls });
-    const forCalls = { connect, maxConnections };
+    const connect = connector({ timeoutMs: connectTimeoutMs, handshakeMs, tls });
+    const forCalls = { connect, maxConnections, opensGradually: true };
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
     this.#longPolls = new HttpClient(url, { connect, maxConnections: maxLongPolls });
     // The node limits the number of streams.
@@ -65,12 +71,15 @@ export class HttpChannel implements NodeChannel {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
     }, timeoutMs).unref();
     signal?.addEventListener('abort', abort);
-    const end = (): void => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused'));
     // Silence is normal for a long poll, so it tests no host. It ends when another call finds that the host is gone.
-    const leaveHost = request.isLongPoll ? this.host.whenVanished(end) : this.#whenVanished(quietCallMs, end);
+    const leaveHost = request.isLongPoll
+      ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
+      : this.#watch(call, quietCallMs, (failure) => call.abort(failure));
+    this.#openCalls.add(call);
     try {
       return await call.response;
     } finally {
+      this.#openCalls.delete(call);
       clearTimeout(timer);
       leaveHost();
       signal?.removeEventListener('abort', abort);
@@ -82,7 +91,7 @@ export class HttpChannel implements NodeChannel {
     if (this.host.vanished) throw this.#vanished('timeout');
     const request = { method: 'GET', path, headers: listOf(headers), body: undefined, upgrade: false };
     const call = new StreamedCall(this.#streams, request, signal);
-    const leaveHost = this.#whenVanished(quietStreamMs, () => call.destroy(this.#vanished('timeout')));
+    const leaveHost = this.#watch(call, quietStreamMs, (failure) => call.destroy(failure));
     call.once('close', leaveHost);
     try {
       return await call.response;
@@ -94,18 +103,27 @@ export class HttpChannel implements NodeChannel {
 
   async close(): Promise<void> {
     this.#streams.destroy();
-    await Promise.all([this.#calls.GET.close(), this.#calls.POST.close(), this.#longPolls.close()]);
+    const clients = [this.#calls.GET, this.#calls.POST, this.#longPolls];
+    // The clients would also wait for handshakes whose calls have ended.
+    for (const client of clients) void client.close();
+    await Promise.allSettled(this.#openCalls.values().map(({ response }) => response));
+    for (const client of clients) client.destroy();
     this.host.stop();
   }
 
   /**
-   * Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the
-   * checks.
+   * Checks every `everyMs` whether a call can still expect a response, and calls `end` if not. The returned function
+   * stops the checks.
    */
-  #whenVanished(everyMs: number, listener: () => void): () => void {
+  #watch(call: { readonly isSent: boolean }, everyMs: number, end: (failure: NodeFailure) => void): () => void {
+    let waitedMs = 0;
     const check = (): void => {
-      if (this.host.vanished) listener();
-      else this.host.suspect();
+      waitedMs += everyMs;
+      // A frozen node completes no handshake. Unlike a busy one, it does not respond to other calls either.
+      const isFrozen = !call.isSent && Math.min(waitedMs, this.host.silentMs) >= connectTimeoutMs;
+      if (this.host.vanished) end(this.#vanished(call.isSent ? 'timeout' : 'refused'));
+      else if (isFrozen) end(new NodeFailure('refused', `${this.url} accepts no connection, and sends nothing`));
+      else this.host.quiet();
     };
     const timer = setInterval(check, everyMs).unref();
     return () => clearInterval(timer);

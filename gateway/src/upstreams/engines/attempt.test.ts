@@ -10,7 +10,7 @@ const ignore = () => {};
 /** Starts a download with a timeout of a second, whose client's buffers are full. */
 function blockedDownload(t) {
   t.mock.timers.enable({ apis: ['setInterval'] });
-  const host = { heard: ignore, suspect: ignore };
+  const host = { heard: ignore, suspect: ignore, quiet: ignore };
   const owner = { idleTimeouts: new IdleTimeouts(), host, life: new SignsOfLife() };
   const attempt = new Attempt({ ...owner, onStalled: ignore, onFinished: ignore }, {}, 1_000);
   const abort = t.mock.fn();
@@ -39,7 +39,7 @@ test('when the client has caught up, the upstream has its usual time again', (t)
 /** Starts an attempt with a timeout of a second, and 500 ms until its deadline. */
 function nearDeadline(t) {
   t.mock.timers.enable({ apis: ['setInterval'] });
-  const host = { heard: ignore, suspect: ignore };
+  const host = { heard: ignore, suspect: ignore, quiet: ignore };
   const onFinished = t.mock.fn();
   const owner = { idleTimeouts: new IdleTimeouts(), host, life: new SignsOfLife(), onFinished };
   const exchange = new Exchange({ headers: [], idleTimeoutMs: 1_000, deadlineMs: 500, onInterim: ignore });

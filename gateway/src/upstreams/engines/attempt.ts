@@ -253,7 +253,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   onQuiet(): void {
     const { host, life, idleTimeouts } = this.#owner;
     if (!host.vanished && !life.isFrozen) {
-      host.suspect();
+      host.quiet();
       if (!this.#isStreaming) this.#onWaiting?.();
       if (!this.#countsAsStream && idleTimeouts.tick - this.lastActiveTick === stalledTicks) this.#owner.onStalled?.();
       return;
