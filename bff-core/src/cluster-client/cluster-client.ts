@@ -68,6 +68,13 @@ export interface PublishOutcome extends PublishResponse {
 /** Metrics of one node: about 20 KiB in practice. */
 const maxMetricsBytes = 1024 * 1024;
 
+interface ViewOfPeers {
+  /** The members that the node takes for dead. */
+  readonly deadPeers: readonly string[];
+  /** The members whose name it also hears from another running process. */
+  readonly contestedNames: readonly string[];
+}
+
 /**
  * Client for the whole cluster; it works while at least one node is available. Each call goes to one of the nodes
  * that `NodeHealth` ranks best. `Search` decides when it is retried at another one.
@@ -359,12 +366,13 @@ export class ClusterClient implements Stoppable {
     return new TopicChanges(this.#calls, this.#writes, closesAfterMs);
   }
 
-  /** Returns the member record of the node `nodeName`, as it reports it, and whom it takes for dead. */
-  async member(caller: Caller, nodeName: string): Promise<Member & { readonly deadPeers: readonly string[] }> {
+  /** Returns the member record of the node `nodeName`, as it reports it, and what it has noticed about the others. */
+  async member(caller: Caller, nodeName: string): Promise<Member & ViewOfPeers> {
     const body = await this.callAt(caller, nodeName, 'members', {});
     const own = body.members.find(({ name }) => name === nodeName);
     const deadPeers = body.members.filter(({ state }) => state === 'dead').map(({ name }) => name);
-    if (own !== undefined && body.self === nodeName) return { ...own, deadPeers };
+    const contestedNames = body.members.filter(({ rival }) => rival !== undefined).map(({ name }) => name);
+    if (own !== undefined && body.self === nodeName) return { ...own, deadPeers, contestedNames };
     throw otherNode(nodeName, body.self);
   }
 

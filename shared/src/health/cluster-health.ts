@@ -2,7 +2,7 @@
 import { knownDifferences } from '../contracts/cluster/agreement-words.ts';
 import type { Finding } from '../verifier/agreement/finding.ts';
 import { type GatewayFacts, gatewayProblems, type ServiceFacts } from './gateway-problems.ts';
-import { gossipProblems } from './gossip-problems.ts';
+import { gossipProblems, nameConflicts } from './gossip-problems.ts';
 import type { HostFacts } from './host-facts.ts';
 import { type HostFindings, judgeHosts, runningNodes } from './host-problems.ts';
 import { missingVoters, withAdvice } from './lost-nodes.ts';
@@ -25,6 +25,8 @@ export interface ClusterFacts extends ReadGroups {
   readonly processes: readonly ProcessFacts[];
   /** Undefined if bff-web has not compared them. */
   readonly hosts?: HostFacts | undefined;
+  /** Names that two running processes use. Undefined if bff-web has not reported them. */
+  readonly contestedNames?: readonly string[] | undefined;
   /** What the caller has run into while it read these facts. */
   readonly failures?: readonly Problem[];
   /** Milliseconds since 1970. */
@@ -62,6 +64,7 @@ export function healthOf(facts: ClusterFacts): Health {
     ...replicaProblems(finding, consistency.pairs, nodes),
     ...nodeProblems(nodes, nowMs),
     ...gossipProblems(nodes),
+    ...nameConflicts(facts.contestedNames ?? []),
     ...strayNodes(processes, [...nodes.map(({ name }) => name), ...unlisted]),
     ...voterProblems(nodes),
     ...missingVoters(nodes, unlisted),

@@ -39,6 +39,16 @@ export function gossipProblems(nodes: readonly GossipFacts[]): Problem[] {
   ];
 }
 
+export function nameConflicts(contestedNames: readonly string[]): Problem[] {
+  return contestedNames.map((name) => ({
+    headline: `Two running processes use the name ${name}`,
+    sentence: `two running processes use the name ${name}`,
+    details: ['stop the one that should not run, such as a cloned machine; this problem ends a minute later'],
+    place: { page: 'node', name },
+    runbook: 'docs/reference/runbooks.md#grapevinenameconflict',
+  }));
+}
+
 export function portOf(address: string): string {
   return address.slice(address.lastIndexOf(':') + 1);
 }

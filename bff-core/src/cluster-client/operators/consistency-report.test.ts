@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ada, type ClientUnderTest, startClient } from '../cluster-client.fixture.ts';
 import { type ConsistencyReport, consistencyReport } from './consistency-report.ts';
@@ -159,6 +160,15 @@ test('a node that hangs when it is asked for the members does not use up the tim
     return response;
   });
   assert.equal((await consistencyReport(client, ada)).verdict, 'equal');
+});
+
+test('names a node whose name a second process uses, even if only one other node hears that process', async () => {
+  await using under = await startClient();
+  assert.deepEqual((await reportOf(under)).contestedNames, []);
+  const copy = { ...node(under, 0).service.replica.membership.self, origin: 'c'.repeat(32), bootEpoch: 1 };
+  const { membership } = node(under, 2).service.replica;
+  for (const heartbeat of [1, 2]) membership.merge([{ ...copy, heartbeat }], copy.origin, systemClock.monotonicMs());
+  assert.deepEqual((await reportOf(under)).contestedNames, ['node-1']);
 });
 
 test('ignores members that have left', async () => {

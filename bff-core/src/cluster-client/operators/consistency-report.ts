@@ -87,6 +87,8 @@ export interface ConsistencyReport {
   readonly nodes: readonly NodeReport[];
   /** Every pair once, in the order of `nodes`, which are sorted by name. */
   readonly pairs: readonly PairReport[];
+  /** Names that two running processes use. Every node is asked, because some may hear only one of the two. */
+  readonly contestedNames: readonly string[];
 }
 
 /** The methods of `ClusterClient` that a report needs. */
@@ -137,7 +139,8 @@ export async function consistencyReport(
       if (j > i) pairs.push(await comparePair(a.name, responses[i], b.name, responses[j], rootAt));
     }
   }
-  return { verdict: verdictOf(nodes, pairs), nodes, pairs };
+  const contestedNames = [...new Set(records.flatMap((own) => own?.contestedNames ?? []))];
+  return { verdict: verdictOf(nodes, pairs), nodes, pairs, contestedNames };
 }
 
 /**

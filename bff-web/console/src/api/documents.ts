@@ -34,6 +34,7 @@ export const documents = {
     gateways { name troubles instances { upstream url state inUse reason connections ejections } }
   } }`,
   hosts: `query Hosts { cluster { ${hostFields} } }`,
+  contestedNames: 'query ContestedNames { cluster { contestedNames } }',
   routes: 'query Routes { cluster { gateways { name routes { name path methods action upstream } } } }',
   space: `query Space { cluster { nodes { name ${nodeSpaceFields} ${agreementFields} } } }`,
   heads: `query Heads { cluster { nodes { name heads { ${headFields} } } } }`,

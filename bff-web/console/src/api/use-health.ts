@@ -26,6 +26,8 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   const space = usePolledRead(readSpace, 'space', {});
   const gateways = usePolledQuery('gateways', {});
   const hosts = usePolledQuery('hosts', {});
+  // A bff-web of 0.6.0 refuses this query. Any other failure also affects `space`, which reports it.
+  const names = usePolledQuery('contestedNames', {});
   const may = useMay();
   const areScopesKnown = useContext(Scopes).length > 0;
   const mayInspect = may('cluster:inspect') || may('queues:work');
@@ -42,6 +44,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
     services,
     processes,
     hosts: hosts.data?.cluster.hosts,
+    contestedNames: names.data?.cluster.contestedNames,
     gateways: gateways.data?.cluster.gateways ?? [],
     groups: queues?.groups ?? [],
     unchecked: queues?.unchecked,
@@ -60,6 +63,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
     space.data ?? space.problem,
     gateways.data ?? gateways.problem,
     hosts.data ?? hosts.problem,
+    names.data ?? names.problem,
   ].includes(undefined);
   return { ...health, finding, unchecked, isLoading, processes, space };
 }

@@ -64,6 +64,10 @@ function blameAllNodes(cause: unknown): never {
 const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
   fields: (t) => ({
     nodes: t.field({ type: [ClusterNodeType], resolve: async (snapshot) => [...(await snapshot.report()).nodes] }),
+    contestedNames: t.idList({
+      description: 'The nodes whose name a second running process has used within the last minute.',
+      resolve: async (snapshot) => [...(await snapshot.report()).contestedNames],
+    }),
     figures: t.field({
       type: [FiguresType],
       description:

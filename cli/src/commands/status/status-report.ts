@@ -69,6 +69,7 @@ const reportSchema = z.object({
   gateways: z.array(z.object({ name: z.string(), instances: z.array(instanceSchema), troubles: z.array(z.string()) })),
   processes: z.array(processFactsSchema),
   hosts: hostFactsSchema.optional(),
+  contestedNames: z.array(z.string()).optional(),
   consistency: z.object({
     verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
     pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
@@ -104,7 +105,7 @@ export function senderOf(client: GatewayClient): SendDocument {
 
 export async function fetchReport(client: GatewayClient): Promise<Report & Partial<CellList>> {
   const ask = (newFields: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(newFields));
-  const { cluster } = await ask(hostFields).catch((error: unknown) => {
+  const { cluster } = await ask(`${hostFields} contestedNames`).catch((error: unknown) => {
     if (!lacksHostFields(error)) throw error;
     return ask('');
   });

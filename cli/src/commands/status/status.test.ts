@@ -461,6 +461,18 @@ test('a gateway that never responds is a problem, although another one does', as
   assert.match(stdout, new RegExp(`^equal: .* but the gateway at ${silent.url} has failed this command`));
 });
 
+test('a second process with the name of a node fails the check, although the replicas agree', async () => {
+  await using gateway = await gatewayOf(({ body }, response) => {
+    const { cluster } = report('equal', []).data;
+    const contestedNames = body.query.includes('contestedNames') ? ['node-2'] : undefined;
+    sendJson(response, 200, { data: { cluster: { ...cluster, contestedNames } } });
+  }, signers());
+  const { code, stdout } = await runCommand(['status', '--check', ...gateway.target]);
+  assert.match(stdout, /^equal: .* but two running processes use the name node-2\n/);
+  assert.match(stdout, /runbooks\.md#grapevinenameconflict/);
+  assert.equal(code, 1);
+});
+
 test('a bff-web that cannot compare hosts passes the check', async () => {
   const message = 'Cannot query field "hosts" on type "Cluster".';
   const refusal = { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] };

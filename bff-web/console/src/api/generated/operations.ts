@@ -275,6 +275,10 @@ export type HostsOperation = {
   };
 };
 
+export type ContestedNamesOperationVariables = Exact<{ [key: string]: never }>;
+
+export type ContestedNamesOperation = { readonly cluster: { readonly contestedNames: ReadonlyArray<string> } };
+
 export type RoutesOperationVariables = Exact<{ [key: string]: never }>;
 
 export type RoutesOperation = {
@@ -928,6 +932,7 @@ export interface Operations {
   figures: { variables: FiguresOperationVariables; data: FiguresOperation };
   gateways: { variables: GatewaysOperationVariables; data: GatewaysOperation };
   hosts: { variables: HostsOperationVariables; data: HostsOperation };
+  contestedNames: { variables: ContestedNamesOperationVariables; data: ContestedNamesOperation };
   routes: { variables: RoutesOperationVariables; data: RoutesOperation };
   space: { variables: SpaceOperationVariables; data: SpaceOperation };
   heads: { variables: HeadsOperationVariables; data: HeadsOperation };
