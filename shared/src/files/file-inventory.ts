@@ -26,6 +26,8 @@ class FileInventory {
   readonly watched = new Set<Watched>();
   /** `runService` replaces this. It must not reject. */
   readNextStart = async (): Promise<NextStart> => ({ rejected: [], files: [], settings: [] });
+  /** The name under which `serve` has last started its node. The configuration may have had another one before. */
+  startedNodeName: string | undefined;
   #checking: Promise<NextStart> | undefined;
   #reporting: Promise<FileReport> | undefined;
   #rejected: readonly RejectedFile[] = [];

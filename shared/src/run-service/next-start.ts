@@ -5,7 +5,7 @@ import { namedFiles } from '../config/missing-files.ts';
 import type { Config } from '../config/schema.ts';
 import { sharedFiles, sharedSettings } from '../config/shared-options.ts';
 import { decodeText } from '../files/decode-text.ts';
-import type { NextStart } from '../files/file-inventory.ts';
+import { fileInventory, type NextStart } from '../files/file-inventory.ts';
 import type { RejectedFile } from '../files/file-report.ts';
 import { flawedFiles } from '../files/flawed-files.ts';
 import { parseYaml } from '../files/parse-yaml.ts';
@@ -72,5 +72,5 @@ async function invalidNewKeyPairs(next: Config, running: Config): Promise<Reject
 
 /** A node keeps its name as long as its data. */
 function isOfOtherHost(next: Config, running: Config): boolean {
-  return next.node.name !== running.node.name;
+  return next.node.name !== (fileInventory.startedNodeName ?? running.node.name);
 }

@@ -4,6 +4,7 @@ import { appendFile, readFile, rename, truncate, writeFile } from 'node:fs/promi
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { filesHeader } from '@grapevine/shared/contracts/cluster/health-headers.ts';
 import { Agent, fetch } from 'undici';
 import { parseDocument } from 'yaml';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
@@ -113,6 +114,30 @@ test('serve continues with the data of separate services, survives failing roles
     steps.filter((step, i) => step !== steps[i - 1]),
     ['serve stopping', ...layers],
   );
+});
+
+test('a host that gets its node while it runs rejects only a configuration with another name', async () => {
+  await using folder = await temporaryFolder();
+  const base = await freeBasePort(1);
+  const file = await initHost(folder.path, base);
+  const complete = await readFile(file, 'utf8');
+  const withoutNode = parseDocument(complete);
+  withoutNode.delete('node');
+  await writeFile(file, String(withoutNode));
+  await using serve = start('serve', '--config', file);
+  await serve.logs(/^serve ready$/);
+  const flaws = async () => {
+    const response = await fetch(`http://127.0.0.1:${base + 1_000}/healthz`, { headers: { [filesHeader]: '1' } });
+    return JSON.parse(await response.text()).report.rejected.map(({ flaw }) => flaw);
+  };
+
+  serve.lines.length = 0;
+  await writeFile(file, complete);
+  await serve.logs(/ ready$/);
+  assert.deepEqual(await flaws(), []);
+
+  await writeFile(file, complete.replace('name: 127-0-0-1', 'name: other'));
+  assert.deepEqual(await flaws(), ['meant for another host']);
 });
 
 test('serve fails if its configuration has no service, or none can start', async () => {
