@@ -4,6 +4,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { connector } from './connector.ts';
 import { HttpClient } from './http-client.ts';
@@ -161,6 +162,28 @@ test('while a server accepts no more connections, requests take the open one in 
   assert.ok(openings.length <= 4);
   const served = [0, ...[...requests.keys()].slice(openings.length)].filter((i) => i !== 10);
   assert.deepEqual(paths, served);
+});
+
+test('requests take a free connection instead of replacing those that were closed', async (t) => {
+  const waiting = new Map();
+  const { client, openings } = await startGradual(t, (socket, head) => {
+    const path = head.split(' ')[1];
+    if (path === '/') socket.write(empty);
+    else waiting.set(path, socket);
+  });
+  const [lost, kept] = [ask(client, { path: '/lost' }), ask(client, { path: '/kept' })];
+  for (const open of openings.splice(0)) open();
+  await until(() => waiting.size === 2);
+  waiting.get('/lost').destroy();
+  await lost;
+  waiting.get('/kept').write(empty);
+  await kept;
+  // undici waits for a turn before it uses a connection again.
+  await nextTurn();
+  await nextTurn();
+  const next = ask(client);
+  assert.equal(openings.length, 0);
+  assert.equal((await next).status, 200);
 });
 
 test('a server that accepts promptly gets twice as many connections in each round', async (t) => {

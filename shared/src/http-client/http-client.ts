@@ -59,8 +59,10 @@ export class HttpClient {
       allowH2: false,
       factory: (origin) => {
         const connection = new Connection(origin, limits, connect);
+        if (opening === undefined) return connection;
         // The pool listens after this, and only then counts the connection as free.
-        if (opening !== undefined) connection.on('drain', () => queueMicrotask(() => opening.release()));
+        connection.on('drain', () => queueMicrotask(() => opening.release()));
+        leavePoolWhenClosed(connection);
         return connection;
       },
     });
@@ -103,6 +105,19 @@ export class HttpClient {
     this.#closed ??= destroyed;
     this.#opening?.releaseAll();
   }
+}
+
+/**
+ * The pool gives a request to its first idle member, even if that must connect again while a later one is open. It
+ * removes only members that report a connection error.
+ */
+function leavePoolWhenClosed(connection: Connection): void {
+  connection.on('disconnect', (origin, targets, error) =>
+    // By then, the pool may have given it a request that was waiting.
+    queueMicrotask(() => {
+      if (connection.stats.size === 0) connection.emit('connectionError', origin, targets, error);
+    }),
+  );
 }
 
 type Controller = Dispatcher.DispatchController;
