@@ -1,5 +1,6 @@
 import type { LookupFunction, Socket } from 'node:net';
 import { buildConnector } from 'undici';
+import type { Handshakes } from './handshakes.ts';
 import { lastingLookup } from './lasting-lookup.ts';
 
 type WriteCallback = (error?: Error | null) => void;
@@ -9,6 +10,8 @@ export interface ConnectorOptions {
   readonly timeoutMs: number;
   /** With `tls`: longest time for the handshake, which then does not count for `timeoutMs`. */
   readonly handshakeMs?: number;
+  /** With `handshakeMs`: lets the caller give up handshakes earlier. */
+  readonly handshakes?: Handshakes;
   /** Opens connections with certificates of our own, as `MutualTls` does. Default: the certificates of the system. */
   readonly tls?: { connector(timeoutMs: number, lookup?: LookupFunction): buildConnector.connector } | undefined;
   /** Resolves names. Default: `lastingLookup`. */
@@ -31,7 +34,7 @@ export function connector(options: ConnectorOptions): buildConnector.connector {
 }
 
 function plainOrSecure(options: ConnectorOptions): buildConnector.connector {
-  const { timeoutMs, handshakeMs, tls, lookup = lastingLookup } = options;
+  const { timeoutMs, handshakeMs, handshakes, tls, lookup = lastingLookup } = options;
   // The type also requires a port, which is taken from the URL.
   const open = buildConnector({ timeout: timeoutMs, lookup, allowH2: false } as buildConnector.BuildOptions);
   if (tls === undefined) return open;
@@ -40,9 +43,18 @@ function plainOrSecure(options: ConnectorOptions): buildConnector.connector {
   return (address, done) => {
     // `secure` refuses other protocols.
     if (address.protocol !== 'https:') return secure(address, done);
-    open({ ...address, protocol: 'http:', port: address.port || '443' }, (...[error, httpSocket]) =>
-      error === null ? secure({ ...address, httpSocket }, done) : done(error, null),
-    );
+    open({ ...address, protocol: 'http:', port: address.port || '443' }, (...[error, httpSocket]) => {
+      if (error !== null) return done(error, null);
+      if (handshakes?.closed) {
+        httpSocket.destroy();
+        return done(new Error('the client has closed'), null);
+      }
+      secure({ ...address, httpSocket }, (...result) => {
+        handshakes?.delete(httpSocket);
+        done(...result);
+      });
+      handshakes?.add(httpSocket);
+    });
   };
 }
 

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { createServer as createHttpsServer } from 'node:https';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
@@ -98,6 +97,8 @@ test('a long poll ends when another call finds that the host has vanished', asyn
   channel.host.stop();
 });
 
+const beforeHandshakeTimeoutMs = 20_000;
+
 /** A node with TLS that begins a handshake only when the test calls `accept`. */
 async function startBusyNode(t) {
   await using folder = await temporaryFolder();
@@ -112,14 +113,14 @@ async function startBusyNode(t) {
       .on('error', () => {})
       .once('readable', () => (socket.readableLength > 0 ? handshakes.push(socket) : socket.destroy())),
   );
-  await once(host.listen(0, '127.0.0.1'), 'listening');
+  await once(host.listen(await lastingPort(), '127.0.0.1'), 'listening');
   const channel = new HttpChannel(`https://127.0.0.1:${host.address().port}`, tls);
   t.after(() => {
     host.close();
     for (const socket of handshakes) socket.destroy();
     return channel.close();
   });
-  return { channel, handshakes, accept: (socket) => node.emit('connection', socket) };
+  return { channel, host, handshakes, accept: (socket) => node.emit('connection', socket) };
 }
 
 test('a call leaves a node that begins no handshake, but its connection waits for later calls', async (t) => {
@@ -148,7 +149,31 @@ test('a channel that closes waits for its calls, but not for their handshakes', 
   assert.equal((await served).status, 200);
   await Promise.all([abandoned, closed]);
   handshakes[1].resume();
-  await nextTurn();
-  await nextTurn();
-  assert.equal(handshakes[1].readableEnded, false, 'the handshake has timed out');
+  await until('the other handshake is given up', () => handshakes[1].destroyed, beforeHandshakeTimeoutMs);
+});
+
+test('a channel that has closed begins no handshake', async (t) => {
+  const { channel, host } = await startBusyNode(t);
+  const controller = new AbortController();
+  const accepted = once(host, 'connection');
+  const abandoned = assert.rejects(ways.call(channel, controller.signal), { name: 'AbortError' });
+  controller.abort();
+  await Promise.all([abandoned, channel.close()]);
+  const [socket] = await accepted;
+  await until('the connection is closed', () => socket.destroyed, beforeHandshakeTimeoutMs);
+});
+
+test('handshakes with a node that went away do not hold up calls to its successor', async (t) => {
+  const { channel, host, handshakes, accept } = await startBusyNode(t);
+  const { port } = host.address();
+  const lost = Promise.allSettled([channel.request(call), channel.request(call)]);
+  await until(() => handshakes.length === 2);
+  // Its connections stay open, like those of a host without power.
+  host.close();
+  await lost;
+  await until(() => channel.host.away);
+  const successor = createServer(accept);
+  t.after(() => successor.close());
+  await once(successor.listen(port, '127.0.0.1'), 'listening');
+  assert.equal((await channel.request(call)).status, 200);
 });

@@ -2,6 +2,7 @@ import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { connector } from '@grapevine/shared/http-client/connector.ts';
+import { Handshakes } from '@grapevine/shared/http-client/handshakes.ts';
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
 import { type ChannelRequest, type ChannelResponse, JsonCall } from '@grapevine/shared/node-calls/json-call.ts';
@@ -47,11 +48,13 @@ export class HttpChannel implements NodeChannel {
   readonly #longPolls: HttpClient;
   readonly #streams: HttpClient;
   readonly #openCalls = new Set<JsonCall>();
+  readonly #handshakes = new Handshakes();
 
   constructor(url: string, tls?: MutualTls) {
     this.url = url;
-    this.host = new HostWatch(url);
-    const connect = connector({ timeoutMs: connectTimeoutMs, handshakeMs, tls });
+    // Handshakes that a vanished host has lost would keep calls from opening connections when it is back.
+    this.host = new HostWatch(url, { onAway: () => this.#handshakes.giveUp() });
+    const connect = connector({ timeoutMs: connectTimeoutMs, handshakeMs, handshakes: this.#handshakes, tls });
     const forCalls = { connect, maxConnections, opensGradually: true };
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
     this.#longPolls = new HttpClient(url, { connect, maxConnections: maxLongPolls });
@@ -108,6 +111,7 @@ export class HttpChannel implements NodeChannel {
     for (const client of clients) void client.close();
     await Promise.allSettled(this.#openCalls.values().map(({ response }) => response));
     for (const client of clients) client.destroy();
+    this.#handshakes.close();
     this.host.stop();
   }
 
