@@ -133,7 +133,7 @@ function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {
     {
       headline: 'Objects of the archive are missing, damaged or unreadable',
       sentence:
-        'objects of the archive are missing, damaged or unreadable, so their messages cannot be read or erased there:',
+        'objects of the archive are missing, damaged or unreadable, so their messages cannot be read or erased there',
       details: [
         ...objects,
         'restore them from a backup of the bucket, and the nodes use them again',

@@ -23,7 +23,7 @@ export interface HostWatchOptions {
  * Detects within two seconds that a server's host has vanished, for example after a power failure. Connections to such
  * a host stay open for many minutes, and Node does not report whether sent data was received. So while a request gets
  * no data, this class opens a test connection. A running host accepts or refuses it immediately, even if its processes
- * are busy.
+ * are busy. If the server was busy just before, detection can take `untakenMs` longer.
  */
 export class HostWatch {
   readonly #url: URL;
