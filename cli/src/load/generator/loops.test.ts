@@ -4,6 +4,7 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { closedLoop } from './closed-loop.ts';
 import type { Exchange, ExchangeOutcome } from './exchange.ts';
 import { openLoop } from './open-loop.ts';
@@ -90,15 +91,11 @@ test('invalid responses and unreachable servers are failures', async () => {
   const keep = (outcome: ExchangeOutcome) => void outcomes.push(outcome);
   const short = { rate: 50, seconds: 0.1, random: new SeededRandom(2), onLateness: () => {} };
   const unreadable = { ...exchange, judge: () => JSON.parse('{') };
-  let url: string;
-  {
-    await using server = await serve((_request, response) => response.end('ok'));
-    ({ url } = server);
-    await openLoop({ url, ...short })(() => unreadable, keep, never);
-  }
+  await using server = await serve((_request, response) => response.end('ok'));
+  await openLoop({ url: server.url, ...short })(() => unreadable, keep, never);
   assert.deepEqual(new Set(outcomes.map(({ failure }) => failure)), new Set(['UNEXPECTED_ANSWER']));
   outcomes.length = 0;
-  await openLoop({ url, ...short })(() => exchange, keep, never);
+  await openLoop({ url: `http://127.0.0.1:${await lastingPort()}`, ...short })(() => exchange, keep, never);
   assert.deepEqual(new Set(outcomes.map(({ failure }) => failure)), new Set(['ECONNREFUSED']));
 });
 
