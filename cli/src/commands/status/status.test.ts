@@ -207,7 +207,8 @@ test('broken objects of the archive are named with the way out', async () => {
   Object.assign(answer.data.cluster.nodes[1], { brokenObjects: ['ab/0-1f'] });
   const { code, stdout } = await status(answer);
   assert.equal(code, 0);
-  assert.match(stdout, /:\n {2}ab\/0-1f \(found by node-1, node-2\)\n {2}ab\/256-2e \(found by node-1\)\nrestore them/);
+  assert.match(stdout, /^equal: .* erased there\n/);
+  assert.match(stdout, /\n {2}ab\/0-1f \(found by node-1, node-2\)\n {2}ab\/256-2e \(found by node-1\)\nrestore them/);
   assert.match(stdout, /grapevine fsck --archive.*grapevine erase/);
 });
 
