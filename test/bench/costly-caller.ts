@@ -1,10 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Agent } from 'undici';
-import { releasedCheckout } from '../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
 import { type CostlyRequest, costlyRequests, usualReads } from './costly-caller/costly-requests.ts';
@@ -34,12 +32,9 @@ export const costlyCaller: Benchmark = {
     const { path } = resources.use(await temporaryFolder());
     // Rates are also counted by address.
     const agent = resources.adopt(new Agent({ localAddress: '127.0.0.2' }), (one) => one.destroy());
-    const contenders: Contender[] = [];
-    for (const [name, checkout] of [['grapevine'], ['release 0.5.0', releasedCheckout('0.5.0')]] as const) {
-      const cluster = await startDefaultCluster(name, join(path, `${contenders.length}`), checkout, {});
-      resources.defer(() => cluster.close());
-      contenders.push(await contenderOf(cluster, agent));
-    }
+    const cluster = await startDefaultCluster('grapevine', path, undefined, {});
+    resources.defer(() => cluster.close());
+    const contenders = [await contenderOf(cluster, agent)];
     const running = resources.move();
     return { parts: costlyRequests.length, contenders, close: () => running.disposeAsync() };
   },
