@@ -22,6 +22,7 @@ const warmUpSeconds = 3;
 interface Variant {
   readonly request: PathRequest;
   readonly clients: number;
+  readonly minSeconds?: number;
   readonly target?: { readonly must: number; readonly aim: number };
 }
 
@@ -35,7 +36,9 @@ const busy: readonly Variant[] = apis.flatMap((api) => [
 /** Also a single client, and more clients than a server can respond to at once. */
 const variants: readonly Variant[] = [
   ...busy,
-  ...[1, 512].map((clients) => ({ request: publishRequest('mobile', 1), clients })),
+  { request: publishRequest('mobile', 1), clients: 1 },
+  // The first response to so many new connections can take two seconds.
+  { request: publishRequest('mobile', 1), clients: 512, minSeconds: 5 },
 ];
 const diskFigure: Figure = { what: 'disk per message and copy', unit: 'B', better: 'lower', targets: [] };
 
@@ -76,7 +79,7 @@ export const publishPath: Benchmark = {
       const run = async (part: number): Promise<number[]> => {
         const variant = variants[part];
         if (variant === undefined) return [(diskBytes(stack.copyFolder) - emptyBytes) / messages];
-        const { cpu, perSecond, p50, p99 } = await measure(variant, seconds);
+        const { cpu, perSecond, p50, p99 } = await measure(variant, Math.max(seconds, variant.minSeconds ?? 0));
         return [cpu, perSecond, p50, p99];
       };
       return { name: stack.name, run };
