@@ -149,8 +149,8 @@ describe('a call waits for a node that pauses for longer than a health check', {
   const settle = (client) => client.call(ada, 'settle', { group: 'jobs', settlements });
   const timesAsked = ({ asked }, action) => asked.filter((path) => path.endsWith(action)).length;
 
-  /** A node that responds after 4 s. The other one names it as the owner. */
-  async function startPaused(t, { hasOther, isHealthy = false }) {
+  /** A node that responds once it has `resumed`. The other one names it as the owner. */
+  async function startPaused(t, { hasOther, isHealthy = false, resumed = delay(4_000) }) {
     const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
     const other = await startScriptedNode(
       (request, response) => sendProblem(request, response, notOwner),
@@ -159,7 +159,6 @@ describe('a call waits for a node that pauses for longer than a health check', {
     );
     // Both report the same members, because the client may ask either of them.
     other.others.push(other.url);
-    const resumed = delay(4_000);
     const node = await startScriptedNode(
       async ({ url }, response) => {
         if (url !== '/healthz' || !isHealthy) await resumed;
@@ -184,10 +183,21 @@ describe('a call waits for a node that pauses for longer than a health check', {
   });
 
   test('if the node is healthy, but slow reads occupy all connections', async (t) => {
-    const { node, client } = await startPaused(t, { hasOther: true, isHealthy: true });
-    const reader = { ...ada, deadlineMs: performance.now() + 5_000 };
-    const reads = Array.from({ length: 200 }, () => client.call(reader, 'inspectGroup', { group: 'jobs', limit: 1 }));
-    await Promise.allSettled([...reads, settle(client)]);
+    const connections = 64;
+    const { promise: resumed, resolve: resume } = Promise.withResolvers();
+    const { node, client } = await startPaused(t, { hasOther: true, isHealthy: true, resumed });
+    const reading = new AbortController();
+    const read = () => client.call({ ...ada, signal: reading.signal }, 'inspectGroup', { group: 'jobs', limit: 1 });
+    void Promise.allSettled(Array.from({ length: 2 * connections }, read));
+    // The node shares this process, so its checks would also wait while the reads are being sent.
+    await until('the reads occupy all connections', () => node.asked.length >= connections);
+
+    const settled = settle(client);
+    await until('the first check is past its timeout', () => timesAsked(node, '/healthz') >= 4).finally(() => {
+      reading.abort();
+      resume();
+    });
+    await settled;
     assert.equal(timesAsked(node, '/settle'), 1);
   });
 });
