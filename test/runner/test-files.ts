@@ -35,8 +35,17 @@ const saturating = [
   'test/e2e/several-machines/several-machines.long.test.ts',
 ];
 
-/** These keep one core busy for minutes. Beside clusters they get a quarter of one, and would count as hanging. */
-const coreBound = ['test/e2e/package/package.long.test.ts', 'test/sim/whole/whole.long.test.ts'];
+/**
+ * These keep one core busy for minutes. Beside clusters they get a quarter of one, and the longest would count as
+ * hanging. The first takes as long as the others together, so two cores finish at about the same time.
+ */
+const coreBound = [
+  'test/sim/whole/whole.long.test.ts',
+  'test/e2e/package/package.long.test.ts',
+  'test/sim/pruning/forks.long.test.ts',
+  'test/sim/whole/progress.long.test.ts',
+  'test/sim/pruning/pruning.long.test.ts',
+];
 
 /** `long` and `soak` are the files named `*.long.test.ts` and `*.soak.test.ts`, and `short` all other `*.test.ts`. */
 export type Suite = 'short' | 'long' | 'soak';
@@ -54,7 +63,7 @@ export function findTestFiles(suite: Suite, isChosen: (file: string) => boolean)
   return {
     unit: ordered.filter((file) => !isEndToEnd(file)),
     endToEnd: ordered.filter(isEndToEnd),
-    onOwnCore: all.filter((file) => coreBound.includes(file)),
+    onOwnCore: coreBound.filter((file) => all.includes(file)),
     alone: all.filter(runsAlone),
   };
 }
