@@ -75,7 +75,7 @@ export const driftingClock: Fault = clockFault(async (occurrence) => {
   const { world, node, last } = occurrence;
   const clocks = clocksOf(node, world.time);
   const rate = world.pick([0.1, 0.5, 0.95, 1.05, 2, 4]);
-  // "Of two clocks that drift apart, that of the voter counts."
+  // If two clocks drift apart, the node that refuses is "the one that is no voter".
   using _harm = world.excuses.begin(isSoleVoter(occurrence) ? 'unnoticed clock' : 'inexact clock');
   clocks.setRate(rate);
   await last(`the clocks of ${node.name} run at ${rate} times their rate`);
