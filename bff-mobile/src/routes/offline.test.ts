@@ -19,8 +19,8 @@ describe('sync', () => {
   });
   after(() => mobile.stop());
 
-  async function sync(query: Record<string, string>) {
-    const response = await mobile.call(`/sync?${new URLSearchParams(query)}`);
+  async function sync(query: Record<string, string>, at = mobile) {
+    const response = await at.call(`/sync?${new URLSearchParams(query)}`);
     const delta = syncSchema.strict().parse(await response.json());
     assert.equal(response.headers.get('grapevine-consistency'), delta.token);
     return delta;
@@ -107,17 +107,20 @@ describe('sync', () => {
     assert.deepEqual([nothing.items, nothing.more], [[], false]);
   });
 
-  test('polls that wait get a message from the feed, without requests to nodes', async () => {
-    const { token: since } = await mobile.publish('many', 'seen');
-    const poll = () => sync({ since, wait: '25', topics: 'many', limit: '1' });
+  test('polls that wait get a message from the feed, without requests to nodes', async (t) => {
+    // A poll must read if its token does not cover the start of the feed. So earlier tests must have left no logs.
+    const fresh = await startMobile();
+    t.after(() => fresh.stop());
+    const { token: since } = await fresh.publish('many', 'seen');
+    const poll = () => sync({ since, wait: '25', topics: 'many', limit: '1' }, fresh);
     const reads = () =>
-      mobile.cluster.nodes.flatMap(({ requests }) => requests).filter(({ url }) => url.startsWith('/v1/sync')).length;
+      fresh.cluster.nodes.flatMap(({ requests }) => requests).filter(({ url }) => url.startsWith('/v1/sync')).length;
     const first = poll();
-    await until(() => mobile.feeds.counts().live === 1);
+    await until(() => fresh.feeds.counts().live === 1);
     const before = reads();
     const others = Array.from({ length: 20 }, poll);
-    await until(() => mobile.feeds.counts().live === 21);
-    const { id } = await mobile.publish('many', 'news');
+    await until(() => fresh.feeds.counts().live === 21);
+    const { id } = await fresh.publish('many', 'news');
     for (const { items } of await Promise.all([first, ...others])) assert.equal(items[0]?.id, id);
     assert.equal(reads(), before);
   });
