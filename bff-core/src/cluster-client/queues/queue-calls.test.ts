@@ -190,10 +190,13 @@ describe('a call waits for a node that pauses for longer than a health check', {
     const read = () => client.call({ ...ada, signal: reading.signal }, 'inspectGroup', { group: 'jobs', limit: 1 });
     void Promise.allSettled(Array.from({ length: 2 * connections }, read));
     // The node shares this process, so its checks would also wait while the reads are being sent.
-    await until('the reads occupy all connections', () => node.asked.length >= connections);
+    await until('the reads occupy all connections', () => timesAsked(node, '?limit=1') >= connections);
 
     const settled = settle(client);
-    await until('the first check is past its timeout', () => timesAsked(node, '/healthz') >= 4).finally(() => {
+    // The reads cause checks too, but one that fails before the settlement is sent would not end it.
+    const isCheck = (path) => path === '/healthz';
+    const checks = () => node.asked.slice(node.asked.indexOf('/v1/queues/jobs/settle')).filter(isCheck).length;
+    await until('a check during the settlement is past its timeout', () => checks() >= 4).finally(() => {
       reading.abort();
       resume();
     });
