@@ -108,7 +108,8 @@ describe('sync', () => {
   });
 
   test('polls that wait get a message from the feed, without requests to nodes', async (t) => {
-    // A poll must read if its token does not cover the start of the feed. So earlier tests must have left no logs.
+    // A poll must read if its token does not cover the start of the feed, and that of a publish covers only one log.
+    // The shared cluster can have several, because slow publishes move to another node.
     const fresh = await startMobile();
     t.after(() => fresh.stop());
     const { token: since } = await fresh.publish('many', 'seen');
