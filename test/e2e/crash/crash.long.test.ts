@@ -24,6 +24,8 @@ let nodes: readonly NodeApi[];
 let publishers: readonly Publisher[];
 /** Ids that a subscription through the gateway brought, in order of arrival. */
 const streamed: string[] = [];
+/** Why that subscription has ended. Without it, an ended one would look like one that skips messages. */
+let streamEnd: unknown;
 
 /** All kills happen here. The tests below check different results of them. */
 before(async () => {
@@ -52,7 +54,9 @@ before(async () => {
   await untilRootsEqual(nodes);
   await until('the subscription has caught up', () => {
     const seen = new Set(streamed);
-    return accepted().every(({ id }) => seen.has(id));
+    const missing = accepted().filter(({ id }) => !seen.has(id));
+    assert.equal(missing.length, 0, `${missing.length} are missing; the subscription: ${streamEnd ?? 'still open'}`);
+    return true;
   });
   subscription.abort();
 });
@@ -80,8 +84,11 @@ async function subscribe(client: WebClient): Promise<AbortController> {
   const messages = await client.subscribe(topic, controller.signal);
   const follow = async (): Promise<void> => {
     for await (const { id } of messages) streamed.push(id);
+    throw new Error('the server has ended the stream');
   };
-  follow().catch(() => {});
+  follow().catch((error) => {
+    streamEnd = error;
+  });
   await until('the subscription stands', async () => {
     await client.publish({ topic: topic, body: 'probe' });
     return streamed.length > 0;
