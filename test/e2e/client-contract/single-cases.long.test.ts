@@ -56,10 +56,10 @@ function holdResponses(t, text) {
 
 for (const version of [3, 4]) {
   describe(`Apollo Client ${version}`, () => {
-    async function start(t, getToken = () => cluster.token('ada')) {
+    async function start(t, getToken = () => cluster.token('ada'), setUp = 'apolloHandler') {
       const relay = resources.use(await Relay.start(cluster.gateway));
-      const declared = await apolloGuide(version, 'apolloHandler', { url: `http://${relay.address}`, getToken });
-      t.after(() => declared.grapevine.close());
+      const declared = await apolloGuide(version, setUp, { url: `http://${relay.address}`, getToken });
+      t.after(() => declared.grapevine?.close() ?? declared.socket?.dispose());
       const topic = crypto.randomUUID();
       const read = async () => (await declared.client.query({ query: page, variables: { topic } })).data.messages.edges;
       return { ...declared, relay, topic, read };
@@ -247,6 +247,39 @@ for (const version of [3, 4]) {
       user = 'bob';
       await client.clearStore();
       await assert.rejects(read(), hasCode('UNAUTHENTICATED'));
+    });
+
+    for (const setUp of ['apolloHandler', 'resumeSubscriptions']) {
+      for (const [outcome, scopeBefore, scopeAfter, expected] of [
+        ['messages', 'messages:read', 'messages:read:other', []],
+        ['refusal', 'messages:post', 'messages:read', ['secret']],
+      ]) {
+        test(`with ${setUp}, a query after clearStore does not get the ${outcome} of an equal one before`, async (t) => {
+          const responses = holdResponses(t, 'edges');
+          let scope = scopeBefore;
+          const { client, topic, read } = await start(t, () => cluster.token('ada', scope), setUp);
+          await cluster.operator.publish(topic, 'secret');
+          read().catch(() => undefined);
+          await responses.held;
+          scope = scopeAfter;
+          await client.clearStore();
+          const next = read();
+          responses.release();
+          const bodies = (await next).map(({ node }) => node.body);
+          assert.deepEqual(bodies, expected);
+        });
+      }
+    }
+
+    test('a query fails if the store is cleared during each of its attempts', async (t) => {
+      const { client, topic } = await start(t, undefined, 'resumeSubscriptions');
+      const send = fetch;
+      const requests = t.mock.method(globalThis, 'fetch', async (url, request) => {
+        await client.cache.reset();
+        return send(url, request);
+      });
+      await assert.rejects(client.query({ query: page, variables: { topic } }), /during every attempt/);
+      assert.equal(requests.mock.callCount(), 4);
     });
 
     test('a subscription ends when the server completes it, or the client is closed', async (t) => {
