@@ -22,6 +22,7 @@ after(() => resources.disposeAsync());
 let cluster: Cluster;
 let nodes: readonly NodeApi[];
 let publishers: readonly Publisher[];
+const subscription = new AbortController();
 /** Ids that a subscription through the gateway brought, in order of arrival. */
 const streamed: string[] = [];
 /** Why that subscription has ended. Without it, an ended one would look like one that skips messages. */
@@ -35,7 +36,7 @@ before(async () => {
   const { gateway, tokens } = cluster;
   const web = new WebClient(gateway, tokens.web);
   const mobile = new MobileClient(gateway, tokens.mobile);
-  const subscription = await subscribe(web);
+  await subscribe(web);
   const others = inTurn(nodes.filter(({ name }) => name !== victim));
   publishers = [
     new Publisher({ name: 'other-nodes', client: others, topic, acks: 1, keyed: false }),
@@ -52,13 +53,6 @@ before(async () => {
   enough.abort();
   await Promise.all(running);
   await untilRootsEqual(nodes);
-  await until('the subscription has caught up', () => {
-    const seen = new Set(streamed);
-    const missing = accepted().filter(({ id }) => !seen.has(id));
-    assert.equal(missing.length, 0, `${missing.length} are missing; the subscription: ${streamEnd ?? 'still open'}`);
-    return true;
-  });
-  subscription.abort();
 });
 
 function withoutRateLimits(): Record<string, string> {
@@ -79,9 +73,8 @@ async function killRepeatedly(): Promise<void> {
 }
 
 /** Follows the topic in the background; resolves once the first message has come through. */
-async function subscribe(client: WebClient): Promise<AbortController> {
-  const controller = new AbortController();
-  const messages = await client.subscribe(topic, controller.signal);
+async function subscribe(client: WebClient): Promise<void> {
+  const messages = await client.subscribe(topic, subscription.signal);
   const follow = async (): Promise<void> => {
     for await (const { id } of messages) streamed.push(id);
     throw new Error('the server has ended the stream');
@@ -93,7 +86,6 @@ async function subscribe(client: WebClient): Promise<AbortController> {
     await client.publish({ topic: topic, body: 'probe' });
     return streamed.length > 0;
   });
-  return controller;
 }
 
 test('clients with idempotency keys saw no errors, and others only errors with an unknown outcome', () => {
@@ -150,7 +142,18 @@ test('both public APIs show accepted messages, those of the killed node included
   }
 });
 
-test('a subscription delivered each message once, although the serving node was killed', () => {
+// The topic has the final ids. A retry can be accepted under an id that then loses its idempotency key to the killed
+// node's message, and a node that has both streams only the one that keeps the key.
+test('a subscription delivered each message once, although the serving node was killed', async (t) => {
+  t.after(() => subscription.abort());
+  const [stored = []] = await readSettled(nodes, (node) => node.topic(topic));
+  const published = stored.filter(({ body }) => body !== 'probe');
+  await until('the subscription has caught up', () => {
+    const seen = new Set(streamed);
+    const missing = published.filter(({ id }) => !seen.has(id)).map(({ body }) => body);
+    assert.deepEqual(missing, [], `${missing.join(', ')} did not come; the subscription: ${streamEnd ?? 'still open'}`);
+    return true;
+  });
   assert.equal(new Set(streamed).size, streamed.length, 'a message came twice');
 });
 
