@@ -148,11 +148,12 @@ export class Visit implements Disposable {
   /** A view may keep what it has until it has read again, but gets nothing that is published later. */
   async #permit(readable: readonly string[]): Promise<void> {
     this.steps.push(`permit ${readable.join(' ')}`);
+    const hadNoPermission = this.#account.readable.length === 0;
     this.#account.readable = readable;
     this.#secrets.clear();
-    const refused = this.#views.filter(({ error }) => error !== undefined);
     await (this.#application?.renew?.().catch(() => undefined) ?? this.#restart());
-    for (const view of refused) if (this.#views.includes(view)) this.#reopen(view);
+    // Until the application has its new token, views can still be refused for the old one.
+    if (hadNoPermission) for (const view of this.#views) if (view.error !== undefined) this.#reopen(view);
     for (const topic of this.#topics) if (!readable.includes(topic)) this.#secrets.set(topic, new Set());
     await this.#visitBothTopics();
   }
