@@ -51,6 +51,9 @@ export interface ListChange {
   readonly newPageOf?: string;
 }
 
+/** `resetStore` and `clearStore` cancel the queries that are under way, and `cache.reset()` does not. */
+export type ResetListener = (reset: { readonly cancelsQueries: boolean }) => void;
+
 const byCache = new WeakMap<Cache, CachedLists>();
 
 /**
@@ -60,7 +63,7 @@ const byCache = new WeakMap<Cache, CachedLists>();
 export class CachedLists {
   readonly #cache: Cache;
   readonly #listeners = new Map<(change: ListChange) => void, ResumableSubscription>();
-  readonly #resetListeners = new Set<() => void>();
+  readonly #resetListeners = new Set<ResetListener>();
   /** The changed documents are kept, because the cache reuses its results only for the same document object. */
   readonly #documents = new WeakMap<DocumentNode, Record<string, DocumentNode>>();
   #added: Added | undefined;
@@ -87,7 +90,8 @@ export class CachedLists {
     };
     const reset = cache.reset.bind(cache);
     cache.reset = (options) => {
-      for (const listener of this.#resetListeners) listener();
+      // `resetStore` and `clearStore` always pass options.
+      for (const listener of this.#resetListeners) listener({ cancelsQueries: options !== undefined });
       this.#notifyAll();
       return reset(options);
     };
@@ -127,8 +131,8 @@ export class CachedLists {
     };
   }
 
-  /** Calls `listener` before `resetStore` or `clearStore` empties the cache. Adding it again has no effect. */
-  onReset(listener: () => void): void {
+  /** Calls `listener` before the cache is emptied. Adding it again has no effect. */
+  onReset(listener: ResetListener): void {
     this.#resetListeners.add(listener);
   }
 

@@ -9,10 +9,12 @@ import type { Ending, Forward, Operation, Payload, Result, Transport } from './l
 /** Sends operations with the token, the connections and the retries of the library's client. */
 export class LibraryTransport implements Transport {
   readonly #client: ClientTransports;
+  #permissionChanges = 0;
 
   constructor(grapevine: Grapevine) {
     this.#client = grapevine?.['transports'];
     if (this.#client === undefined) throw new TypeError('Expected the client that connect() returns.');
+    grapevine.watchToken(() => this.#permissionChanges++);
   }
 
   /** Takes the place of an HTTP link. */
@@ -70,7 +72,10 @@ export class LibraryTransport implements Transport {
     // The link cannot know whether a mutation is safe to repeat.
     const isQuery = getOperationAST(query)?.operation === 'query';
     const options = { signal, retryForMs: isQuery ? retryForMs : 0 };
-    return (await this.#client.api.execute(body, options, Object(operation.getContext?.()).headers)) as Result;
+    const changesBefore = this.#permissionChanges;
+    const result = await this.#client.api.execute(body, options, Object(operation.getContext?.()).headers);
+    // A response for the previous permissions may have what the user can no longer read.
+    return isQuery && this.#permissionChanges !== changesBefore ? this.#send(operation, signal) : (result as Result);
   }
 }
 

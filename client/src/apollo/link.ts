@@ -33,8 +33,11 @@ type UrqlForwarder = (request: { readonly query?: string | undefined; readonly v
  * const link = new ApolloLink(apolloHandler(grapevine, Observable));
  */
 export function apolloHandler(grapevine: Grapevine, Observable: ObservableClass): RequestHandler {
-  const run = throughLibrary(grapevine);
-  return <Results>(operation: Operation) => new Observable((observer) => run(operation, observer)) as Results;
+  const transport = new LibraryTransport(grapevine);
+  const operations = new Operations(transport);
+  grapevine.watchToken(() => operations.readAgain());
+  return <Results>(operation: Operation) =>
+    new Observable((observer) => operations.run(operation, transport.forward, observer)) as Results;
 }
 
 /**
@@ -44,10 +47,11 @@ export function apolloHandler(grapevine: Grapevine, Observable: ObservableClass)
  * const exchange = subscriptionExchange({ forwardSubscription: urqlForwarder(grapevine), enableAllOperations: true });
  */
 export function urqlForwarder(grapevine: Grapevine): UrqlForwarder {
-  const run = throughLibrary(grapevine);
+  const transport = new LibraryTransport(grapevine);
+  const operations = new Operations(transport);
   return ({ query = '', variables = {}, ...others }) => {
     const operation = { ...others, ...withDefaults({ query: parse(query), variables }) };
-    return { subscribe: (observer) => ({ unsubscribe: run(operation, observer) }) };
+    return { subscribe: (observer) => ({ unsubscribe: operations.run(operation, transport.forward, observer) }) };
   };
 }
 
@@ -65,12 +69,4 @@ export function resumeSubscriptions(socket: SocketClient, Observable: Observable
   // The link forwards only copies of `operation`, and Apollo's results are observables.
   return <Results>(operation: Operation, forward: unknown) =>
     new Observable((observer) => operations.run(operation, forward as Forward, observer)) as Results;
-}
-
-/** Returns a function that starts an operation through `grapevine`, and returns a function that ends it. */
-function throughLibrary(grapevine: Grapevine): (operation: Operation, observer: Observer) => () => void {
-  const transport = new LibraryTransport(grapevine);
-  const operations = new Operations(transport);
-  grapevine.watchToken(() => operations.readAgain());
-  return (operation, observer) => operations.run(operation, transport.forward, observer);
 }

@@ -1,7 +1,6 @@
 import { getOperationAST } from 'graphql';
 import { RecentIds } from '../reading/recent-ids.ts';
-import { CachedLists } from './cached-lists.ts';
-import { CurrentResponses } from './current-responses.ts';
+import { CachedLists, type ResetListener } from './cached-lists.ts';
 import { EventStream } from './event-stream.ts';
 import type { Forward, Observer, Operation, Transport } from './link-types.ts';
 import { NodeQuestions } from './node-questions.ts';
@@ -14,15 +13,15 @@ export class Operations {
   readonly #transport: Transport;
   readonly #erased = new RecentIds();
   readonly #pages = new ReadPages(this.#erased);
-  readonly #responses = new CurrentResponses();
   /** The root fields that this link reads. A restored cache can have lists before any query has been sent. */
   readonly #rootFields = new Set(['messages', 'topic']);
   /** Apollo shows a link its cache only with an operation, and urql never does. */
   #lists: CachedLists | undefined;
   /** Applications reset the store when the user changes, so the connection may belong to the previous user. */
-  readonly #onReset = (): void => {
-    this.#responses.outdate();
+  readonly #onReset: ResetListener = ({ cancelsQueries }) => {
     this.#transport.renew();
+    // Version 3 cancels them only after a timer. Until then, it gives their responses to equal queries of the next user.
+    if (cancelsQueries) this.#pages.failAll(new Error('Store reset while the query was under way.'));
   };
 
   constructor(transport: Transport) {
@@ -34,23 +33,21 @@ export class Operations {
     this.#lists = CachedLists.of(operation);
     this.#lists?.onReset(this.#onReset);
     const kind = getOperationAST(operation.query)?.operation;
-    const forwardQuery = this.#responses.only(forward);
-    if (kind === 'subscription') return this.#subscribe(operation, forwardQuery, observer);
+    if (kind === 'subscription') return this.#subscribe(operation, forward, observer);
     if (kind === 'query') {
       for (const name of rootFieldsOf(operation.query)) this.#rootFields.add(name);
-      return this.#pages.read(operation, forwardQuery, observer);
+      return this.#pages.read(operation, forward, observer);
     }
     const mutation = forward(operation).subscribe(observer);
     return () => mutation.unsubscribe();
   }
 
-  /** Drops what the cache has from this link, and sends the queries again that show it or are under way. */
+  /** Drops what the cache has from this link, and refetches the queries that show it. */
   readAgain(): void {
-    this.#responses.outdate();
     this.#lists?.readAgain(this.#rootFields);
   }
 
-  #subscribe(operation: Operation, forwardQuery: Forward, observer: Observer): () => void {
+  #subscribe(operation: Operation, forward: Forward, observer: Observer): () => void {
     const stopped = new AbortController();
     const resumable = withEventTokens(operation);
     const stream = new EventStream({
@@ -64,7 +61,7 @@ export class Operations {
       stream.open({ since: resumable?.since, onEvent: (result) => observer.next(result) }, stopped.signal);
     } else {
       this.#lists?.requireInternals();
-      const questions = new NodeQuestions(operation, forwardQuery);
+      const questions = new NodeQuestions(operation, forward);
       const shared = { pages: this.#pages, lists: this.#lists, erased: this.#erased };
       new ResumedSubscription({ operation, resumable, observer, stream, questions, ...shared }, stopped.signal).start();
     }

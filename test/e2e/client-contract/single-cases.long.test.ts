@@ -240,6 +240,18 @@ for (const version of [3, 4]) {
       assert.deepEqual(await read(), []);
     });
 
+    test('a refusal for the previous permissions is not used', async (t) => {
+      const responses = holdResponses(t, 'edges');
+      let scope = 'messages:post';
+      const { grapevine, read } = await start(t, () => cluster.token('ada', scope));
+      const edges = read();
+      await responses.held;
+      scope = 'messages:read';
+      await grapevine.renewToken();
+      responses.release();
+      assert.deepEqual(await edges, []);
+    });
+
     test('after clearStore, the next user does not read with the token of the previous one', async (t) => {
       let user = 'ada';
       const { client, read } = await start(t, () => cluster.token(user));
@@ -259,7 +271,7 @@ for (const version of [3, 4]) {
           let scope = scopeBefore;
           const { client, topic, read } = await start(t, () => cluster.token('ada', scope), setUp);
           await cluster.operator.publish(topic, 'secret');
-          read().catch(() => undefined);
+          const cancelled = assert.rejects(read());
           await responses.held;
           scope = scopeAfter;
           await client.clearStore();
@@ -267,19 +279,19 @@ for (const version of [3, 4]) {
           responses.release();
           const bodies = (await next).map(({ node }) => node.body);
           assert.deepEqual(bodies, expected);
+          await cancelled;
         });
       }
     }
 
-    test('a query fails if the store is cleared during each of its attempts', async (t) => {
-      const { client, topic } = await start(t, undefined, 'resumeSubscriptions');
-      const send = fetch;
-      const requests = t.mock.method(globalThis, 'fetch', async (url, request) => {
-        await client.cache.reset();
-        return send(url, request);
-      });
-      await assert.rejects(client.query({ query: page, variables: { topic } }), /during every attempt/);
-      assert.equal(requests.mock.callCount(), 4);
+    test('a query outlives a reset of the cache alone', async (t) => {
+      const responses = holdResponses(t, 'edges');
+      const { client, read } = await start(t);
+      const edges = read();
+      await responses.held;
+      await client.cache.reset();
+      responses.release();
+      assert.deepEqual(await edges, []);
     });
 
     test('a subscription ends when the server completes it, or the client is closed', async (t) => {

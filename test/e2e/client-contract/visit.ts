@@ -153,7 +153,8 @@ export class Visit implements Disposable {
     this.#secrets.clear();
     await (this.#application?.renew?.().catch(() => undefined) ?? this.#restart());
     // Until the application has its new token, views can still be refused for the old one.
-    if (hadNoPermission) for (const view of this.#views) if (view.error !== undefined) this.#reopen(view);
+    const refused = hadNoPermission ? this.#views.filter(({ error }) => refusal.test(error?.message ?? '')) : [];
+    for (const view of refused) this.#reopen(view);
     for (const topic of this.#topics) if (!readable.includes(topic)) this.#secrets.set(topic, new Set());
     await this.#visitBothTopics();
   }

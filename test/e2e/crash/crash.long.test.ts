@@ -22,7 +22,7 @@ after(() => resources.disposeAsync());
 let cluster: Cluster;
 let nodes: readonly NodeApi[];
 let publishers: readonly Publisher[];
-const subscription = new AbortController();
+const unsubscribing = new AbortController();
 /** Ids that a subscription through the gateway brought, in order of arrival. */
 const streamed: string[] = [];
 /** Why that subscription has ended. Without it, an ended one would look like one that skips messages. */
@@ -74,7 +74,7 @@ async function killRepeatedly(): Promise<void> {
 
 /** Follows the topic in the background; resolves once the first message has come through. */
 async function subscribe(client: WebClient): Promise<void> {
-  const messages = await client.subscribe(topic, subscription.signal);
+  const messages = await client.subscribe(topic, unsubscribing.signal);
   const follow = async (): Promise<void> => {
     for await (const { id } of messages) streamed.push(id);
     throw new Error('the server has ended the stream');
@@ -145,7 +145,7 @@ test('both public APIs show accepted messages, those of the killed node included
 // The topic has the final ids. A retry can be accepted under an id that then loses its idempotency key to the killed
 // node's message, and a node that has both streams only the one that keeps the key.
 test('a subscription delivered each message once, although the serving node was killed', async (t) => {
-  t.after(() => subscription.abort());
+  t.after(() => unsubscribing.abort());
   const [stored = []] = await readSettled(nodes, (node) => node.topic(topic));
   const published = stored.filter(({ body }) => body !== 'probe');
   await until('the subscription has caught up', () => {
