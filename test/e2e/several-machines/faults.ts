@@ -52,6 +52,17 @@ export function otherFaults(site: Site, application: Application): Fault[] {
       repair: () => application.startWorker(),
     },
     {
+      name: 'a host is cloned',
+      headline: /two running processes use the name b\b/i,
+      cause: () =>
+        site.run(`
+          ssh root@b.example systemctl stop grapevine@serve
+          cp -a "$HOSTS"/b.example/{etc,var} "$HOSTS"/d.example/
+          for host in b d; do ssh root@$host.example start serve; done`),
+      // The original may be the one that has stopped writing.
+      repair: () => site.run('ssh root@d.example systemctl stop grapevine@serve; ssh root@b.example try_restart serve'),
+    },
+    {
       name: 'no node can start',
       headline: /no node responds/i,
       cause: everywhere(`crash serve; mv ${data} ${data}.away; touch ${data}; systemctl start grapevine@serve`),
