@@ -52,7 +52,7 @@ export interface ListChange {
 }
 
 /** `resetStore` and `clearStore` cancel the queries that are under way, and `cache.reset()` does not. */
-export type ResetListener = (reset: { readonly cancelsQueries: boolean }) => void;
+type ResetListener = (reset: { readonly cancelsQueries: boolean }) => void;
 
 const byCache = new WeakMap<Cache, CachedLists>();
 
@@ -90,8 +90,8 @@ export class CachedLists {
     };
     const reset = cache.reset.bind(cache);
     cache.reset = (options) => {
-      // `resetStore` and `clearStore` always pass options.
-      for (const listener of this.#resetListeners) listener({ cancelsQueries: options !== undefined });
+      // `resetStore` and `clearStore` always pass options, and a direct call rarely does.
+      for (const listener of [...this.#resetListeners]) listener({ cancelsQueries: options !== undefined });
       this.#notifyAll();
       return reset(options);
     };
@@ -131,9 +131,10 @@ export class CachedLists {
     };
   }
 
-  /** Calls `listener` before the cache is emptied. Adding it again has no effect. */
-  onReset(listener: ResetListener): void {
+  /** Calls `listener` before the cache is emptied. Adding it again has no effect. The returned function ends this. */
+  onReset(listener: ResetListener): () => void {
     this.#resetListeners.add(listener);
+    return () => void this.#resetListeners.delete(listener);
   }
 
   /** Evicts these fields of `Query`, and refetches the queries that show them. */

@@ -1,6 +1,6 @@
 import { getOperationAST } from 'graphql';
 import { RecentIds } from '../reading/recent-ids.ts';
-import { CachedLists, type ResetListener } from './cached-lists.ts';
+import { CachedLists } from './cached-lists.ts';
 import { EventStream } from './event-stream.ts';
 import type { Forward, Observer, Operation, Transport } from './link-types.ts';
 import { NodeQuestions } from './node-questions.ts';
@@ -18,11 +18,7 @@ export class Operations {
   /** Apollo shows a link its cache only with an operation, and urql never does. */
   #lists: CachedLists | undefined;
   /** Applications reset the store when the user changes, so the connection may belong to the previous user. */
-  readonly #onReset: ResetListener = ({ cancelsQueries }) => {
-    this.#transport.renew();
-    // Version 3 cancels them only after a timer. Until then, it gives their responses to equal queries of the next user.
-    if (cancelsQueries) this.#pages.failAll(new Error('Store reset while the query was under way.'));
-  };
+  readonly #onReset = (): void => this.#transport.renew();
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -34,10 +30,7 @@ export class Operations {
     this.#lists?.onReset(this.#onReset);
     const kind = getOperationAST(operation.query)?.operation;
     if (kind === 'subscription') return this.#subscribe(operation, forward, observer);
-    if (kind === 'query') {
-      for (const name of rootFieldsOf(operation.query)) this.#rootFields.add(name);
-      return this.#pages.read(operation, forward, observer);
-    }
+    if (kind === 'query') return this.#query(operation, forward, observer);
     const mutation = forward(operation).subscribe(observer);
     return () => mutation.unsubscribe();
   }
@@ -45,6 +38,21 @@ export class Operations {
   /** Drops what the cache has from this link, and refetches the queries that show it. */
   readAgain(): void {
     this.#lists?.readAgain(this.#rootFields);
+  }
+
+  #query(operation: Operation, forward: Forward, observer: Observer): () => void {
+    for (const name of rootFieldsOf(operation.query)) this.#rootFields.add(name);
+    const cancel = this.#pages.read(operation, forward, observer);
+    if ('client' in operation) return cancel;
+    // Version 3 unsubscribes from a cancelled query only after a timer. Until then, an equal query of the next user
+    // would share its response. The error ends that at once, and has Apollo's own wording.
+    const stopListening = this.#lists?.onReset(({ cancelsQueries }) => {
+      if (cancelsQueries) observer.error(new Error('Store reset while query was in flight'));
+    });
+    return () => {
+      stopListening?.();
+      cancel();
+    };
   }
 
   #subscribe(operation: Operation, forward: Forward, observer: Observer): () => void {

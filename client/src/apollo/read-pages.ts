@@ -12,16 +12,11 @@ import {
 /** Tokens to remember, about three for each room: more rooms than a user opens in one visit. */
 const maxTokens = 3_000;
 
-interface RunningQuery {
-  readonly pages: readonly PageField[];
-  readonly ended: Promise<void>;
-  fail(error: Error): void;
-}
-
 /** Gives the pages of an application's queries their positions, and remembers those that no watched list has. */
 export class ReadPages {
   readonly #tokens = new Map<string, string>();
-  readonly #underWay = new Set<RunningQuery>();
+  /** The pages that queries are reading, by the end of each query. */
+  readonly #underWay = new Map<Promise<void>, readonly PageField[]>();
   readonly #erased: RecentIds;
 
   constructor(erased: RecentIds) {
@@ -34,17 +29,12 @@ export class ReadPages {
     let end = (): void => {};
     const ended = new Promise<void>((resolve) => {
       end = () => {
-        this.#underWay.delete(running);
+        this.#underWay.delete(ended);
         resolve();
       };
     });
-    const fail = (error: Error): void => {
-      cancel();
-      observer.error(error);
-    };
-    const running = { pages, ended, fail };
     const results = forward(pages.length === 0 ? operation : changed(operation, { query }));
-    this.#underWay.add(running);
+    this.#underWay.set(ended, pages);
     const subscription = results.subscribe({
       next: (result) => {
         let { data } = result;
@@ -62,22 +52,16 @@ export class ReadPages {
       },
     });
     // Unlike Apollo, urql does not call this for a query that has ended.
-    const cancel = (): void => {
+    return () => {
       end();
       subscription.unsubscribe();
     };
-    return cancel;
-  }
-
-  /** Ends all queries that are under way with `error`. */
-  failAll(error: Error): void {
-    for (const query of [...this.#underWay]) query.fail(error);
   }
 
   /** The ends of the queries that are reading a page for this subscription. */
   underWay({ kind, selection }: ResumableSubscription): Promise<void>[] {
     const fits = ({ selections }: PageField): boolean => selections[kind] === selection;
-    return [...this.#underWay].filter(({ pages }) => pages.some(fits)).map(({ ended }) => ended);
+    return [...this.#underWay].filter(([, pages]) => pages.some(fits)).map(([ended]) => ended);
   }
 
   /** Returns a remembered token. That of a selection is the token of its latest page. */

@@ -284,6 +284,18 @@ for (const version of [3, 4]) {
       }
     }
 
+    test('a query outlives clearStore of another client with the same link', async (t) => {
+      const responses = holdResponses(t, 'edges');
+      const { client, topic, read } = await start(t);
+      const other = new client.constructor({ link: client.link, cache: new client.cache.constructor() });
+      await other.mutate({ mutation: publish, variables: { topic: `${topic}/other` } });
+      const edges = read();
+      await responses.held;
+      await other.clearStore();
+      responses.release();
+      assert.deepEqual(await edges, []);
+    });
+
     test('a query outlives a reset of the cache alone', async (t) => {
       const responses = holdResponses(t, 'edges');
       const { client, read } = await start(t);
