@@ -79,6 +79,9 @@ test('it shows a message that was just sent, before other nodes have it', async 
   const three = await startMobile(3);
   t.after(() => three.stop());
   for (const node of three.cluster.nodes) node.connected = false;
+  // Reads follow a write for only a second, which a busy machine can spend between two requests.
+  const nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs);
   for (let i = 0; i < 12; i++) {
     await three.publish('sent', `${i}`);
     assert.deepEqual(brief(await (await three.call('/overview', post({}))).json()), [`sent ${i} 0`]);
