@@ -80,8 +80,8 @@ interface ViewOfPeers {
  * that `NodeHealth` ranks best. `Search` decides when it is retried at another one.
  *
  * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with
- * `retryAfterSeconds` means that no node could be reached, `UPSTREAM_TIMEOUT` that the time ran out, and
- * `UPSTREAM_FAILED` that the outcome is unknown or the response was invalid.
+ * `retryAfterSeconds` means that no node could be reached, `OVERLOADED` that all are busy, `UPSTREAM_TIMEOUT` that the
+ * time ran out, and `UPSTREAM_FAILED` that the outcome is unknown or the response was invalid.
  */
 export class ClusterClient implements Stoppable {
   readonly name = 'cluster client';

@@ -28,6 +28,16 @@ export class NotAccepted extends NodeFailure {
   }
 }
 
+/**
+ * A request has found no free connection, while the node responded to others. The node works, but gets more calls than
+ * it can serve.
+ */
+export class NodeBusy extends NodeFailure {
+  constructor(url: string) {
+    super('refused', `${url} has no free connection`);
+  }
+}
+
 /** undici's codes for a stream that has been silent for too long. */
 const timeouts = new Set(['UND_ERR_HEADERS_TIMEOUT', 'UND_ERR_BODY_TIMEOUT']);
 

@@ -22,6 +22,8 @@ import { type Attempt, type Failure, Search } from './search.ts';
 
 /** Timeout for fetching the membership in milliseconds: a slower node should not get calls anyway. */
 const membersTimeoutMs = 1_000;
+/** The same for a busy node, which may take seconds to accept a connection. No caller waits for this. */
+const busyMembersTimeoutMs = 10_000;
 /**
  * Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a
  * second.
@@ -70,7 +72,7 @@ export class ClusterCalls {
     this.random = options.random;
     this.requestTimeoutMs = options.requestTimeoutMs;
     this.self = { identity: { subject: options.name, scopes: ['cluster:read'] } };
-    this.nodes = new NodeDirectory({ ...options, fetchMembers: (node) => this.#members(node) });
+    this.nodes = new NodeDirectory({ ...options, fetchMembers: (node, isBusy) => this.#members(node, isBusy) });
   }
 
   /**
@@ -196,8 +198,10 @@ export class ClusterCalls {
     return true;
   }
 
-  async #members(node: KnownNode): Promise<ResponseOf<'members'>> {
-    const attempt = { node, call: callOf('members', {}), timeoutMs: membersTimeoutMs, isHurried: false };
+  async #members(node: KnownNode, isBusy = false): Promise<ResponseOf<'members'>> {
+    // A long poll does not wait for the connections of other calls.
+    const call = { ...callOf('members', {}), isLongPoll: isBusy };
+    const attempt = { node, call, timeoutMs: isBusy ? busyMembersTimeoutMs : membersTimeoutMs, isHurried: isBusy };
     const outcome = await this.#send(this.self, attempt);
     if (outcome instanceof Error) throw outcome;
     return foundIn(outcome.body) as ResponseOf<'members'>;

@@ -6,7 +6,7 @@ import { Handshakes } from '@grapevine/shared/http-client/handshakes.ts';
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
 import { type ChannelRequest, type ChannelResponse, JsonCall } from '@grapevine/shared/node-calls/json-call.ts';
-import { failureOf, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { failureOf, NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { NodeChannel } from './node-channel.ts';
 
 /**
@@ -14,6 +14,11 @@ import type { NodeChannel } from './node-channel.ts';
  * they would only wait inside the node.
  */
 const maxConnections = 64;
+/**
+ * The part of its timeout for which a call waits for a free connection. If it could wait longer, every call to an
+ * overloaded node would be sent just before its timeout, and none would succeed.
+ */
+const waitingShare = 0.25;
 /** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
 const maxLongPolls = 16_384;
 /**
@@ -77,7 +82,7 @@ export class HttpChannel implements NodeChannel {
     // Silence is normal for a long poll, so it tests no host. It ends when another call finds that the host is gone.
     const leaveHost = request.isLongPoll
       ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
-      : this.#watch(call, quietCallMs, (failure) => call.abort(failure));
+      : this.#watch(call, quietCallMs, (failure) => call.abort(failure), timeoutMs * waitingShare);
     this.#openCalls.add(call);
     try {
       return await call.response;
@@ -116,17 +121,24 @@ export class HttpChannel implements NodeChannel {
   }
 
   /**
-   * Checks every `everyMs` whether a call can still expect a response, and calls `end` if not. The returned function
-   * stops the checks.
+   * Checks every `everyMs` whether a call can still expect a response, and calls `end` if not. It may wait
+   * `maxWaitMs` for a connection to a busy node. The returned function stops the checks.
    */
-  #watch(call: { readonly isSent: boolean }, everyMs: number, end: (failure: NodeFailure) => void): () => void {
+  #watch(
+    call: { readonly isSent: boolean },
+    everyMs: number,
+    end: (failure: NodeFailure) => void,
+    maxWaitMs = Infinity,
+  ): () => void {
     let waitedMs = 0;
     const check = (): void => {
       waitedMs += everyMs;
       // A frozen node completes no handshake. Unlike a busy one, it does not respond to other calls either.
       const isFrozen = !call.isSent && Math.min(waitedMs, this.host.silentMs) >= connectTimeoutMs;
+      const isBusy = !call.isSent && waitedMs >= maxWaitMs && this.host.silentMs < waitedMs;
       if (this.host.vanished) end(this.#vanished(call.isSent ? 'timeout' : 'refused'));
       else if (isFrozen) end(new NodeFailure('refused', `${this.url} accepts no connection, and sends nothing`));
+      else if (isBusy) end(new NodeBusy(this.url));
       else this.host.quiet();
     };
     const timer = setInterval(check, everyMs).unref();

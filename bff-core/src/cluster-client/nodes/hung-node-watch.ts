@@ -1,4 +1,4 @@
-import { NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { NodeChannel } from './node-channel.ts';
 
@@ -53,7 +53,8 @@ export class HungNodeWatch {
       // workers.
       const check = { method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs } as const;
       await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
-    } catch {
+    } catch (error) {
+      if (error instanceof AggregateError && error.errors.some((failure) => failure instanceof NodeBusy)) return;
       const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
       // Calls that have only just begun are spared: a node that is stopping refuses the check, but still finishes short
       // calls.

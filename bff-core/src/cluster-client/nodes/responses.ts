@@ -3,7 +3,7 @@ import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
-import { NodeFailure, NotAccepted } from '@grapevine/shared/node-calls/node-failure.ts';
+import { NodeBusy, NodeFailure, NotAccepted } from '@grapevine/shared/node-calls/node-failure.ts';
 import { z } from 'zod';
 import { noteJsonBytes } from './json-bytes.ts';
 
@@ -116,12 +116,12 @@ export function mayHaveMoved({ code, extensions }: GrapevineError): boolean {
 }
 
 /**
- * Whether the node should get fewer calls for a while after `error`. Nodes that are behind or full recover by
+ * Whether the node should get fewer calls for a while after `error`. Nodes that are behind, busy or full recover by
  * themselves, so they do not count.
  */
 export function isNodesFault(error: unknown): boolean {
   if (error instanceof GrapevineError) return nodeErrors.has(error.code) || error.code === 'UNAVAILABLE';
-  return error instanceof NodeFailure;
+  return error instanceof NodeFailure && !(error instanceof NodeBusy);
 }
 
 /**
@@ -130,6 +130,12 @@ export function isNodesFault(error: unknown): boolean {
  */
 export function failureAsError(failure: NodeFailure | undefined, repeatable: boolean, whom: string): GrapevineError {
   if (failure instanceof NotAccepted) return notAcceptedError(failure);
+  if (failure instanceof NodeBusy) {
+    return new GrapevineError('OVERLOADED', `Too many calls are waiting for ${whom}.`, {
+      retryAfterSeconds,
+      cause: failure,
+    });
+  }
   if (failure === undefined || failure.kind === 'refused') {
     return new GrapevineError('UNAVAILABLE', `Could not reach ${whom}.`, { retryAfterSeconds, cause: failure });
   }

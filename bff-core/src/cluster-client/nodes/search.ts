@@ -2,7 +2,7 @@ import { forwardHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Operation } from '@grapevine/shared/contracts/operation.ts';
 import { type OperationName, operations, type RequestOf } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Caller } from '../caller.ts';
@@ -123,7 +123,7 @@ export class Search<Name extends OperationName> {
     if (this.#leftMs <= 0) round.failure ??= new NodeFailure('timeout', 'no time was left for an attempt');
     const { failure } = round;
     const isUnreached = failure === undefined || (failure instanceof NodeFailure && failure.kind === 'refused');
-    if (!isUnreached || round.hasWaited) return this.#endRound(failure);
+    if (!isUnreached || failure instanceof NodeBusy || round.hasWaited) return this.#endRound(failure);
     const ms = retryAfterMs * (0.5 + this.#parts.random.float());
     if (ms >= this.#leftMs) return this.#endRound(failure);
     this.#current = { ...round, tried: new Set(), failed: [], hasWaited: true };

@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { problemOf } from '@grapevine/shared/contracts/problem.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { ada, clientFor, clientInMemory, startScriptedNode } from './cluster-client.fixture.ts';
+import { HungNodeWatch } from './nodes/hung-node-watch.ts';
+
+const readConnections = 64;
+const publish = { messages: [{ topic: 'news', body: 'x' }] };
+
+/** Starts a node whose connections for reads are all in use, while it keeps responding to publishes. */
+async function startBusyNode(t) {
+  const reads = [];
+  const node = await startScriptedNode((request, response) =>
+    request.method === 'GET' ? reads.push(response) : response.end('{}'),
+  );
+  const client = clientFor([node.url], 120_000);
+  const ending = new AbortController();
+  const caller = { ...ada, signal: ending.signal };
+  const calls = Array.from({ length: readConnections }, () => client.messages(caller, 'news', {}).catch(() => {}));
+  const keepPublishing = async () => {
+    while (!ending.signal.aborted) await client.publish(caller, publish).catch(() => {});
+  };
+  t.after(async () => {
+    ending.abort();
+    await Promise.all(calls);
+    await client.stop();
+    await node[Symbol.asyncDispose]();
+  });
+  await until(() => reads.length === readConnections);
+  calls.push(keepPublishing());
+  return { node, client, caller, reads };
+}
+
+test('a call that finds no free connection is rejected, and never sent', async (t) => {
+  const { client, caller, reads } = await startBusyNode(t);
+  const hurried = { ...caller, deadlineMs: systemClock.monotonicMs() + 4_000 };
+  await assert.rejects(client.messages(hurried, 'late', {}), { code: 'OVERLOADED', retryAfterSeconds: 1 });
+  void client.messages(caller, 'next', {}).catch(() => {});
+  reads[0].writeHead(403).end(JSON.stringify(problemOf(new GrapevineError('FORBIDDEN', 'This frees a connection.'))));
+  await until(() => reads.length > readConnections);
+  assert.match(reads[readConnections].req.url, /next/);
+});
+
+test('a BFF stays ready and learns of new nodes while its node is busy', async (t) => {
+  const { node, client } = await startBusyNode(t);
+  await using added = await startScriptedNode(() => {});
+  await client.requireReachable();
+  node.others.push(added.url);
+  await until(async () => (await client.requireReachable()).known === 2);
+  assert.deepEqual(client.nodeNames(), ['node-0', 'node-1']);
+});
+
+test('a publish without a key leaves a busy node, which stays the first choice', async (t) => {
+  const full = new GrapevineError('DISK_FULL', 'The disk is full.');
+  const { client, sent } = clientInMemory(t, 2, ({ node }) => (node === sent[0].node ? new NodeBusy(node) : full));
+  for (let i = 0; i < 2; i++) await assert.rejects(client.publish(ada, publish), { code: 'DISK_FULL' });
+  const [first, second] = sent.map(({ node }) => node);
+  assert.notEqual(first, second);
+  assert.deepEqual(
+    sent.map(({ node }) => node),
+    [first, second, first, second],
+  );
+});
+
+test('a call asks each busy node only once', async (t) => {
+  const { client, sent } = clientInMemory(t, 3, ({ node }) => new NodeBusy(node));
+  await assert.rejects(client.messages(ada, 'news', {}), { code: 'OVERLOADED' });
+  assert.equal(sent.length, 3);
+});
+
+for (const isBusy of [true, false]) {
+  test(`a node that fails its health check ${isBusy ? 'because it is busy does not hang' : 'hangs'}`, async () => {
+    const clock = new ManualClock();
+    const silence = new NodeFailure('timeout', 'no response');
+    const request = ({ isLongPoll }) => Promise.reject(isBusy && !isLongPoll ? new NodeBusy('node') : silence);
+    using call = new HungNodeWatch({ url: 'node', request }, clock).watch(undefined);
+    clock.advance(1_000);
+    await nextTurn();
+    assert.equal(call.signal.aborted, !isBusy);
+  });
+}
