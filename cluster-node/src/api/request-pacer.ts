@@ -29,7 +29,7 @@ export class RequestPacer {
     else this.#waiting.push(begin);
   }
 
-  /** Node accepts only one connection in each turn. While further ones may be queued, a turn begins only one request. */
+  /** Node accepts one connection in each turn. While further ones may be queued, a turn begins only one request. */
   connectionAccepted(): void {
     this.#isAccepting = this.#waiting.length > 0;
   }
