@@ -37,13 +37,13 @@ test('requests begin at once until the turn has taken 10 ms, and as many in each
   assert.deepEqual([await nextGroup(), await nextGroup()], [5, 5]);
 });
 
-test('while requests wait, the turn after a new connection begins only one', async () => {
+test('while requests wait, the turn after a new connection has only 2 ms', async () => {
   const { pacer, begun, send, nextGroup } = start();
   pacer.connectionAccepted();
-  for (let i = 0; i < 11; i++) await send(2);
-  assert.equal(begun.length, 5);
+  for (let i = 0; i < 22; i++) await send(1);
+  assert.equal(begun.length, 10);
   pacer.connectionAccepted();
-  assert.deepEqual([await nextGroup(), await nextGroup()], [1, 5]);
+  assert.deepEqual([await nextGroup(), await nextGroup()], [2, 10]);
 });
 
 test('every request begins once and in order, whenever requests and connections arrive', async () => {

@@ -2,6 +2,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
 /** Milliseconds of each turn in which requests may begin. They are enough for some dozen on a healthy node. */
 const budgetMs = 10;
+/** The same while connections are being accepted. With less, requests would arrive on them faster than they begin. */
+const acceptingBudgetMs = 2;
 /** Waiting requests that may begin in one turn, so that a turn does not cost more if thousands wait. */
 const maxPerTurn = 64;
 
@@ -29,7 +31,7 @@ export class RequestPacer {
     else this.#waiting.push(begin);
   }
 
-  /** Node accepts one connection in each turn. While further ones may be queued, a turn begins only one request. */
+  /** Node accepts one connection in each turn. So turns are even shorter while further ones may be queued. */
   connectionAccepted(): void {
     this.#isAccepting = this.#waiting.length > 0;
   }
@@ -37,7 +39,7 @@ export class RequestPacer {
   #hasTime(): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (this.#endsMs !== undefined) return nowMs < this.#endsMs;
-    this.#endsMs = this.#isAccepting ? nowMs : nowMs + budgetMs;
+    this.#endsMs = nowMs + (this.#isAccepting ? acceptingBudgetMs : budgetMs);
     this.#isAccepting = false;
     setImmediate(() => this.#endTurn());
     return true;
