@@ -73,6 +73,44 @@ test('a call asks each busy node only once', async (t) => {
   assert.equal(sent.length, 3);
 });
 
+test('a busy cluster is reported as overloaded, whichever of its nodes is down', async (t) => {
+  for (const down of ['node-0', 'node-1', 'node-2']) {
+    const respond = ({ node }) => (node === down ? new NodeFailure('refused', node) : new NodeBusy(node));
+    const { client, clock } = clientInMemory(t, 3, respond);
+    const refused = assert.rejects(client.publish(ada, publish), { code: 'OVERLOADED' });
+    for (let i = 0; i < 50; i++) await nextTurn().then(() => clock.advance(10));
+    await refused;
+  }
+});
+
+test('publishes that give up at a stalled node do not bring back those without keys', async (t) => {
+  const full = new GrapevineError('DISK_FULL', 'The disk is full.');
+  const stuck = Promise.withResolvers();
+  const { client, clock, sent } = clientInMemory(t, 2, ({ node }) => {
+    if (sent.length === 1) return stuck.promise;
+    return node === sent[0].node ? new NodeBusy(node) : full;
+  });
+  const withKey = { messages: [{ topic: 'news', body: 'x', idempotencyKey: 'k' }] };
+  const first = assert.rejects(client.publish(ada, { ...withKey, acks: 2 }));
+  await until(() => sent.length === 1);
+  clock.advance(300);
+  await assert.rejects(client.publish(ada, withKey), { code: 'DISK_FULL' });
+  await assert.rejects(client.publish(ada, publish), { code: 'DISK_FULL' });
+  assert.deepEqual(
+    sent.slice(1, 4).map(({ node }) => node === sent[0].node),
+    [true, false, false],
+  );
+  stuck.resolve(full);
+  await first;
+});
+
+test('a call that only one node can serve keeps waiting for a connection', async (t) => {
+  const { client, caller, reads } = await startBusyNode(t);
+  const hurried = { ...caller, deadlineMs: systemClock.monotonicMs() + 1_000 };
+  await assert.rejects(client.callAt(hurried, 'node-0', 'root', {}), { code: 'UPSTREAM_TIMEOUT' });
+  assert.equal(reads.length, readConnections);
+});
+
 for (const isBusy of [true, false]) {
   test(`a node that fails its health check ${isBusy ? 'because it is busy does not hang' : 'hangs'}`, async () => {
     const clock = new ManualClock();

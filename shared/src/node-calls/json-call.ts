@@ -23,6 +23,8 @@ export interface ChannelRequest {
   readonly workGroup?: string | undefined;
   /** See `Call`. */
   readonly isLongPoll?: boolean | undefined;
+  /** Whether it fails with `NodeBusy` if it finds no free connection for a part of its time. */
+  readonly leavesIfBusy?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -6,7 +6,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { type ChannelResponse, jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
-import { NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
@@ -32,11 +32,11 @@ const invalidEventsLogMs = 10_000;
 
 /**
  * Receives the outcome of every attempt at a node, except for long polls that succeeded: `failed` is the node's fault,
- * `refused` the request's.
+ * `refused` the request's, and `busy` means that no connection was free.
  */
 export type CallObserver = (attempt: {
   readonly node: string;
-  readonly outcome: 'ok' | 'refused' | 'failed';
+  readonly outcome: 'ok' | 'refused' | 'busy' | 'failed';
   readonly ms: number;
 }) => void;
 
@@ -143,12 +143,17 @@ export class ClusterCalls {
     // Workers that wait put no load on the node.
     if (!isLongPoll) node.health.begin(operation);
     const begun = call.beginAttempt?.();
+    // A call that needs a certain node waits for it. A worker's job would run again if its settlement gave up.
+    const leavesIfBusy = call.node === undefined && call.ownerOf === undefined;
+    let wasBusy = false;
     try {
       const common = { ...this.#headers(caller), ...call.headers, ...begun?.headers };
       const signal = watch?.signal ?? caller.signal;
       const ask = (traceparent?: string): Promise<ChannelResponse> => {
         const headers = traceparent === undefined ? common : { ...common, [traceparentHeader]: traceparent };
-        return node.senderOf(call).request({ method, path, body, headers, timeoutMs, signal, workGroup, isLongPoll });
+        return node
+          .senderOf(call)
+          .request({ method, path, body, headers, timeoutMs, signal, workGroup, isLongPoll, leavesIfBusy });
       };
       // Calls of this process itself, such as for the membership, are not part of the client's trace.
       const response =
@@ -163,6 +168,7 @@ export class ClusterCalls {
       return { node: node.url, status: response.status, body: decoded };
     } catch (error) {
       begun?.failed(error);
+      wasBusy = error instanceof NodeBusy;
       const ms = this.clock.monotonicMs() - startedMs;
       const kind = error instanceof NodeFailure ? error.kind : undefined;
       if (operation === 'publish' && kind === 'timeout' && !isHurried) node.health.published(ms);
@@ -171,11 +177,12 @@ export class ClusterCalls {
       if (isBlamed && kind !== undefined && call.ownerOf !== undefined) node.health.needsDetour = true;
       // A node that refuses connections is avoided anyway, and is probably a new process when it returns.
       if (isBlamed && !isChosenByCaller(call) && kind !== 'refused' && !isOwnCheck) this.nodes.compare(node);
-      this.#options.onAttempt?.({ node: node.url, outcome: isBlamed ? 'failed' : 'refused', ms });
+      const withoutBlame = wasBusy ? 'busy' : 'refused';
+      this.#options.onAttempt?.({ node: node.url, outcome: isBlamed ? 'failed' : withoutBlame, ms });
       if (error instanceof NodeFailure || error instanceof GrapevineError) return error;
       throw error;
     } finally {
-      if (!isLongPoll) node.health.end(operation);
+      if (!isLongPoll) node.health.end(operation, wasBusy);
     }
   }
 

@@ -79,10 +79,11 @@ export class HttpChannel implements NodeChannel {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
     }, timeoutMs).unref();
     signal?.addEventListener('abort', abort);
+    const maxWaitMs = request.leavesIfBusy === true ? timeoutMs * waitingShare : Infinity;
     // Silence is normal for a long poll, so it tests no host. It ends when another call finds that the host is gone.
     const leaveHost = request.isLongPoll
       ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
-      : this.#watch(call, quietCallMs, (failure) => call.abort(failure), timeoutMs * waitingShare);
+      : this.#watch(call, quietCallMs, (failure) => call.abort(failure), maxWaitMs);
     this.#openCalls.add(call);
     try {
       return await call.response;

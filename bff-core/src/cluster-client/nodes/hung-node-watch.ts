@@ -51,7 +51,13 @@ export class HungNodeWatch {
       // The check is sent both as a short call and as a long poll, because either can be slow at a healthy node: a
       // short call waits for a free connection, and the new connection of a long poll waits behind those of many
       // workers.
-      const check = { method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs } as const;
+      const check = {
+        method: 'GET',
+        path: '/healthz',
+        headers: {},
+        timeoutMs: checkTimeoutMs,
+        leavesIfBusy: true,
+      } as const;
       await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
     } catch (error) {
       if (error instanceof AggregateError && error.errors.some((failure) => failure instanceof NodeBusy)) return;

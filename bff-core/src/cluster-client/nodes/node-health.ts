@@ -130,8 +130,9 @@ export class NodeHealth {
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) + 1);
   }
 
-  end(operation: string): void {
-    if (operation === 'publish') this.#publishedMs = this.#clock.monotonicMs();
+  /** `wasBusy`: the call found no free connection, so its end is no sign of progress. */
+  end(operation: string, wasBusy = false): void {
+    if (operation === 'publish' && !wasBusy) this.#publishedMs = this.#clock.monotonicMs();
     this.#inFlight--;
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) - 1);
   }

@@ -152,8 +152,10 @@ export class Search<Name extends OperationName> {
     if (!mayRetryElsewhere(failure, round.call.repeatable)) return this.#endRound(failure);
     const isPublish = round.call.operation === 'publish' || round.call.operation === 'publishIf';
     this.#mayBeStored ||= isPublish && !mayRetryElsewhere(failure, false);
-    // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure.
-    if (!(round.failure instanceof GrapevineError && failure instanceof NodeFailure)) round.failure = failure;
+    // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure. So is
+    // that a node is busy.
+    const keepsEarlier = round.failure instanceof GrapevineError || round.failure instanceof NodeBusy;
+    if (!(keepsEarlier && failure instanceof NodeFailure)) round.failure = failure;
     // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
     const isBroken = failure instanceof NodeFailure && failure.kind === 'broken';
     if (isBroken && !round.failed.includes(node)) round.tried.delete(node.url);
