@@ -65,6 +65,15 @@ for (const check of ['/healthz', '/readyz', '/v1/members']) {
   });
 }
 
+test('only one request of each connection waits, however many its caller sends at once', async (t) => {
+  const begun = await overload(t, (first) => first.write(requestFor('/pipelined').repeat(10)));
+  await until(() => begun.length === backlog + 10);
+  assert.deepEqual(
+    begun.slice(-2).map(({ path }) => path),
+    ['/slow', '/pipelined'],
+  );
+});
+
 test('a request is dropped if its caller gives up while it waits', async (t) => {
   const begun = await overload(t, (first, second) => {
     first.once('close', () => second.write(requestFor('/last')));

@@ -27,7 +27,9 @@ export function listenForApi(api: RequestListener, options: ListenOptions, tls?:
   };
   const pacer = new RequestPacer(systemClock);
   const paced: RequestListener = (request, response) => {
-    if (checks.has(request.url)) return api(request, response);
+    // Node stops reading from a caller that pipelines only when its responses pile up, so these requests must not wait.
+    const isPipelined = response.socket === null;
+    if (isPipelined || checks.has(request.url)) return api(request, response);
     pacer.admit(() => {
       // The caller may have given up meanwhile, and a handler would then wait in vain for the connection to close.
       if (request.socket.writable) api(request, response);

@@ -12,7 +12,7 @@ const maxPerTurn = 64;
  *
  * Node would serve the requests of all connections in one turn, which takes seconds without spare CPU time. Everything
  * that needs several turns would then time out: writes, votes and new connections. The connections limit how many
- * requests can wait, because callers send only one at a time on each.
+ * requests can wait, because the server lets only one of each wait.
  */
 export class RequestPacer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
