@@ -10,6 +10,7 @@ import { ada, clientFor, clientInMemory, startScriptedNode } from './cluster-cli
 import { HungNodeWatch } from './nodes/hung-node-watch.ts';
 
 const readConnections = 64;
+const unknownId = 'a'.repeat(64);
 const publish = { messages: [{ topic: 'news', body: 'x' }] };
 
 /** Starts a node whose connections for reads are all in use, while it keeps responding to publishes. */
@@ -81,6 +82,39 @@ test('a busy cluster is reported as overloaded, whichever of its nodes is down',
     for (let i = 0; i < 50; i++) await nextTurn().then(() => clock.advance(10));
     await refused;
   }
+});
+
+for (const kinds of [
+  ['busy', 'timeout'],
+  ['timeout', 'busy'],
+  ['busy', 'broken'],
+  ['broken', 'busy'],
+]) {
+  test(`a write that was sent is not reported as rejected: ${kinds.join(', then ')}`, async (t) => {
+    const { client, sent } = clientInMemory(t, 2, ({ node }) => {
+      const kind = kinds[node === sent[0].node ? 0 : 1];
+      return kind === 'busy' ? new NodeBusy(node) : new NodeFailure(kind, node);
+    });
+    const code = kinds.includes('timeout') ? 'UPSTREAM_TIMEOUT' : 'UPSTREAM_FAILED';
+    await assert.rejects(client.erase(ada, { ids: [unknownId] }), { code });
+  });
+}
+
+test('a lookup with a consistency token needs no response of a busy node', async (t) => {
+  const absent = { items: [null], erased: [], token: '' };
+  const { client, sent } = clientInMemory(t, 2, ({ node }) => (node === sent[0].node ? absent : new NodeBusy(node)));
+  assert.equal(await client.message(ada, unknownId, 'token'), undefined);
+  assert.equal(sent.length, 2);
+});
+
+test('the publishes of a stream wait for their node, and make no others wait', async (t) => {
+  const { client, sent } = clientInMemory(t, 1, () => new GrapevineError('FORBIDDEN', 'This ends the call.'));
+  const calls = [client.publish(ada, publish, 'stream'), client.publish(ada, publish)];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'FORBIDDEN' })));
+  assert.deepEqual(
+    sent.map(({ leavesIfBusy }) => leavesIfBusy),
+    [false, true],
+  );
 });
 
 test('publishes that give up at a stalled node do not bring back those without keys', async (t) => {

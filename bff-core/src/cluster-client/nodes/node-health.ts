@@ -91,7 +91,7 @@ export class NodeHealth {
     let rank = this.#rankAsMember(affinity !== undefined);
     if (operation !== undefined && this.#pauses(this.#failing.get(operation), operation)) rank += states.failing;
     if (operation === 'publish' && this.#pauses(this.#slow, operation)) rank += states.slow;
-    // Some calls need a certain node, such as publishes with keys. They do not leave it on a mere suspicion.
+    // Some calls are best served by one node, such as publishes with keys. They do not leave it on a mere suspicion.
     if (isPreferred || (affinity !== undefined && !isLoose)) return rank;
     const nowMs = this.#clock.monotonicMs();
     if (this.#record.suspicionAt(nowMs) >= maxSuspicion) rank += states.suspect;

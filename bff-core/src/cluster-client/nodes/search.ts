@@ -152,10 +152,7 @@ export class Search<Name extends OperationName> {
     if (!mayRetryElsewhere(failure, round.call.repeatable)) return this.#endRound(failure);
     const isPublish = round.call.operation === 'publish' || round.call.operation === 'publishIf';
     this.#mayBeStored ||= isPublish && !mayRetryElsewhere(failure, false);
-    // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure. So is
-    // that a node is busy.
-    const keepsEarlier = round.failure instanceof GrapevineError || round.failure instanceof NodeBusy;
-    if (!(keepsEarlier && failure instanceof NodeFailure)) round.failure = failure;
+    round.failure = moreUseful(round.failure, failure);
     // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
     const isBroken = failure instanceof NodeFailure && failure.kind === 'broken';
     if (isBroken && !round.failed.includes(node)) round.tried.delete(node.url);
@@ -228,6 +225,16 @@ export class Search<Name extends OperationName> {
 }
 
 const allIfNotFound = (body: unknown): object | undefined => (body instanceof GrapevineError ? {} : undefined);
+
+/** Returns the failure that tells the caller more; usually the later one. */
+function moreUseful(earlier: Failure | undefined, later: Failure): Failure {
+  if (earlier === undefined || later instanceof GrapevineError) return later;
+  // An error that a node returned, such as `NOT_YET`, says more than a connection failure.
+  if (earlier instanceof GrapevineError) return earlier;
+  // That a node is busy says more than that another is down, but must not hide that a request was sent.
+  if (later instanceof NodeBusy) return earlier.kind === 'refused' ? later : earlier;
+  return earlier instanceof NodeBusy && later.kind === 'refused' ? earlier : later;
+}
 
 function stillChanging(group: string): GrapevineError {
   return new GrapevineError('UNAVAILABLE', `Another node is taking over ${group}.`, { retryAfterSeconds: 1 });
