@@ -107,14 +107,10 @@ test('a lookup with a consistency token needs no response of a busy node', async
   assert.equal(sent.length, 2);
 });
 
-test('the publishes of a stream wait for their node, and make no others wait', async (t) => {
+test('the publishes of a stream leave a busy node, instead of timing out without having been sent', async (t) => {
   const { client, sent } = clientInMemory(t, 1, () => new GrapevineError('FORBIDDEN', 'This ends the call.'));
-  const calls = [client.publish(ada, publish, 'stream'), client.publish(ada, publish)];
-  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'FORBIDDEN' })));
-  assert.deepEqual(
-    sent.map(({ leavesIfBusy }) => leavesIfBusy),
-    [false, true],
-  );
+  await assert.rejects(client.publish(ada, publish, 'stream'), { code: 'FORBIDDEN' });
+  assert.equal(sent[0].leavesIfBusy, true);
 });
 
 test('publishes that give up at a stalled node do not bring back those without keys', async (t) => {

@@ -164,8 +164,7 @@ export class ClusterClient implements Stoppable {
    *
    * All publishes go to the same node while it is available, from every BFF. They can then share requests and segments,
    * and two nodes rarely accept the same key at the same time. Those without keys leave that node sooner, because they
-   * cannot be retried. With `affinity`, all requests with the same text go to one node, even if it is busy, so that
-   * they keep their order.
+   * cannot be retried. With `affinity`, all requests with the same text go to one node.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages
    * are stored then, so each needs an idempotency key that makes the retry safe.
@@ -181,15 +180,14 @@ export class ClusterClient implements Stoppable {
     }
     const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
     const { acks = 1, timeoutMs } = request;
-    const leavesIfBusy = affinity === publishAffinity;
     // Publishes share a batch only with similar ones, because a batch takes as long as its slowest publish. Those with
     // keys are kept apart, because one that repeats a key may have to wait for the original publish.
-    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys} ${leavesIfBusy}`;
+    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;
     const isLoose = !hasKeys && affinity === publishAffinity;
     const topics = request.messages.map(({ topic }) => topic);
     let response: CallResponse<PublishResponse | GrapevineError> | undefined;
     try {
-      response = await this.#calls.call(caller, 'publish', request, { affinity, isLoose, leavesIfBusy, group });
+      response = await this.#calls.call(caller, 'publish', request, { affinity, isLoose, group });
     } finally {
       this.#wrote(response?.node, topics);
     }

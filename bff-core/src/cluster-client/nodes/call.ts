@@ -40,8 +40,6 @@ export interface CallOptions {
    * the others.
    */
   readonly isLoose?: boolean;
-  /** Whether it tries another node if it finds no free connection. By default, all do that have a choice of nodes. */
-  readonly leavesIfBusy?: boolean;
   /**
    * Publishes of the same group can share a request. They must usually take equally long, because they get their
    * responses together. There may be only a few groups, because nodes have a queue for each.
@@ -105,8 +103,6 @@ export function callOf<Name extends OperationName>(name: Name, request: RequestO
     isLongPoll: (waits === 'forJobs' || waits === 'forNews') && waitsMs > 0,
     // Another node replaces a hung owner long before the call's time is up.
     endsIfHung: operation.node === 'owner' && repeatable === true,
-    // A worker's job would run again if its settlement gave up at the owner.
-    leavesIfBusy: options?.node === undefined && options?.ownerOf === undefined,
     ...encodeRequest(name, request),
     ...options,
   };

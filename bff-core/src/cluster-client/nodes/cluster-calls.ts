@@ -133,7 +133,7 @@ export class ClusterCalls {
   /** Returns the node's response or failure. Throws if the caller has aborted. */
   async #send(caller: Caller, attempt: Attempt): Promise<CallResponse<unknown> | Failure> {
     const { node, call, timeoutMs, isHurried } = attempt;
-    const { operation, method, body, workGroup, isLongPoll, leavesIfBusy } = call;
+    const { operation, method, body, workGroup, isLongPoll } = call;
     const path = withShorterWait(call.path, timeoutMs);
     const startedMs = this.clock.monotonicMs();
     // Detecting a hung node helps only if the call can be retried.
@@ -143,6 +143,8 @@ export class ClusterCalls {
     // Workers that wait put no load on the node.
     if (!isLongPoll) node.health.begin(operation);
     const begun = call.beginAttempt?.();
+    // A call that needs a certain node waits for it. A worker's job would run again if its settlement gave up.
+    const leavesIfBusy = call.node === undefined && call.ownerOf === undefined;
     let wasBusy = false;
     try {
       const common = { ...this.#headers(caller), ...call.headers, ...begun?.headers };
