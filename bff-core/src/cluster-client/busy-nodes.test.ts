@@ -49,10 +49,17 @@ test('a call that finds no free connection is rejected, and never sent', async (
 
 test('a BFF stays ready and learns of new nodes while its node is busy', async (t) => {
   const { node, client } = await startBusyNode(t);
-  await using added = await startScriptedNode(() => {});
+  // Both nodes report the same members, because the BFF asks the new one as soon as it knows it.
+  await using added = await startScriptedNode(
+    () => {},
+    [],
+    () => node.url,
+  );
+  added.others.push(added.url);
   await client.requireReachable();
   node.others.push(added.url);
   await until(async () => (await client.requireReachable()).known === 2);
+  assert.equal((await client.requireReachable()).known, 2);
   assert.deepEqual(client.nodeNames(), ['node-0', 'node-1']);
 });
 
