@@ -164,7 +164,7 @@ export class ClusterClient implements Stoppable {
    *
    * All publishes go to the same node while it is available, from every BFF. They can then share requests and segments,
    * and two nodes rarely accept the same key at the same time. Those without keys leave that node sooner, because they
-   * cannot be retried. With `affinity`, all requests with the same text go to one node.
+   * cannot be retried. With `affinity`, the text chooses the node instead. Any publish leaves a node that is busy.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages
    * are stored then, so each needs an idempotency key that makes the retry safe.
