@@ -30,11 +30,6 @@ interface Resource {
   /** The JSON of a successful response. Streams have none. */
   readonly response?: z.ZodType;
   readonly node: NodeChoice;
-  /**
-   * The first release with this operation of owners, while the previous release lacks it. An owner of that release
-   * then causes `NOT_FOUND` instead of a search.
-   */
-  readonly addedIn?: string;
 }
 
 /** Reads can always be repeated. */

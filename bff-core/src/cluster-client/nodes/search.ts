@@ -1,6 +1,5 @@
 import { forwardHeader } from '@grapevine/shared/contracts/headers.ts';
-import type { Operation } from '@grapevine/shared/contracts/operation.ts';
-import { type OperationName, operations, type RequestOf } from '@grapevine/shared/contracts/operations.ts';
+import type { OperationName, RequestOf } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -132,15 +131,12 @@ export class Search<Name extends OperationName> {
 
   #responded(response: CallResponse<unknown>): Step {
     const { nodes } = this.#parts;
-    const { call, owner } = this.#round;
+    const { call } = this.#round;
     const { further = 0, ownerOf, rest = allIfNotFound } = call;
     const done = { next: 'done', result: response } as const;
     const missing = rest(response.body);
     if (missing === undefined) return done;
     if (ownerOf !== undefined) nodes.owners.delete(ownerOf);
-    // Every other node would name the same owner, which runs an earlier release.
-    const { addedIn }: Operation = operations[call.operation];
-    if (addedIn !== undefined && owner !== undefined && call.node === owner) return done;
     if (this.#lacking.add(response.node).size > further || !nodes.hasOthers(this.#lacking)) return done;
     this.#call = this.#callWith(missing);
     this.#current = undefined;

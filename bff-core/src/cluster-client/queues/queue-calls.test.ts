@@ -4,7 +4,6 @@ import { json } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { forwardHeader, partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
-import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { leaseCallHeader } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -217,13 +216,6 @@ test('an owner that cannot be reached is no reason for a gateway to reject other
 const refusing = (error) => (request, response) =>
   request.url === '/healthz' ? response.end('{}') : sendProblem(request, response, error);
 
-/** Treats an operation as one that the previous release lacks, until the test ends. */
-function markAsAdded(t, name) {
-  const operation = operations[name];
-  operations[name] = { ...operation, addedIn: '9.0.0' };
-  t.after(() => Object.assign(operations, { [name]: operation }));
-}
-
 test('without work queues, a conditional publish names the option that it needs', async (t) => {
   await using node = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
   const client = clientFor([node.url]);
@@ -231,26 +223,6 @@ test('without work queues, a conditional publish names the option that it needs'
   const request = { message: { topic: 'seats', key: 'a1', body: 'ada', idempotencyKey: 'k' }, newest: null };
   await assert.rejects(client.publishIf(ada, request), { code: 'UNAVAILABLE', message: /node\.queues\.voters/ });
   await assert.rejects(client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' }), { code: 'NO_QUORUM' });
-});
-
-test('nodes of the previous release are not searched for an operation that they lack', async (t) => {
-  markAsAdded(t, 'summarizeDeadLetters');
-  await using node = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
-  const client = clientFor([node.url]);
-  t.after(() => client.stop());
-  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
-  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 9\.0\.0/ });
-});
-
-test('a new node that names an owner of the previous release causes no search for what that lacks', async (t) => {
-  markAsAdded(t, 'summarizeDeadLetters');
-  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-1' } });
-  await using old = await startScriptedNode(refusing(new GrapevineError('NOT_FOUND', 'No such path.')));
-  await using other = await startScriptedNode(refusing(notOwner), [old.url]);
-  const client = clientFor([other.url]);
-  t.after(() => client.stop());
-  const summary = client.call(ada, 'summarizeDeadLetters', { group: 'jobs.dead' });
-  await assert.rejects(summary, { code: 'NOT_FOUND', message: /needs release 9\.0\.0/ });
 });
 
 test('a call with a short deadline follows the hint to the owner', async (t) => {

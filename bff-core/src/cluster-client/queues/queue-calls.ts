@@ -114,10 +114,8 @@ export class QueueCalls {
   ): Promise<CallResponse<ResponseOf<Name>>> {
     const { node, status, body } = await this.#calls.call(caller, name, request, { ...options, ownerOf: group });
     if (!(body instanceof GrapevineError)) return { node, status, body };
-    // The nodes do not know the operation: their work queues are off, or they run an earlier release.
-    const { addedIn }: Operation = operations[name];
-    if (addedIn === undefined) throw new GrapevineError('NO_QUORUM', noQueues);
-    throw new GrapevineError('NOT_FOUND', `This needs release ${addedIn} on the node that owns the group ${group}.`);
+    // The nodes do not know the operation, so their work queues are off.
+    throw new GrapevineError('NO_QUORUM', noQueues);
   }
 }
 
