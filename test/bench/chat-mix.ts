@@ -12,15 +12,13 @@ import { sequenceScript } from './publish-path/wrk-script.ts';
 import { installRivals } from './rivals.ts';
 import { warmUp } from './warm-up.ts';
 
-const release = 'release 0.6.0';
+const release = 'release 0.7.0';
 const clients = 8;
 /** Duration of one measurement in seconds, and requests to each API before the first one. */
 const complete = { seconds: 2, warmUpRequests: 6_000 };
 const short = { seconds: 1, warmUpRequests: 1_000 };
 /** A faster stack repeats the requests of its measurement. */
 const requestsPerRun = 5_000;
-
-const goals = { mobile: { must: 1.7, aim: 3 }, web: { must: 2, aim: 4 } };
 
 /** What the reads and publishes of a chat's users cost together, with the caches that they warm and empty. */
 export const chatMix: Benchmark = {
@@ -31,7 +29,7 @@ export const chatMix: Benchmark = {
       what: `${api} request: CPU time of all processes`,
       unit: 'µs',
       better: 'lower',
-      targets: [{ against: release, ...goals[api] }],
+      targets: [{ against: release, must: 0.9, aim: 1 }],
     }),
   ),
   rounds: 8,
@@ -60,7 +58,7 @@ export const chatMix: Benchmark = {
     };
     const contenders = [
       await contenderOf(await startDefaultCluster('grapevine', join(folder, 'ours'))),
-      await contenderOf(await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.6.0'))),
+      await contenderOf(await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.7.0'))),
       await contenderOf(await startUsualStack(folder)),
     ];
     await warmUp(contenders, apis.length, warmUpRequests);

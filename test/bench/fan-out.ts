@@ -2,7 +2,7 @@ import { type Benchmark, formatted } from './harness.ts';
 import { liveContenders, ours, released, socketIo } from './live/contenders.ts';
 import { fanOutSockets, measureFanOut } from './live/fan-out.ts';
 
-const release = released('0.5.0');
+const release = released('0.7.0');
 
 /** What deliveries and connections cost. */
 export const fanOut: Benchmark = {

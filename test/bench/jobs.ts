@@ -9,7 +9,7 @@ import { installRivals } from './rivals.ts';
 
 const queue = 'jobs';
 const rabbit = 'RabbitMQ, quorum queue on three nodes';
-const release = 'release 0.5.0';
+const release = 'release 0.7.0';
 /** Durations of one measurement and of the warm-up for each number of callers, in milliseconds. */
 const complete = { runMs: 3_000, warmUpMs: 8_000 };
 const short = { runMs: 1_500, warmUpMs: 4_000 };
@@ -19,7 +19,7 @@ const products: Readonly<Record<string, (folder: string) => Promise<JobSystem>>>
   grapevine: (folder) => grapevineSystem(folder, queue),
   [rabbit]: (folder) => rabbitSystem(folder, queue),
   'BullMQ, appendfsync always': (folder) => bullSystem(folder, queue),
-  [release]: (folder) => grapevineSystem(folder, queue, releasedCheckout('0.5.0')),
+  [release]: (folder) => grapevineSystem(folder, queue, releasedCheckout('0.7.0')),
 };
 
 /** Jobs as users make them: each with a call of its own to the library, with default settings but no rate limits. */

@@ -4,7 +4,7 @@ import { chat, measureChat } from './live/chat.ts';
 import { lingering, liveContenders, ours, released, socketIo, withNats, withRedis } from './live/contenders.ts';
 import { findSyncMethod, syncNeeds } from './live/sync-method.ts';
 
-const release = released('0.5.0');
+const release = released('0.7.0');
 
 /** What a chat costs, beside products that also flush three copies of each message. */
 export const live: Benchmark = {

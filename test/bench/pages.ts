@@ -13,17 +13,16 @@ import { startUsualStack } from './publish-path/usual-stack.ts';
 import { installRivals } from './rivals.ts';
 import { warmUp } from './warm-up.ts';
 
-const release = 'release 0.6.0';
+const release = 'release 0.7.0';
 const clients = 8;
 const users = 500;
 /** Duration of one measurement in seconds, and requests of each kind before the first one. */
 const complete = { seconds: 2, warmUpRequests: 3_000 };
 const short = { seconds: 1, warmUpRequests: 500 };
 
-const goals = { mobile: { must: 1.25, aim: 2.5 }, web: { must: 1.3, aim: 2 } };
 const kinds = [
   ...layouts.flatMap(({ name }) =>
-    apis.map((api) => ({ what: `${api} page of 50, ${name}`, targets: [{ against: release, ...goals[api] }] })),
+    apis.map((api) => ({ what: `${api} page of 50, ${name}`, targets: [{ against: release, must: 0.9, aim: 1 }] })),
   ),
   { what: 'first screen of 20 rooms', targets: [] },
 ];
@@ -67,7 +66,7 @@ export const pages: Benchmark = {
       await untilErased(cluster);
       return contenderOf(cluster, requests);
     };
-    const contenders = [await startRelease('grapevine'), await startRelease(release, releasedCheckout('0.6.0'))];
+    const contenders = [await startRelease('grapevine'), await startRelease(release, releasedCheckout('0.7.0'))];
     const usual = resources.adopt(await startUsualStack(folder), (stack) => stack.close());
     contenders.push(contenderOf(usual, await requestsTo(usual)));
     await warmUp(contenders, kinds.length, warmUpRequests);

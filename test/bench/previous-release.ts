@@ -10,7 +10,7 @@ import { putLoad } from './publish-path/load.ts';
 import { apis, publishRequest } from './publish-path/requests.ts';
 import { warmUp } from './warm-up.ts';
 
-const release = 'release 0.6.0';
+const release = 'release 0.7.0';
 /** A request may take a quarter more CPU time than with the release. */
 const budget = { against: release, must: 0.8, aim: 1 };
 const clients = 64;
@@ -44,7 +44,7 @@ export const previousRelease: Benchmark = {
     const load = { clients, seconds, scriptFile: join(folder, 'load.lua') };
     const clusters = [
       await startDefaultCluster('grapevine', join(folder, 'ours')),
-      await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.6.0')),
+      await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.7.0')),
     ];
     const contenderOf = async (cluster: DefaultCluster) => {
       const requests = [...publishes, ...(await historyRequests(cluster))];

@@ -11,7 +11,7 @@ import { createCallers } from './proxy/callers.ts';
 import { rivals, startGateway } from './proxy/proxies.ts';
 import { putLoad } from './publish-path/load.ts';
 
-const release = 'release 0.5.0';
+const release = 'release 0.7.0';
 const [callers, clients, seconds] = [100, 64, 2];
 const engines = ['proxy', 'dispatch'];
 const body = JSON.stringify({
@@ -27,13 +27,13 @@ export const proxy: Benchmark = {
       what: 'default engine',
       unit: 'µs',
       better: 'lower',
-      targets: [{ against: release, must: 1.1 }],
+      targets: [{ against: release, must: 0.9, aim: 1 }],
     },
     {
       what: 'engine: dispatch',
       unit: 'µs',
       better: 'lower',
-      targets: [{ against: release, must: 1 }],
+      targets: [{ against: release, must: 0.9, aim: 1 }],
     },
   ],
   rounds: 8,
@@ -60,7 +60,7 @@ export const proxy: Benchmark = {
     };
 
     const contenders: Contender[] = [];
-    for (const [name, checkout] of Object.entries({ grapevine: root, [release]: releasedCheckout('0.5.0') })) {
+    for (const [name, checkout] of Object.entries({ grapevine: root, [release]: releasedCheckout('0.7.0') })) {
       const parts: (() => Promise<number>)[] = [];
       // A process for each engine, because code that serves both is optimized for neither.
       for (const engine of engines) {

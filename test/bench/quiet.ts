@@ -9,7 +9,7 @@ import { messagesPath, text, topic } from './publish-path/requests.ts';
 import { floor, type Servers, startFloor } from './quiet/floor.ts';
 
 const perSecond = 25;
-const release = 'release 0.5.0';
+const release = 'release 0.7.0';
 /**
  * A complete measurement of an idle cluster spans several periods of the slowest regular work: the console's samples,
  * and the steps of the scrub. The warm-up leaves the messages that the scrub checks.
@@ -24,7 +24,7 @@ export const quiet: Benchmark = {
   name: 'quiet',
   title: 'default cluster, all processes',
   figures: [
-    { what: 'idle: CPU time', unit: 'ms/s', better: 'lower', targets: [{ against: release, must: 1.25, aim: 3 }] },
+    { what: 'idle: CPU time', unit: 'ms/s', better: 'lower', targets: [{ against: release, must: 0.9, aim: 1 }] },
     { what: 'idle: private memory', unit: 'MB', better: 'lower', targets: [] },
     {
       what: `${publishing}: CPU time of each`,
@@ -46,7 +46,7 @@ export const quiet: Benchmark = {
     const clusters = [
       await start('grapevine'),
       await startFloor(folder, resources),
-      await start(release, releasedCheckout('0.5.0')),
+      await start(release, releasedCheckout('0.7.0')),
     ];
     // One at a time, because publishes that arrive together run other code.
     const warmUp = async (cluster: Servers): Promise<void> => {

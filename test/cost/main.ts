@@ -7,7 +7,7 @@ import { excessesOf, readBudget, stableCounts, writeBudget } from './budget.ts';
 import { type Cost, countPaths } from './count-paths.ts';
 
 /** Earlier releases lack some of the paths. */
-const releaseSchema = z.enum(['0.5.0', '0.6.0']).optional();
+const releaseSchema = z.enum(['0.5.0', '0.6.0', '0.7.0']).optional();
 /** These run at the same time, to show which counts change on a busy machine. */
 const busyRuns = 3;
 

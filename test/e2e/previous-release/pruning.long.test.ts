@@ -86,11 +86,11 @@ test('pruning waits for the last node of 0.3.0, which then refuses the data, and
   assert.equal(await idSetAsideIn(join(folder.path, last.name)), regretted);
 });
 
-test('a restored node gives up an erased message by the votes of nodes of 0.6.0', async () => {
+test('a restored node gives up an erased message by the votes of nodes of 0.7.0', async () => {
   await using folder = await temporaryFolder();
   await using cluster = await MixedCluster.create(folder.path);
   const [first, second, last] = cluster.nodes;
-  for (const { name } of [first, second]) await cluster.run(name, releasedCheckout('0.6.0'), pruning);
+  for (const { name } of [first, second]) await cluster.run(name, releasedCheckout('0.7.0'), pruning);
   await cluster.run(last.name, root, pruning);
   const [regretted, kept] = [await publish(first, 'regretted'), await publish(first, 'kept')];
   await untilRootsEqual(cluster.nodes, deadlineMs);

@@ -1,5 +1,5 @@
 /**
- * Processes of releases 0.3.0 to 0.5.0 do not run beside ours, so their whole clusters are stopped for the upgrade.
+ * Processes of releases 0.3.0 to 0.6.0 do not run beside ours, so their whole clusters are stopped for the upgrade.
  * Their data and their client libraries have to work afterwards. The tests of a release share one cluster.
  */
 import assert from 'node:assert/strict';
@@ -19,6 +19,7 @@ for (const { release, checkout, prunes } of [
   { release: '0.3.0', checkout: releasedCheckout('0.3.0'), prunes: false },
   { release: '0.4.0', checkout: releasedCheckout('0.4.0'), prunes: true },
   { release: '0.5.0', checkout: releasedCheckout('0.5.0'), prunes: true },
+  { release: '0.6.0', checkout: releasedCheckout('0.6.0'), prunes: true },
 ]) {
   describe(`from ${release}`, () => {
     const environment = prunes ? pruningEvents : {};

@@ -48,7 +48,7 @@ const { values } = parseArgs({
 const optionalPhases = ['restart', 'calm'];
 const steadyClients: SteadyClient[] = [];
 /** The checkout with which the hosts begin. The run outside the namespace has installed its packages. */
-const first = values.only?.startsWith('upgrade') ? releasedCheckout('0.6.0') : root;
+const first = values.only?.startsWith('upgrade') ? releasedCheckout('0.7.0') : root;
 
 if (values['in-namespace']) {
   const earlier = values['upgrade-from'] && resolve(values['upgrade-from']);

@@ -1,5 +1,5 @@
 /**
- * A rolling upgrade from release 0.6.0 under conditional publishes and jobs, while its nodes expire and prune messages,
+ * A rolling upgrade from release 0.7.0 under conditional publishes and jobs, while its nodes expire and prune messages,
  * so that new nodes open logs with gaps and exchange them with old ones. Each step continues with the cluster of the
  * step before.
  */
@@ -24,7 +24,7 @@ const steps = [
   ['only new processes', ['gateway']],
 ] as const;
 
-const released = releasedCheckout('0.6.0');
+const released = releasedCheckout('0.7.0');
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let upgrade: Upgrade;
