@@ -133,15 +133,15 @@ test('a change of keys is a problem only if it stays unfinished', async () => {
   assert.equal((await healthWith('x y z', 16_000)).headline, 'cluster.key differs between hosts a, b and c');
 });
 
-test('a rejected file is a problem, a bad report is unchecked, and an earlier release is only a note', async () => {
+test('a rejected file is a problem, and a bad or missing report is unchecked', async () => {
   const reports = { a: { rejected: [{ path: 'tls.key', flaw: 'empty' }] }, b: { files: 7 }, c: undefined };
   const { problems, unchecked, notes } = await healthAt('a', { reportOf: (host) => reports[host] });
   assert.deepEqual(
     problems.map((one) => one.headline),
     ['tls.key is empty on host a'],
   );
-  assert.deepEqual(unchecked, ['The files of host b could not be checked.']);
-  assert.deepEqual(notes, ['The files of host c are unknown until the upgrade.']);
+  assert.deepEqual(unchecked, ['The files of hosts b and c could not be checked.']);
+  assert.deepEqual(notes, []);
 });
 
 test("a BFF's edge key is compared with the one that gateways have for its cell", () => {

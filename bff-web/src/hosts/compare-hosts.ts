@@ -20,14 +20,13 @@ export interface HostSources extends ComparisonRules {
 }
 
 type Reachable = PlannedProcess & { readonly url: string };
-type Unreported = Reachable & { readonly reason: 'earlier release' | 'failed' };
 
 /** Each observer checks every process. Five are enough to outvote two. */
 const maxObservers = 5;
 /** Another observer waits for a check that fails, and a first report of files has to compute the fingerprints. */
 const reportMs = 2 * checkMs;
 
-const responseSchema = z.object({ version: z.string(), report: fileReportSchema.optional() });
+const responseSchema = z.object({ version: z.string(), report: fileReportSchema });
 
 /** Asks all planned processes for their files, and other instances of bff-web for their checks. Never rejects. */
 export async function compareHosts(sources: HostSources): Promise<HostFacts> {
@@ -47,19 +46,15 @@ export async function compareHosts(sources: HostSources): Promise<HostFacts> {
     [{ observer, checks }, ...others],
   );
   // A process that does not respond at all is a problem of its own.
-  const unreported = responses.filter((one) => 'reason' in one).filter(({ url }) => !isSilent(url, checks));
-  const lacking = (reason: Unreported['reason']) => unreported.filter((one) => one.reason === reason);
+  const unreported = responses.filter((one) => !('report' in one) && !isSilent(one.url, checks));
   const hidden = plan.filter(({ role, publicPort }) => role === 'gateway' && publicPort === undefined);
   return {
     observer,
     silences,
     rejectedFiles: rejectedIn(reports),
     differences: compareFiles(reports, sources),
-    unchecked: sentenceAbout(lacking('failed'), (hosts) => `The files of ${hosts} could not be checked.`),
-    notes: [
-      ...sentenceAbout(lacking('earlier release'), (hosts) => `The files of ${hosts} are unknown until the upgrade.`),
-      ...sentenceAbout(hidden, (hosts) => `The gateway's port for clients is not checked on ${hosts}.`),
-    ],
+    unchecked: sentenceAbout(unreported, (hosts) => `The files of ${hosts} could not be checked.`),
+    notes: sentenceAbout(hidden, (hosts) => `The gateway's port for clients is not checked on ${hosts}.`),
   };
 }
 
@@ -85,20 +80,16 @@ function isSilent(url: string, checks: readonly ProcessReport[]): boolean {
   return checks.some((one) => one.url === url && one.trouble !== undefined);
 }
 
-async function fetchFiles(
-  process: Reachable,
-  ask: AskProcess,
-  signal: AbortSignal,
-): Promise<ProcessFiles | Unreported> {
+/** Returns the process without a report if it fails to give one. */
+async function fetchFiles(process: Reachable, ask: AskProcess, signal: AbortSignal): Promise<ProcessFiles | Reachable> {
   try {
     const text = await ask(process.url, '/healthz', {
       headers: { [filesHeader]: '1' },
       signal,
     });
-    const { version, report } = responseSchema.parse(JSON.parse(text));
-    return report === undefined ? { ...process, reason: 'earlier release' } : { ...process, version, report };
+    return { ...process, ...responseSchema.parse(JSON.parse(text)) };
   } catch {
-    return { ...process, reason: 'failed' };
+    return process;
   }
 }
 

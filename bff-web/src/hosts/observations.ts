@@ -20,7 +20,7 @@ export interface Observation {
   readonly checks: z.infer<typeof checksSchema>;
 }
 
-/** Returns undefined if that bff-web does not respond, or is one of 0.6.0. */
+/** Returns undefined if that bff-web does not respond. */
 export async function fetchChecks(
   url: string,
   ask: AskProcess,

@@ -47,8 +47,6 @@ grapevine_certificate_state{domain="d.test",state="missing"} 1`;
   ]);
 });
 
-test('a gateway of 0.6.0 without a certificate is a problem, and no error', () => {
-  const text = `grapevine_certificate_seconds_left{option="gateway.tls.acme"} +Inf
-grapevine_certificate_failed_orders 1`;
-  assert.deepEqual(problemsIn(text), ['gateway g cannot obtain a new certificate']);
+test('an infinite time is no certificate', () => {
+  assert.deepEqual(problemsIn('grapevine_certificate_seconds_left{option="gateway.tls"} +Inf'), []);
 });

@@ -88,8 +88,6 @@ function troublesIn(exposed: Exposition): string[] {
 
 function certificateTroublesIn(exposed: Exposition): string[] {
   const domains = exposed.series('grapevine_certificate_state').map(({ labels }) => labels);
-  // A gateway of 0.6.0 only counts its failures.
-  if (domains.length === 0 && exposed.sum('grapevine_certificate_failed_orders') > 0) return ['certificate-failing'];
   const byState = Map.groupBy(domains, ({ state }) => state);
   byState.delete('valid');
   return Array.from(byState, ([state, all]) => [`certificate-${state}`, ...all.map(({ domain }) => domain)].join(' '));

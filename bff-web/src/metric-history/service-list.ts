@@ -50,7 +50,7 @@ function gatewayReport(url: string, exposed: Exposition | undefined, atMs: numbe
     connections: exposed?.sum(inFlight) ?? null,
     certificates: certificates.flatMap((one) => {
       const expiresMs = new Date(Math.round(atMs + one.value * 1_000)).getTime();
-      // A gateway of 0.6.0 reports an infinite time until it has its first certificate.
+      // The time is infinite without TLS.
       return Number.isNaN(expiresMs) ? [] : { option: one.labels['option'] ?? '', expiresMs };
     }),
   };

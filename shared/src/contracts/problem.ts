@@ -12,7 +12,6 @@ export const problemSchema = z.looseObject({
   status: z.int(),
   detail: z.string(),
   code: z.string(),
-  // Processes of release 0.6.0 do not send it.
   retryable: z.boolean().optional().describe('Whether the same request can succeed later.'),
   requestId: z.string().optional(),
 });

@@ -36,8 +36,3 @@ export const hostFactsSchema = z.object({
   differences: z.array(differenceSchema).readonly(),
 });
 export type HostFacts = z.infer<typeof hostFactsSchema>;
-
-/** Whether a document has failed because it has reached a bff-web of 0.6.0, which does not compare hosts. */
-export function lacksHostFields(error: unknown): boolean {
-  return error instanceof Error && error.message.includes('Cannot query field "hosts"');
-}

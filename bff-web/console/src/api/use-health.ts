@@ -1,6 +1,5 @@
 import { type NodeSpace, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { type Health, healthOf } from '@grapevine/shared/health/cluster-health.ts';
-import { lacksHostFields } from '@grapevine/shared/health/host-facts.ts';
 import type { ProcessFacts } from '@grapevine/shared/health/process-problems.ts';
 import { forbiddenGroups, readGroups } from '@grapevine/shared/health/read-groups.ts';
 import type { Finding } from '@grapevine/shared/verifier/agreement/finding.ts';
@@ -26,7 +25,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   const space = usePolledRead(readSpace, 'space', {});
   const gateways = usePolledQuery('gateways', {});
   const hosts = usePolledQuery('hosts', {});
-  // A bff-web of 0.6.0 refuses this query. Any other failure also affects `space`, which reports it.
+  // A failure of this query also affects `space`, which reports it.
   const names = usePolledQuery('contestedNames', {});
   const may = useMay();
   const areScopesKnown = useContext(Scopes).length > 0;
@@ -54,7 +53,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   const unchecked = [
     space.problem && `The disks could not be checked: ${space.problem.message}`,
     gatewayProblem && `The gateways could not be checked: ${gatewayProblem.message}`,
-    hosts.problem && !lacksHostFields(hosts.problem) && `The hosts could not be compared: ${hosts.problem.message}`,
+    hosts.problem && `The hosts could not be compared: ${hosts.problem.message}`,
     ...health.unchecked,
   ].filter((sentence) => typeof sentence === 'string');
   const isLoading = [

@@ -7,7 +7,7 @@ import { unfitnessFields, unfitnessSchema } from '@grapevine/shared/contracts/cl
 import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { hostFactsSchema, hostFields, lacksHostFields } from '@grapevine/shared/health/host-facts.ts';
+import { hostFactsSchema, hostFields } from '@grapevine/shared/health/host-facts.ts';
 import { type HostProblem, judgeHosts } from '@grapevine/shared/health/host-problems.ts';
 import type { Problem } from '@grapevine/shared/health/problem.ts';
 import { processFactsSchema, processFields } from '@grapevine/shared/health/process-problems.ts';
@@ -85,14 +85,14 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly nowMs: number;
 }
 
-const queryWith = (newFields: string): string => `{
+const query = `{
   cluster {
     nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${unfitnessFields} deadPeers }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
     gateways { name troubles instances { upstream url state inUse reason } }
     ${processFields}
-    ${newFields}
+    ${hostFields} contestedNames
   }
 }`;
 
@@ -104,11 +104,7 @@ export function senderOf(client: GatewayClient): SendDocument {
 }
 
 export async function fetchReport(client: GatewayClient): Promise<Report & Partial<CellList>> {
-  const ask = (newFields: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(newFields));
-  const { cluster } = await ask(`${hostFields} contestedNames`).catch((error: unknown) => {
-    if (!lacksHostFields(error)) throw error;
-    return ask('');
-  });
+  const { cluster } = await client.graphql(z.object({ cluster: reportSchema }), query);
   return { ...cluster, ...(await client.cells()) };
 }
 

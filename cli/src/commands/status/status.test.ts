@@ -474,16 +474,6 @@ test('a second process with the name of a node fails the check, although the rep
   assert.equal(code, 1);
 });
 
-test('a bff-web that cannot compare hosts passes the check', async () => {
-  const message = 'Cannot query field "hosts" on type "Cluster".';
-  const refusal = { errors: [{ message, extensions: { code: 'INVALID_ARGUMENT' } }] };
-  await using gateway = await gatewayOf(
-    ({ body }, response) => sendJson(response, 200, body.query.includes('hosts') ? refusal : report('equal', [])),
-    signers(),
-  );
-  assert.equal((await runCommand(['status', '--check', ...gateway.target])).code, 0);
-});
-
 test('if no node responds, status still names what is wrong with the hosts', async () => {
   const rejectedFiles = [{ host: 'a', path: 'tls.key', flaw: 'empty' }];
   const hosts = { observer: 'a', unchecked: [], notes: [], silences: [], differences: [], rejectedFiles };

@@ -5,7 +5,6 @@ import type { Logger } from 'pino';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 import { httpUrl } from '../../replication/membership-report.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
-import { endorsingVersion } from '../../replication/wire/version.ts';
 import type { DataFolder } from '../../storage/data-folder/data-folder.ts';
 import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';
 import type { ExpiringRecords } from '../../storage/lifecycle/retention/record-eraser.ts';
@@ -113,11 +112,7 @@ export function openQueues({
     usualMs: parts.usualMs,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };
-      const understood =
-        voter.versions.highest >= endorsingVersion
-          ? request
-          : { ...request, preliminary: undefined, wantsGroups: undefined };
-      const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(understood);
+      const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(request);
       return vote && { ...vote, vector: closedLogs.expand(vote.vector) };
     },
     onVotesRecovered: () => votesRecovered(folder),

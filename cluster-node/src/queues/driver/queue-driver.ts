@@ -11,7 +11,6 @@ import type { ClockWindow } from '../../replication/core/commits/clock-window.ts
 import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
-import { endorsingVersion } from '../../replication/wire/version.ts';
 import type { Bodies } from '../../storage/archive/bodies.ts';
 import { hasHoles } from '../../storage/lifecycle/comparison/holes-in.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
@@ -23,7 +22,7 @@ import type { Views } from '../../storage/views/views.ts';
 import type { OwnerRequest, QueueEffect, QueueEvent } from '../core/events.ts';
 import type { MessageReader } from '../core/message.ts';
 import { Progress } from '../core/ownership/progress.ts';
-import { everySlot, preferredOwner } from '../core/ownership/slots.ts';
+import { preferredOwner } from '../core/ownership/slots.ts';
 import type { VoteResponse } from '../core/ownership/voter.ts';
 import type { StoredPlan } from '../core/plans/plan.ts';
 import { planIn } from '../core/plans/plan-bytes.ts';
@@ -588,7 +587,7 @@ export class QueueDriver {
   }
 
   #noteHolders(): void {
-    for (const { name, origin, versions } of this.voters.others()) {
+    for (const { name, origin } of this.voters.others()) {
       const endorsement = this.#parts.node.endorsementOf(origin);
       if (endorsement !== undefined && endorsement !== this.#endorsements.get(name)) {
         this.#endorsements.set(name, endorsement);
@@ -598,10 +597,7 @@ export class QueueDriver {
       const size = this.#parts.node.heldBy(origin);
       if (size <= (this.#held.get(name) ?? 0)) continue;
       this.#held.set(name, size);
-      // The nudges of release 0.6.0 endorse nothing, so a handover could complete no response. Its copies count as they
-      // do in that release, where only this node's clock fences it.
-      if (versions.highest >= endorsingVersion) this.#step({ type: 'held', voter: name, size });
-      else this.#step({ type: 'endorsed', voter: name, endorsement: { size, slots: everySlot } });
+      this.#step({ type: 'held', voter: name, size });
     }
   }
 }

@@ -70,7 +70,7 @@ test('an unfit voter still takes part, and slots go to the voters of the best ra
     ['last-resort', 'last-resort', ['node-1', 'node-2']],
     ['unfit', 'unfit', []],
   ]) {
-    const response = other === 'fit' ? vote : { ...vote, doubts: ['node-2'], rank: other };
+    const response = other === 'fit' ? vote : { ...vote, rank: other };
     const { voters, availableAt } = votersWith(response, undefined, own);
     const available = await availableAt(500);
     assert.deepEqual([available, voters.owners(available)], [['node-1', 'node-2'], owners]);

@@ -31,9 +31,9 @@ export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
   /** Set if the voter takes part, but is not fit. */
   readonly rank?: Exclude<Rank, 'fit'> | undefined;
-  /** The other voters that respond to this one. Release 0.6.0 does not tell them. */
+  /** The other voters that respond to this one. */
   readonly reached?: ReachedVoter[] | undefined;
-  /** See `Progress`. Release 0.6.0 does not tell it. */
+  /** See `Progress`. */
   readonly waitMs?: number | undefined;
   /** Those of the `addedSettings` of groups that its release follows. */
   readonly knownSettings?: readonly string[];
@@ -317,8 +317,7 @@ export class Voters {
     const { doubts, rank } = vote;
     this.#capable.set(name, bootEpoch);
     this.#lastVotes.set(name, vote);
-    // A voter of release 0.6.0 that has a rank also names itself, although it takes part.
-    this.#doubts.responded(name, rank === undefined ? doubts : doubts.filter((doubted) => doubted !== name));
+    this.#doubts.responded(name, doubts);
     if (rank === undefined) this.#ranks.delete(name);
     else this.#ranks.set(name, rank);
     if (vote.isRecovering) this.#recovering.add(name);

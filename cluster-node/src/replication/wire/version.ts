@@ -6,11 +6,11 @@ export interface VersionRange {
 
 /**
  * The versions that a node offers to its peers. Raise `highest` for a change that older nodes could misread. Raise
- * `lowest` once no node of that version is running any more.
+ * `lowest` once no running node sends that version: one of 0.7.0 greets a node that it does not know in version 3.
  */
 export const spokenVersions: VersionRange = { lowest: 3, highest: 4 };
 
-/** From this version on, a node endorses entries in its nudges, and understands preliminary votes. */
+/** From this version on, a node endorses entries in its nudges. */
 export const endorsingVersion = 4;
 
 /** From this version on, each message ends with the time that its sender attests. */

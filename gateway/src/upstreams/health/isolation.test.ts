@@ -74,7 +74,7 @@ test('an isolated BFF gets no retries, but serves once it is the last', async (t
   assert.equal(await served(), 'local');
 });
 
-test('a BFF of 0.6.0, which reports no nodes, stays in use', async (t) => {
+test('an instance that reports no nodes stays in use', async (t) => {
   const { local, served } = await start(t, of(3, 3));
   local.nodes = undefined;
   const before = local.checks();

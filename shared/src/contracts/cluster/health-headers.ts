@@ -1,4 +1,4 @@
-/** Headers with which bff-web asks more of `/healthz`. A process of 0.6.0 ignores them. */
+/** Headers with which bff-web asks more of `/healthz`. */
 
 /** The response also has `report`, which is a `FileReport`. */
 export const filesHeader = 'grapevine-files';

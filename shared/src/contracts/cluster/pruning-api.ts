@@ -10,17 +10,17 @@ const stretch = z.object({ firstSeq: seq, endSeq: seq });
 
 /**
  * Forms of records that not every release can read. Nodes write a new one only while every member reads it. An entry
- * stays while nodes of the previous release look for it: 0.6.0 does so for `namedRules`, which ours always write.
+ * stays while nodes of the previous release look for it.
  */
-export const newForms = { namedRules: 'named-rules' } as const;
+export const newForms: Readonly<Record<string, string>> = {};
 
 export const pruningStateSchema = z.object({
   /** A consistency token for everything that the node has. */
   token: z.string(),
   /** A digest of its retention rules and of `pruneAfterSeconds`. */
   rules: z.string(),
-  /** A digest of each setting that decides what it erases, by name. Nodes of 0.6.0 do not send it. */
-  settings: z.record(z.string(), z.string()).readonly().optional(),
+  /** A digest of each setting that decides what it erases, by name. */
+  settings: z.record(z.string(), z.string()).readonly(),
   /** False while it may have messages whose erasure it has missed. */
   isReconciled: z.boolean(),
   /** Whether it has compared all its messages, and waits only for votes on some. */

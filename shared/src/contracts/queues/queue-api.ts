@@ -245,9 +245,9 @@ export const voteRequestSchema = z.strictObject({
   /** The node that asks, if it is about to stop and hands its groups over. */
   leaving: z.strictObject({ name: z.string(), boot: count }).optional(),
   claims: boundedList(z.strictObject({ slot: count, epoch: count, origin, boot: count }), 0, 256),
-  /** The slots whose claimant will ask again before it starts. Nodes of release 0.6.0 reject this member. */
+  /** The slots whose claimant will ask again before it starts. */
   preliminary: boundedList(count, 0, 256).readonly().optional(),
-  /** Asks for `groups`. Nodes of release 0.6.0 reject this member too. */
+  /** Asks for `groups`. */
   wantsGroups: z.literal(true).optional(),
 });
 /** `vector` is a consistency token. */
@@ -256,7 +256,7 @@ export const voteResponseSchema = z.object({
   agreed: z.array(count),
   vector: z.string(),
   isRecovering: z.boolean(),
-  /** The voters that this one considers unable to take part. With `rank`, one of release 0.6.0 also names itself. */
+  /** The voters that this one considers unable to take part. */
   doubts: z.array(z.string()),
   /** Set if the voter is not fit to own slots. */
   rank: z.enum(['last-resort', 'unfit']).optional(),

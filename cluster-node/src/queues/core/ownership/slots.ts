@@ -35,5 +35,3 @@ export function preferredOwner(slot: number, available: readonly string[]): stri
 export function bitOf(slot: number): bigint {
   return 1n << BigInt(slot);
 }
-
-export const everySlot = bitOf(slots) - 1n;

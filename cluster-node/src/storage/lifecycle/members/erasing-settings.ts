@@ -25,7 +25,7 @@ export function erasingSettingsOf({ node, archive }: Config): ErasingSettings {
   return { retention, pruneAfterSeconds, voters: queues.voters.toSorted(), archive: bucketOf(archive) };
 }
 
-export function digestsOf(settings: Partial<ErasingSettings>): SettingDigests {
+export function digestsOf(settings: ErasingSettings): SettingDigests {
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, digestOf(value)]));
 }
 
@@ -34,16 +34,8 @@ export function digestOf(value: unknown): string {
 }
 
 /** Returns the names of the settings in which a member differs. One that it does not tell counts as equal. */
-export function otherSettingsIn(state: PruningState, own: SettingDigests): string[] {
-  const told = state.settings ?? digestsOfPreviousRelease(state);
+export function otherSettingsIn({ settings: told }: PruningState, own: SettingDigests): string[] {
   return Object.keys(own).filter((name) => told[name] !== undefined && told[name] !== own[name]);
-}
-
-/** A member of 0.6.0 tells three of its settings in other fields. */
-function digestsOfPreviousRelease({ rules, voters }: PruningState): SettingDigests {
-  const [retention = '', period] = rules.split('/');
-  const pruneAfterSeconds = period === 'never' ? undefined : Number(period);
-  return { retention, ...digestsOf({ pruneAfterSeconds, voters: voters.toSorted() }) };
 }
 
 function bucketOf({ servers, bucket, s3 }: ArchiveConfig): string | undefined {

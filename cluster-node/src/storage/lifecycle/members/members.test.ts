@@ -52,7 +52,13 @@ async function startOneOfTwo(log) {
     peerNamed: () => other.peer,
   });
   const respondWith = (rules) => {
-    const state = { token: encodeToken(new Map()), rules, members: [], voters: [] };
+    const state = {
+      token: encodeToken(new Map()),
+      rules,
+      settings: { retention: rules.split('/')[0] },
+      members: [],
+      voters: [],
+    };
     Object.assign(other, { gossips: true, peer: { rollCall: async () => ({ wallMs: clock.wallMs(), state }) } });
   };
   await members.watch();

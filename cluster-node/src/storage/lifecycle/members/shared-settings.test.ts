@@ -86,13 +86,3 @@ test('in insecure mode, new settings count once gossip reaches most members', as
   assert.equal(await start(changed.retention, { isInsecure: true }).erasesAmong(down, down), false);
   assert.equal(await start(changed.retention, { isInsecure: true, reachable: ['b'] }).erasesAmong(down, down), true);
 });
-
-test('a member of 0.6.0 is compared in the settings that it tells', async () => {
-  const start = await newHost();
-  for (const [name, settings] of Object.entries(changed)) {
-    const { shared, stateOf } = start(settings);
-    const differencesOf = (other) => otherSettingsIn({ ...stateOf(other), settings: undefined }, shared.digests);
-    assert.deepEqual(differencesOf({ ...settings, voters: settings.voters.toReversed() }), []);
-    assert.deepEqual(differencesOf(usual), name === 'archive' ? [] : [name]);
-  }
-});

@@ -109,7 +109,7 @@ test('a certificate for two domains stays in use; one is renewed although the ot
   clock.advance(2 * hourMs);
   await runUntil(() => states() === 'valid,valid', 5_000);
   assert.deepEqual((await names()).sort(), ['DNS:a.test', 'DNS:b.test']);
-  assert.ok((await readFile(oldFile, 'utf8')) === oldText, 'a gateway of 0.6.0 still finds its certificate');
+  assert.ok((await readFile(oldFile, 'utf8')) === oldText, 'the earlier file is only read');
 });
 
 test('a damaged certificate is ordered again, and the others in its file stay', async (t) => {

@@ -18,10 +18,7 @@ export function certificateFileOf({ folder, directory }: AcmeConfig): string {
   return join(folder, `${new URL(directory).hostname}.domains.pem`);
 }
 
-/**
- * Begins that file with the certificate of 0.6.0, if there is one. Its own file stays as it is, because a gateway of
- * 0.6.0 shows the first certificate there for all domains.
- */
+/** Begins that file with the certificate that 0.6.0 has stored, if there is one. */
 export async function inheritCertificate(config: AcmeConfig): Promise<void> {
   const earlier = join(config.folder, `${new URL(config.directory).hostname}.pem`);
   const path = certificateFileOf(config);
