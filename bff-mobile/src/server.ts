@@ -40,7 +40,7 @@ export function createMobileServer(ports: ServerPorts): Server {
   router.use('/mobile', traceRequests(ports.tracing));
   router.use('/mobile/v1', apiRouter(servePorts));
   routeGraphQL(router, servePorts);
-  return createBffServer(router, ports.logger, ports.tls);
+  return createBffServer(router, ports);
 }
 
 function apiRouter(ports: ServePorts): Router {

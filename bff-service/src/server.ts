@@ -13,6 +13,7 @@ import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { bffProbes } from '@grapevine/shared/run-service/health.ts';
+import { PacedRequests } from '@grapevine/shared/run-service/paced-requests.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Registry } from '@prometheus-io/client';
@@ -109,17 +110,21 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
   const trace = traceRequests(ports.tracing);
   const internal = new Map([...bffProbes(ports), ...gatewayEndpoints(ports)]);
   const abandoned = new AbandonedWrites();
-  const app = abandoned.dropBefore((request, response) => {
-    const serve = internal.get(request.url ?? '');
-    if (serve === undefined) trace(request, response, () => serveCall(request, response));
-    else serve(request, response).catch((error: unknown) => sendProblem(request, response, error));
-  });
+  const paced = new PacedRequests(registry, [`/${Health.typeName}/Check`]);
+  const app = paced.before(
+    abandoned.dropBefore((request, response) => {
+      const serve = internal.get(request.url ?? '');
+      if (serve === undefined) trace(request, response, () => serveCall(request, response));
+      else serve(request, response).catch((error: unknown) => sendProblem(request, response, error));
+    }),
+    serveCall,
+  );
   // A stream of messages may take any time to arrive.
   const httpLimits = {
     keepAliveTimeout: keepAliveTimeoutMs,
     requestTimeout: 0,
     maxHeaderSize: maxForwardedHeaderBytes,
   };
-  const server = abandoned.watch(createInternalServer(httpLimits, app, ports.tls, offeredProtocols));
+  const server = paced.watch(abandoned.watch(createInternalServer(httpLimits, app, ports.tls, offeredProtocols)));
   return { server, drain: serveHttp2(server, app) };
 }

@@ -69,7 +69,7 @@ export async function startWebServer(options: WebServerOptions, name: string): P
   const oldestMessages = new OldestMessages(options, name);
   const yoga = createGraphQLServer({ ...options, oldestMessages, persisted, documents, streams, metrics, reportFor });
   const closing = new AbortController();
-  const server = createBffServer(webRouter(options, yoga, closing.signal), logger, options.tls);
+  const server = createBffServer(webRouter(options, yoga, closing.signal), options);
   const { quotas } = options;
   const sockets = new WebSockets({ ...config, yoga, persisted, documents, quotas, reportFor, verifier, clock });
   metrics.showSockets(() => sockets.count());

@@ -1,6 +1,7 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
+import { exposeOverload } from '@grapevine/shared/http/request-pacer.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { GatewayStatus } from './admin/admin.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
@@ -78,6 +79,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   opened.defer(() => http2?.close());
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
+  server.on('connection', () => load.pacer.connectionAccepted());
+  exposeOverload(metrics, load.pacer);
   handleUpgrades(server, app);
   handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => load.status(), limitConnections(server, perAddress.connections, warnClosed));

@@ -115,6 +115,15 @@ test('the 503 of a full queue is not retried, and neither opens a breaker nor ej
   assert.ok((await state()).instances.every(({ ejected }) => !ejected));
 });
 
+test('an instance that sheds load is not suspected, and the other one gets its reads', async () => {
+  await start(2, { breaker: { failureRatio: 0.5, volume: 4 }, retry: { budgetRatio: 1 } });
+  const headers = errorHeaders(new GrapevineError('OVERLOADED', 'Busy.', { retryAfterSeconds: 1 }));
+  upstreams[0]?.respondWith((_request, response) => response.writeHead(503, headers).end());
+  for (let count = 0; count < 30; count++) assert.equal((await gateway.fetch('/web/x')).status, 200);
+  assert.notEqual(upstreams[0]?.started(), 0);
+  for (const { window, ejections } of (await state()).instances) assert.deepEqual([window.failures, ejections], [0, 0]);
+});
+
 describe('requests that are not idempotent are sent once', () => {
   test('a POST that broke off is not retried, one with an Idempotency-Key is', async () => {
     await start(2);

@@ -5,6 +5,8 @@ import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { errorOf, requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { PacedRequests } from '@grapevine/shared/run-service/paced-requests.ts';
+import type { Registry } from '@prometheus-io/client';
 import type { Request, Response, Router } from 'express';
 import type { Logger } from 'pino';
 import { AbandonedWrites } from './abandoned-writes.ts';
@@ -17,6 +19,12 @@ export interface BffRequest extends IncomingMessage, Pick<Request, 'originalUrl'
 }
 
 export type Middleware = (request: BffRequest, response: ServerResponse, next: () => void) => void | Promise<void>;
+
+interface BffServerPorts {
+  readonly logger: Logger;
+  readonly registry: Registry;
+  readonly tls?: MutualTls | undefined;
+}
 
 const limits = {
   // Longer than the gateway keeps an idle connection: if this side closed first, a request could meet a closed socket.
@@ -31,7 +39,7 @@ const limits = {
  * problem documents. Handlers get Node's own request and response: an Express application would replace their
  * prototypes, which slows down all code that touches them.
  */
-export function createBffServer(router: Router, logger: Logger, tls: MutualTls | undefined): Server {
+export function createBffServer(router: Router, { logger, registry, tls }: BffServerPorts): Server {
   const serve = (request: IncomingMessage, response: ServerResponse): void =>
     void router(request as Request, response as Response, (thrown?: unknown) => {
       const error = thrown ?? unknownPath(request);
@@ -39,16 +47,17 @@ export function createBffServer(router: Router, logger: Logger, tls: MutualTls |
       sendProblem(request, response, error);
     });
   const abandoned = new AbandonedWrites();
-  return abandoned.watch(createInternalServer(limits, abandoned.dropBefore(serve), tls));
+  const paced = new PacedRequests(registry);
+  return paced.watch(abandoned.watch(createInternalServer(limits, paced.before(abandoned.dropBefore(serve)), tls)));
 }
 
 export function unknownPath({ url = '' }: Pick<IncomingMessage, 'url'>, hint = ''): GrapevineError {
   return new GrapevineError('NOT_FOUND', `There is no resource at ${url.split('?', 1)[0]}.${hint}`);
 }
 
-/** Logs an error unless the client caused it, by its request, its rate or by disconnecting. */
+/** Logs an error unless clients caused it, by a request, their rate or by disconnecting. */
 export function logFailure(logger: Logger, request: IncomingMessage, thrown: unknown): void {
   const { status, code } = errorOf(thrown);
-  if (status < 500 || code === 'QUEUE_FULL' || request.socket.destroyed) return;
+  if (status < 500 || code === 'QUEUE_FULL' || code === 'OVERLOADED' || request.socket.destroyed) return;
   logger[code === 'INTERNAL' ? 'error' : 'warn']({ err: thrown, code, requestId: requestIdOf(request) }, 'failed');
 }

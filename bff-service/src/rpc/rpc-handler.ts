@@ -44,13 +44,17 @@ export interface RpcHandlerOptions {
  */
 const compressMinBytes = 1_536;
 
+/** With `refusal`, the call gets that error in the format of its protocol, and is not carried out. */
+type ServeCall = (request: IncomingMessage, response: ServerResponse, refusal?: GrapevineError) => void;
+
 /**
  * Serves calls in the protocols Connect, gRPC-Web and gRPC. Unlike the adapter of the library, it verifies the
  * gateway's signature before it reads the body, and its errors for unsuitable requests say what is wrong.
  */
-export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessage, response: ServerResponse) => void {
+export function rpcHandler(options: RpcHandlerOptions): ServeCall {
   const { verifier, clock, quotas, maxRequestBytes } = options;
   const requests = new WeakMap<RpcCall, IncomingMessage>();
+  const refusals = new WeakMap<RpcCall, GrapevineError>();
   /** The calls of end users, from their admission on. */
   const charged = new WeakMap<RpcCall, ChargedCall>();
 
@@ -65,6 +69,7 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
       addDetail(reason, requestId);
       call.error = reason;
     });
+    if (refusals.has(call)) throw connectErrorOf(refusals.get(call), requestId);
     if (options.publicServices.has(context.service.typeName)) return;
     const request = requests.get(call);
     if (request === undefined) throw new Error('The call has no request.');
@@ -119,14 +124,15 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     }
   }
 
-  const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const serve = async (request: IncomingMessage, response: ServerResponse, refusal?: GrapevineError): Promise<void> => {
     const [path = ''] = (request.url ?? '').split('?', 1);
     const handler = handlers.get(path);
-    if (handler === undefined) throw new GrapevineError('NOT_FOUND', `There is no method at ${path}.`);
+    if (handler === undefined) throw refusal ?? new GrapevineError('NOT_FOUND', `There is no method at ${path}.`);
     // Its span is named after it, as after a route of Express.
     Object.assign(request, { route: { path } });
     const call: RpcCall = { requestId: requestIdOf(request), cut: () => response.destroy() };
     requests.set(call, request);
+    if (refusal !== undefined) refusals.set(call, refusal);
     options.observe(path.slice(1), call, request, response);
     const values = createContextValues().set(callKey, call);
     const respond = withGrpcWebText(async (received) => {
@@ -146,8 +152,8 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     await universalResponseToNodeResponse(await respond(received), response);
   };
 
-  return (request, response) => {
-    serve(request, response).catch((error: unknown) => {
+  return (request, response, refusal) => {
+    serve(request, response, refusal).catch((error: unknown) => {
       // If the client has disconnected, nobody reads the response.
       if (!response.destroyed) sendProblem(request, response, error);
     });

@@ -1,11 +1,13 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { LimitedPrincipals } from '@grapevine/shared/end-users/limited-principals.ts';
+import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { RequestPacer } from '@grapevine/shared/http/request-pacer.ts';
+import { isOperator, priorityGroup } from '@grapevine/shared/identity/request-share.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
-import { LoopDelay } from './loop-delay.ts';
-import { RouteTraffic } from './route-traffic.ts';
+import { rateKeyOf } from './address-key.ts';
 import { SlowTransfers } from './slow-transfers.ts';
 import { StreamQuotas } from './stream-quotas.ts';
 
@@ -30,14 +32,13 @@ export interface LoadStatus extends LoadOptions {
 const priorityShare = 1.1;
 
 /**
- * Detects overload of this process. There is no queue: queued requests would be served late and delay the others,
- * whereas rejected ones can be retried elsewhere or later.
+ * Detects overload of this process. Requests wait only briefly for CPU time, and never for a place: they would be served
+ * late and delay the others, whereas rejected ones can be retried elsewhere or later.
  */
 export class LoadLimits {
   readonly slowTransfers: SlowTransfers;
+  readonly pacer = new RequestPacer();
   #options: LoadOptions;
-  readonly #delay = new LoopDelay();
-  readonly #traffic = new RouteTraffic();
   /**
    * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
    * requests of the old ones are still open.
@@ -51,6 +52,7 @@ export class LoadLimits {
 
   constructor(options: LoadOptions, limited: LimitedPrincipals, clock: Clock) {
     this.slowTransfers = new SlowTransfers(clock);
+    this.pacer.maxWaitMs = options.maxLoopDelayMs;
     this.#streams = new StreamQuotas(options.maxStreams, limited);
     this.#options = options;
   }
@@ -59,15 +61,33 @@ export class LoadLimits {
   configure(options: LoadOptions): void {
     this.#options = options;
     this.#streams.places = options.maxStreams;
+    this.pacer.maxWaitMs = options.maxLoopDelayMs;
+  }
+
+  /**
+   * Lets a request wait for which the pacer has no time now. Routes take turns, and so do the callers of each, so a
+   * flood on one route leaves the others alone. Calls neither function if the client has gone meanwhile.
+   */
+  defer(context: RequestContext, begin: () => void, refuse: () => void): void {
+    const { route, cell, identity, address } = context;
+    this.pacer.defer({
+      group: isPriority(context) ? priorityGroup : keyIn(cell, route?.name ?? ''),
+      caller: identity?.subject ?? rateKeyOf(address),
+      begin: () => context.finished || begin(),
+      refuse: () => {
+        this.#shed['loop-delay']++;
+        if (!context.finished) refuse();
+      },
+    });
   }
 
   /**
    * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
-   * called when it has finished. Throws `RATE_LIMITED` for a stream above its caller's quota.
+   * called when it has finished. A stream above its caller's quota gets `RATE_LIMITED`.
    */
-  enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
+  enter(context: RequestContext, asksForStream: boolean): ShedReason | GrapevineError | undefined {
     const refusal = asksForStream ? this.#streams.refusal(context, isPriority(context)) : undefined;
-    if (refusal !== undefined) throw refusal;
+    if (refusal !== undefined) return refusal;
     const reason = this.#reason(context, asksForStream);
     if (reason !== undefined) {
       this.#shed[reason]++;
@@ -100,13 +120,12 @@ export class LoadLimits {
   }
 
   status(): LoadStatus {
-    const loopDelayMs = Math.round(this.#delay.ms);
+    const loopDelayMs = Math.round(this.pacer.delayMs);
     const streams = this.#streams.open;
     return { ...this.#options, inFlight: this.#inFlight, streams, loopDelayMs, shed: { ...this.#shed } };
   }
 
   stop(): void {
-    this.#delay.stop();
     this.slowTransfers.stop();
   }
 
@@ -115,7 +134,7 @@ export class LoadLimits {
     if (asksForStream && this.#streams.open >= this.#options.maxStreams && !isPriority(context)) return 'streams';
     if (this.#isFull('cell', context) && !this.#makeRoom('cell', context)) return 'cell';
     if (this.#isFull('route', context) && !this.#makeRoom('route', context)) return 'route';
-    return this.#addsToDelay(context) ? 'loop-delay' : undefined;
+    return undefined;
   }
 
   #sizeOf(limit: RequestLimit, { verdict, cell }: RequestContext): number {
@@ -141,18 +160,6 @@ export class LoadLimits {
     return this.slowTransfers.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
   }
 
-  /**
-   * Rejecting the few requests of a quiet route would not relieve the loop, so a flood on another route leaves them
-   * alone.
-   */
-  #addsToDelay(context: RequestContext): boolean {
-    const isLate = this.#delay.ms > this.#options.maxLoopDelayMs;
-    if (isPriority(context)) return false;
-    const route = context.route?.name ?? '';
-    this.#traffic.count(route);
-    return isLate && this.#traffic.isBusy(route);
-  }
-
   #countInFlight({ cell }: RequestContext, change: number): void {
     this.#inFlight += change;
     if (cell !== undefined) this.#byCell.set(cell.name, (this.#byCell.get(cell.name) ?? 0) + change);
@@ -172,5 +179,5 @@ export class LoadLimits {
 }
 
 function isPriority({ route, identity }: RequestContext): boolean {
-  return route?.config.priority === 'high' || identity?.scopes.some((scope) => scope.startsWith('cluster:')) === true;
+  return route?.config.priority === 'high' || (identity !== undefined && isOperator(identity.scopes));
 }

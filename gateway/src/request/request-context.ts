@@ -198,4 +198,8 @@ export interface EdgeResponse {
  * client. A step that has waited calls `next` only if the request is not `finished`: what later steps count would never
  * be released. `pipeline.ts` lists all steps.
  */
-export type Step = (request: EdgeRequest, response: EdgeResponse, next: () => void) => void | Promise<void>;
+export type Step = (
+  request: EdgeRequest,
+  response: EdgeResponse,
+  next: (error?: Error) => void,
+) => void | Promise<void>;

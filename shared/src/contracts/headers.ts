@@ -52,6 +52,11 @@ export const partialFailureHeader = 'grapevine-partial-failure';
  * counts it like a 429.
  */
 export const backpressure = 'backpressure';
+/**
+ * Its value if the instance, or a node behind it, has shed the request. The gateway counts it neither for nor against
+ * the instance, and may try another one.
+ */
+export const shed = 'shed';
 
 /**
  * How the gateway may cache a response. It replaces `Cache-Control` and `Expires`, which then apply only to other

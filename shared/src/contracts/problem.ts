@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { catalogue, isErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { backpressure, partialFailureHeader } from './headers.ts';
+import { backpressure, partialFailureHeader, shed } from './headers.ts';
 
 export const problemContentType = 'application/problem+json';
 
@@ -47,6 +47,7 @@ export function errorHeaders({ code, retryAfterSeconds, extensions }: GrapevineE
   const lacksDependency = code === 'NO_QUORUM' || code === 'ARCHIVE_UNAVAILABLE';
   if (lacksDependency || 'group' in extensions || 'node' in extensions) headers[partialFailureHeader] = '1';
   if (code === 'QUEUE_FULL') headers[partialFailureHeader] = backpressure;
+  if (code === 'OVERLOADED') headers[partialFailureHeader] = shed;
   return headers;
 }
 

@@ -28,15 +28,15 @@ test('a request on an idle connection is answered while the server stops, and th
   agent.destroy();
 });
 
-test('a request on a connection that was not accepted yet when the server stops gets a response', async () => {
+test('requests on connections that were not accepted yet when the server stops get responses', async () => {
   const server = createServer((_request, response) => response.end('ok'));
   const options = { name: 'test', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 60_000, idleGraceMs: 30_000 };
   const http = await listen(server, options);
-  // The system completes the connection immediately, but the event loop has no time to accept it.
-  const socket = connect(http.port, '127.0.0.1');
-  socket.write('GET / HTTP/1.1\r\nHost: test\r\n\r\n');
+  // The system completes the connections immediately, but the event loop has no time to accept them.
+  const sockets = Array.from({ length: 50 }, () => connect(http.port, '127.0.0.1'));
+  for (const socket of sockets) socket.write('GET / HTTP/1.1\r\nHost: test\r\n\r\n');
   const stopped = http.stop();
-  assert.match(await text(socket), /^HTTP\/1\.1 200 OK/);
+  for (const response of await Promise.all(sockets.map(text))) assert.match(response, /^HTTP\/1\.1 200 OK/);
   await stopped;
 });
 

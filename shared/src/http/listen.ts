@@ -32,6 +32,12 @@ export interface ListeningServer extends Stoppable {
 }
 
 /**
+ * Connections that the system keeps until they are accepted; Node's default. Further clients try again after a second.
+ * More would be a queue in which nothing can refuse them.
+ */
+const backlog = 511;
+
+/**
  * Starts listening. Throws `PORT_TAKEN` with the port and the flag that changes it, or `CONFIG_INVALID` if this machine
  * cannot listen on the host. `stop` accepts no new connections, closes idle and silent ones after `idleGraceMs`, and
  * closes all others after `drainMs`.
@@ -42,7 +48,7 @@ export async function listen(server: Server, options: ListenOptions): Promise<Li
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => reject(listenFailure(error, 'Port', options)));
     server.listen(
-      { host: options.host, port: options.port, exclusive: true, reusePort: options.reusePort === true },
+      { host: options.host, port: options.port, backlog, exclusive: true, reusePort: options.reusePort === true },
       resolve,
     );
   });
@@ -57,6 +63,20 @@ export async function listen(server: Server, options: ListenOptions): Promise<Li
 
 /** Time between two checks for streams, and for connections that have become idle. */
 const idleCheckMs = 50;
+
+/**
+ * Resolves when no connection waits to be accepted, because the system resets those when the port closes. Node accepts
+ * one in each turn of the event loop.
+ */
+async function acceptWaiting(server: Server): Promise<void> {
+  let accepted = 0;
+  const count = (): void => void accepted++;
+  server.on('connection', count).on('drop', count);
+  // This turn may be past the point at which it accepts.
+  await eventLoopRound();
+  for (let before = -1; accepted > before && accepted <= backlog; await eventLoopRound()) before = accepted;
+  server.off('connection', count).off('drop', count);
+}
 
 async function close(server: Server, connections: OpenConnections, options: ListenOptions): Promise<void> {
   const { drainMs, idleGraceMs: idleMs = 0, endStreams = () => {} } = options;
@@ -85,9 +105,7 @@ async function close(server: Server, connections: OpenConnections, options: List
     isGraceOver = false;
     grace.refresh();
   });
-  // The system resets connections that were not accepted yet. On a busy machine, many can be waiting.
-  await eventLoopRound();
-  await eventLoopRound();
+  await acceptWaiting(server);
   try {
     await new Promise<void>((resolve) => {
       // `close` of an HTTP server would close idle connections immediately and lose requests that are already on their

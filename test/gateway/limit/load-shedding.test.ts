@@ -114,31 +114,30 @@ test('an overloaded route does not affect the others', async () => {
   assert.equal((await gateway.fetch('/reports/c')).status, 200);
 });
 
-test('while the event loop is blocked repeatedly, only operators and routes of high priority are admitted', async () => {
-  gateway = await startRunningGateway({ load: { maxLoopDelayMs: 40 } });
+test('without time for all requests, only the caller who sends the most is rejected', async (t) => {
+  gateway = await startRunningGateway({ load: { maxLoopDelayMs: 1_000 } });
   const asOperator = await operator();
-  const blocking = setInterval(() => blockFor(120), 1);
+  const asOther = { headers: { authorization: `Bearer ${await gateway.token({ subject: 'other' })}` } };
+  // Everything seems to take so long that each turn of the event loop has time for one request.
+  let nowMs = performance.now();
+  const slowness = t.mock.method(performance, 'now', () => (nowMs += 2));
+  let isFlooding = true;
+  const codes = new Set<string>();
+  const flood = Array.from({ length: 60 }, async () => {
+    while (isFlooding) codes.add(await code(await gateway.fetch('/web/x')));
+  });
   try {
-    await until('others are turned away', async () => (await gateway.fetch('/web/x')).status === 503, patientMs);
-    assert.notEqual((await load()).shed['loop-delay'], 0);
-    for (let count = 0; count < 3; count++) assert.equal((await gateway.fetch('/web/x', asOperator)).status, 200);
-    assert.equal((await fetch(`${gateway.url}/console/`)).status, 200);
+    await until('the flood is rejected', () => codes.has('503 OVERLOADED'), 100 * patientMs);
+    assert.equal((await gateway.fetch('/web/x', asOther)).status, 200);
+    assert.equal((await gateway.fetch('/web/x', asOperator)).status, 200);
+    assert.equal((await gateway.fetch('/mobile/v1/x')).status, 200, 'the same caller on a quiet route');
   } finally {
-    clearInterval(blocking);
+    isFlooding = false;
+    await Promise.all(flood);
+    slowness.mock.restore();
   }
-  await until('everybody gets in again', async () => (await gateway.fetch('/web/x')).status === 200, patientMs);
-});
-
-test('while a flood on one route makes the event loop late, a quiet route is still served', async () => {
-  gateway = await startRunningGateway({ load: { maxLoopDelayMs: 40 } });
-  await Promise.all(Array.from({ length: 30 }, () => gateway.fetch('/web/x')));
-  const blocking = setInterval(() => blockFor(120), 1);
-  try {
-    await until('the flood is rejected', async () => (await gateway.fetch('/web/x')).status === 503, patientMs);
-    for (let count = 0; count < 3; count++) assert.equal((await gateway.fetch('/mobile/v1/x')).status, 200);
-  } finally {
-    clearInterval(blocking);
-  }
+  assert.notEqual((await load()).shed['loop-delay'], 0);
+  assert.equal((await gateway.fetch('/web/x')).status, 200);
 });
 
 test('the connections of one address are limited', async () => {
@@ -182,8 +181,3 @@ test('a client that does not read its response is disconnected', async () => {
   await until('the upstream is rid of it', () => gateway.web.aborted() === 1, patientMs);
   client.destroy();
 });
-
-function blockFor(ms: number): void {
-  const end = performance.now() + ms;
-  while (performance.now() < end);
-}

@@ -15,21 +15,33 @@ const explanations: Readonly<Record<ShedReason, string>> = {
 };
 
 /**
- * Rejects requests during overload, before they cost much. It runs after authentication, because operators and routes
- * of high priority are admitted longer. Checking a cached token costs only a lookup.
+ * Rejects requests during overload, before they cost much. It runs after authentication, because callers take turns,
+ * and operators are admitted longer. Checking a cached token costs only a lookup.
  */
 export function shedLoad(limits: LoadLimits, random: Random): Step {
-  return (request, response, next) => {
+  // The errors are reused, because the stack trace of a new one would be much of the cost of a refusal.
+  const refusals = new Map<string, GrapevineError>();
+  const refusalFor = (reason: ShedReason): GrapevineError => {
+    const retryAfterSeconds = 1 + random.below(longestRetryAfterSeconds);
+    const create = () => new GrapevineError('OVERLOADED', explanations[reason], { retryAfterSeconds });
+    return refusals.getOrInsertComputed(`${reason} ${retryAfterSeconds}`, create);
+  };
+  const enter: Step = (request, response, next) => {
     const { context } = request;
-    const reason = limits.enter(context, asksForStream(request));
-    if (reason !== undefined) {
-      const retryAfterSeconds = 1 + random.below(longestRetryAfterSeconds);
-      throw new GrapevineError('OVERLOADED', explanations[reason], { retryAfterSeconds });
-    }
+    const refusal = limits.enter(context, asksForStream(request));
+    if (refusal !== undefined) return next(refusal instanceof GrapevineError ? refusal : refusalFor(refusal));
     context.load = limits;
     context.onFinished.push(() => limits.leave(context));
     if (context.upgrade === undefined) limits.slowTransfers.watch(context, response);
     next();
+  };
+  return (request, response, next) => {
+    if (limits.pacer.mayBegin()) return enter(request, response, next);
+    limits.defer(
+      request.context,
+      () => void enter(request, response, next),
+      () => next(refusalFor('loop-delay')),
+    );
   };
 }
 

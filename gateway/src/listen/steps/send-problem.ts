@@ -11,15 +11,15 @@ import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 /**
  * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol, or as
  * the close frame of an accepted WebSocket. Errors of status 500 and above are also logged, with their cause, except
- * those that a stop of the gateway causes.
+ * those that a stop of the gateway or an overload causes.
  */
 export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {
     const error = toGrapevineError(thrown);
     const { context } = request;
     context.errorCode = error.code;
-    // A stop ends every long poll in this way.
-    const isExpected = context.isStopping && error.code === 'UNAVAILABLE';
+    // A stop ends every long poll in this way. A second line for each refusal would add to an overload.
+    const isExpected = (context.isStopping && error.code === 'UNAVAILABLE') || error.code === 'OVERLOADED';
     if (error.status >= 500 && !isExpected) {
       const level = error.code === 'INTERNAL' ? 'error' : 'warn';
       const { requestId, cell, tried } = context;

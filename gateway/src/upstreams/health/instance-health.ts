@@ -107,6 +107,7 @@ export class InstanceHealth implements Disposable {
   #failuresSinceCheck = 0;
   #failuresInARow = 0;
   #failedMs = -Infinity;
+  #shedMs = -Infinity;
   #requestsUntilTrial = 0;
 
   constructor(options: HealthOptions, host: { readonly away: boolean }) {
@@ -228,6 +229,12 @@ export class InstanceHealth implements Disposable {
     this.#end(call, nowMs, this.recordOf(call.request.route).waitMs ?? Infinity);
   }
 
+  /** The instance has refused the call because of overload. That is no failure, and its speed says nothing. */
+  shed(call: Call, nowMs: number): void {
+    if (this.#trial === call) this.#trial = undefined;
+    this.#shedMs = nowMs;
+  }
+
   /** Returns whether so many requests fail that a check should tell if the instance is broken. */
   failed(call: Call, nowMs: number): boolean {
     if (this.#trial === call) this.#trial = undefined;
@@ -278,6 +285,8 @@ export class InstanceHealth implements Disposable {
   #isOverdue(call: Call, nowMs: number): boolean {
     const waitedMs = nowMs - call.startedMs;
     if (waitedMs < late.ms || !call.request.isTimed) return false;
+    // An instance that sheds load is slow because it is busy, and its ejection would overload the others.
+    if (nowMs - this.#shedMs < late.ms) return false;
     const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
     const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
     // All instances are measured against the quickest, even if that is this one. If each were measured only against the

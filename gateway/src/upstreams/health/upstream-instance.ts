@@ -36,7 +36,7 @@ import {
   stateReasons,
 } from './instance-health.ts';
 import { OpenStreams } from './open-streams.ts';
-import { hasFailedInside, isPartialFailure } from './partial-failure.ts';
+import { hasFailedInside, isPartialFailure, isShed } from './partial-failure.ts';
 
 export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
@@ -313,7 +313,8 @@ export class UpstreamInstance implements AttemptOwner {
     // After a start, thousands of clients may connect before the next health check.
     if (response.body instanceof Duplex) this.links?.learnFrom(response.headers);
     const status = outcomeOf(response);
-    if (status < 500 && hasFailedInside(response)) void this.#failed(call, false);
+    if (isShed(response)) this.health.shed(call, nowMs);
+    else if (status < 500 && hasFailedInside(response)) void this.#failed(call, false);
     else if (status < 500 || isPartialFailure(response)) this.health.succeeded(call, nowMs);
     else if (isStatusCausedByClient(status, request, nowMs)) this.health.abandoned(call, nowMs);
     else void this.#failed(call, true);

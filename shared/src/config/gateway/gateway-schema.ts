@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { defaultMaxWaitMs } from '../../http/request-pacer.ts';
 import { host, hostPattern, intBetween, largestRequestBytes, networks, port } from '../fields.ts';
 import { actsForCaller, allUpstreams, builtInBffs, upstreamNames } from './all-upstreams.ts';
 import { auth } from './auth-schema.ts';
@@ -193,9 +194,9 @@ const options = z
             'Maximum open WebSockets, event streams, streaming calls and long polls in each process; further ones get 503. One principal can take nine tenths. Each takes up to two file descriptors. Keep it below maxConnections, to leave room for requests.',
           ),
         maxLoopDelayMs: intBetween(10, 60_000)
-          .default(1_000)
+          .default(defaultMaxWaitMs)
           .describe(
-            'Event loop delay above which a process rejects the requests of its busy routes with 503, except those of operators. Higher: responses become slower before load shedding begins.',
+            'Longest time that a request waits for a busy event loop; then it gets 503. Routes and callers take turns, so the busiest are rejected. Higher: responses become slower before load shedding begins.',
           ),
       })
       .prefault({})

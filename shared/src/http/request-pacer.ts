@@ -1,0 +1,155 @@
+import type { Registry } from '@prometheus-io/client';
+import { type Clock, systemClock } from '../ports/clock.ts';
+import { exposeGauge } from '../telemetry/scraped-metrics.ts';
+import { FairQueue, type Share } from './fair-queue.ts';
+
+/** Milliseconds of each turn in which requests may begin. They are enough for some dozen. */
+const budgetMs = 10;
+/** Requests that may begin in one turn. Those of one HTTP/2 connection do their work only after all have begun. */
+const maxPerTurn = 128;
+/** Longest time for which waiting requests yield to new connections, so that a flood of these does not stop all work. */
+const acceptingMs = 40;
+/**
+ * A wait has to last this many turns to be too long. A single pause, such as a garbage collection, is over before
+ * refusing requests could help.
+ */
+const leastTurns = 4;
+/** Time after its last refusal for which a process counts as overloaded. */
+const overloadedMs = 10_000;
+
+/** A burst that is worked off within this time loses no request, and a refusal still comes within a second. */
+export const defaultMaxWaitMs = 500;
+
+/** A request that cannot begin at once. Exactly one of its functions is called. */
+export interface WaitingRequest extends Share {
+  begin(): void;
+  refuse(): void;
+}
+
+/**
+ * Keeps the turns of the event loop short, and refuses the requests for which the process has no time.
+ *
+ * Node would serve the requests of all connections in one turn, and accepts only one connection in each. Without spare
+ * CPU time, new clients and health checks would wait in the kernel, where nothing can refuse them. Here, requests wait
+ * for a later turn instead, and callers take turns, so the ones who send the most are refused.
+ */
+export class RequestPacer {
+  /** Longest wait of a request, in milliseconds. */
+  maxWaitMs = defaultMaxWaitMs;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #waiting = new FairQueue<{ readonly request: WaitingRequest; readonly arrivedMs: number }>();
+  #isTurnOpen = false;
+  #begun = 0;
+  #budgetEndsMs = 0;
+  #hasAccepted = false;
+  /** Since when each turn has accepted a connection, and no request has begun. */
+  #acceptingSinceMs: number | undefined;
+  /** The sum of the pauses that do not count as waits. */
+  #pausedMs = 0;
+  #checkedMs = 0;
+  #delayMs = 0;
+  #refusedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'> = systemClock) {
+    this.#clock = clock;
+  }
+
+  /** How long the last request that began has waited, in milliseconds; 0 if none waits now. */
+  get delayMs(): number {
+    return this.#waiting.size === 0 ? 0 : this.#delayMs;
+  }
+
+  /** Whether it has lately refused a request. */
+  get isOverloaded(): boolean {
+    return this.#clock.monotonicMs() - this.#refusedMs < overloadedMs;
+  }
+
+  /** Whether a request may begin now, which is the usual case. If not, pass it to `defer`. */
+  mayBegin(): boolean {
+    this.#openTurn();
+    return this.#waiting.size === 0 && this.#acceptingSinceMs === undefined && this.#takeTime();
+  }
+
+  defer(request: WaitingRequest): void {
+    const arrivedMs = this.#clock.monotonicMs();
+    if (this.#waiting.size === 0) this.#checkedMs = arrivedMs;
+    this.#waiting.add({ request, arrivedMs }, request, this.#waitClockAt(arrivedMs));
+    this.#openTurn();
+  }
+
+  /** Call it for each connection of the server. Requests then wait until a turn finds no further one. */
+  connectionAccepted(): void {
+    this.#hasAccepted = true;
+    this.#acceptingSinceMs ??= this.#clock.monotonicMs();
+    this.#openTurn();
+  }
+
+  #openTurn(): void {
+    if (this.#isTurnOpen) return;
+    this.#isTurnOpen = true;
+    setImmediate(this.#endTurn);
+  }
+
+  #takeTime(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#begun === 0) this.#budgetEndsMs = nowMs + budgetMs;
+    if (nowMs >= this.#budgetEndsMs || this.#begun === maxPerTurn) return false;
+    this.#begun++;
+    return true;
+  }
+
+  readonly #endTurn = (): void => {
+    const hasServed = this.#begun > 0;
+    this.#isTurnOpen = false;
+    this.#begun = 0;
+    if (hasServed && this.#waiting.size > 0) this.#refuseOverdue();
+    if (!this.#keepsAccepting()) {
+      if (this.#waiting.size === 0) return;
+      // Each gets a callback of its own. The promises of one request then run, and count, before the next one begins.
+      for (let i = Math.min(this.#waiting.size, maxPerTurn); i > 0; i--) setImmediate(this.#beginNext);
+    }
+    this.#openTurn();
+  };
+
+  #keepsAccepting(): boolean {
+    const sinceMs = this.#acceptingSinceMs;
+    if (sinceMs === undefined) return false;
+    const keeps = this.#hasAccepted && this.#clock.monotonicMs() - sinceMs < acceptingMs;
+    this.#hasAccepted = false;
+    if (!keeps) this.#acceptingSinceMs = undefined;
+    return keeps;
+  }
+
+  readonly #beginNext = (): void => {
+    const next = this.#takeTime() ? this.#waiting.take() : undefined;
+    if (next === undefined) return;
+    this.#delayMs = this.#clock.monotonicMs() - next.arrivedMs;
+    // The process was frozen, and the caller may have succeeded elsewhere and written newer values since.
+    if (this.#delayMs > leastTurns * this.maxWaitMs) next.request.refuse();
+    else next.request.begin();
+  };
+
+  #refuseOverdue(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const { request } of this.#waiting.expire(this.#waitClockAt(nowMs), this.maxWaitMs)) {
+      this.#refusedMs = nowMs;
+      request.refuse();
+    }
+  }
+
+  /** Returns the time by which waits are measured. It skips most of a long pause. */
+  #waitClockAt(nowMs: number): number {
+    this.#pausedMs += Math.max(0, nowMs - this.#checkedMs - this.maxWaitMs / leastTurns);
+    this.#checkedMs = nowMs;
+    return nowMs - this.#pausedMs;
+  }
+}
+
+export function exposeOverload(registry: Registry, pacer: RequestPacer): void {
+  exposeGauge(registry, {
+    name: 'grapevine_overloaded',
+    help: '1 if the process has refused a request in the last 10 s because it had no CPU time for it.',
+    aggregator: 'max',
+    samples: () => [[{}, Number(pacer.isOverloaded)]],
+  });
+}
