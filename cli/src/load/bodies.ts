@@ -9,26 +9,93 @@ export interface Bodies {
   readonly contentType: string;
 }
 
-/** Returns one body for each line that is not blank. The name of the file says whether they are JSON. */
+/** A body, and where the file has it. */
+interface Found {
+  readonly text: string;
+  readonly place: string;
+}
+
+/** Enough of a body to recognize it, within one line of a terminal. */
+const shownCharacters = 60;
+
+/** Node has this function, but the types of TypeScript lack it. */
+const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
+
+/**
+ * Returns the items of a `.json` file that is one array, and otherwise one body for each line that is not blank. The
+ * name of the file says whether they are JSON.
+ */
 export function bodiesIn(text: string, file: string): Bodies {
   const isJson = /\.(json|jsonl|ndjson)$/i.test(file);
-  const texts = text.split(/\r\n?|\n/).flatMap((line, index) => {
-    if (line.trim() === '') return [];
-    const mistake = mistakeIn(line, isJson);
-    if (mistake !== undefined) throw new CommandError(`${file}, line ${index + 1}: ${mistake}.`);
-    return line;
-  });
-  if (texts.length === 0) throw new CommandError(`${file}: found no bodies, expected one on each line.`);
+  const lines = text
+    .split(/\r\n?|\n/)
+    .flatMap((line, index) => (line.trim() === '' ? [] : { text: line, place: `line ${index + 1}` }));
+  const items = /\.json$/i.test(file) ? itemsIn(text, lines, file) : undefined;
+  if (items === undefined && lines.length > 1 && jsonMistakeIn(text) === undefined) {
+    const expected = 'expected one body on each line, or an array in a file whose name ends in .json';
+    throw new CommandError(`${file}: found one JSON value on ${lines.length} lines, ${expected}.`);
+  }
+  const found = items ?? lines;
+  const texts = found.map((body) => body.text);
+  if (texts.length === 0) throw new CommandError(`${file}: found no bodies, expected at least one.`);
+  for (const body of found) {
+    const mistake = mistakeIn(body.text, isJson);
+    if (mistake !== undefined) throw new CommandError(`${file}, ${body.place}: ${mistake}.`);
+  }
+  const tableMistake = /\.[ct]sv$/i.test(file) ? mistakeInTable(texts) : undefined;
+  if (tableMistake !== undefined) {
+    throw new CommandError(`${file}: ${tableMistake}. To send every line as it is, name the file .txt.`);
+  }
   return { texts, contentType: isJson ? 'application/json' : 'text/plain' };
 }
 
-function mistakeIn(line: string, isJson: boolean): string | undefined {
-  const bytes = Buffer.byteLength(line);
+/** Says how the file was read, because no rule can tell every other format from lines of text. */
+export function describeBodies({ texts }: Bodies): string {
+  const [first = ''] = texts;
+  const shown = first.length > shownCharacters ? `${first.slice(0, shownCharacters)}…` : first;
+  return texts.length === 1 ? `sending one body: ${shown}` : `sending ${texts.length} bodies; the first is: ${shown}`;
+}
+
+/** Returns undefined unless the whole text is meant as one array. */
+function itemsIn(text: string, [first, second]: readonly Found[], file: string): Found[] | undefined {
+  if (first === undefined || !first.text.trimStart().startsWith('[')) return undefined;
+  const hasArraysOnLines = second !== undefined && jsonMistakeIn(first.text) === undefined;
+  if (hasArraysOnLines) return undefined;
+  const mistake = jsonMistakeIn(text);
+  if (mistake !== undefined) throw new CommandError(`${file}: expected a JSON array: ${mistake}.`);
+  const items: unknown[] = JSON.parse(text, keepNumbers);
+  return items.map((item, index) => ({ text: JSON.stringify(item), place: `item ${index + 1}` }));
+}
+
+/** A number keeps its digits, such as an id of 64 bits. */
+function keepNumbers(_name: string, value: unknown, { source = '' }: { source?: string } = {}): unknown {
+  return typeof value === 'number' ? rawJSON(source) : value;
+}
+
+function mistakeIn(body: string, isJson: boolean): string | undefined {
+  const bytes = Buffer.byteLength(body);
   if (bytes > maxBodyBytes) return `found ${bytes} bytes, expected at most ${maxBodyBytes}`;
+  const mistake = isJson ? jsonMistakeIn(body) : undefined;
+  return mistake && `expected a whole JSON value on each line: ${mistake}`;
+}
+
+function jsonMistakeIn(text: string): string | undefined {
   try {
-    if (isJson) JSON.parse(line);
+    JSON.parse(text);
     return undefined;
   } catch (error) {
-    return `expected a whole JSON value on each line: ${(error as SyntaxError).message}`;
+    return (error as SyntaxError).message;
   }
+}
+
+/** Each row of a table is sent as it is. That goes wrong with a header, and with a row of several lines. */
+function mistakeInTable(rows: readonly string[]): string | undefined {
+  const unfinished = rows.find((row) => /(^|[,;\t])"([^"]|"")*$/.test(row) && row.split('"').length % 2 === 0);
+  if (unfinished !== undefined) {
+    return `a quoted cell continues on the next line, expected one body on each line: ${unfinished.slice(0, shownCharacters)}`;
+  }
+  const hasOnlyNames = (row: string) =>
+    row.split(/[,;\t]/).every((cell) => /^ *"?[\p{L}_][\p{L}\p{N}_ -]*"?$/u.test(cell));
+  const hasHeader = rows.length > 1 && rows.findLastIndex(hasOnlyNames) === 0;
+  return hasHeader ? 'the first line names columns, and would be sent as a body; remove it' : undefined;
 }

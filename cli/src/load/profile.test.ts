@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { bodiesIn } from './bodies.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { bodiesIn, describeBodies } from './bodies.ts';
 import { readProfile } from './profile.ts';
 import { Traffic } from './traffic.ts';
 
@@ -54,4 +57,48 @@ test('each line of a file is a body, and a wrong one is named', () => {
   assert.throws(() => bodiesIn('{}\n\n{\n}', 'a.jsonl'), /a\.jsonl, line 3: expected a whole JSON value/);
   assert.throws(() => bodiesIn('é'.repeat(600_000), 'a.txt'), /line 1: found 1200000 bytes/);
   assert.throws(() => bodiesIn('\n', 'a.txt'), /found no bodies/);
+});
+
+test('the items of a JSON array are the bodies, however an editor has saved the file', async () => {
+  await using folder = await temporaryFolder();
+  const items = [{ question: 'één' }, 'two', [3]];
+  const indented = JSON.stringify(items, undefined, 2);
+  const fromWindows = `\uFEFF${indented.replaceAll('\n', '\r\n')}\r\n`;
+  for (const content of [JSON.stringify(items), indented, fromWindows, Buffer.from(fromWindows, 'utf16le')]) {
+    await writeFile(join(folder.path, 'a.json'), content);
+    const context = { stdin: [Buffer.from('bodies: a.json')], host: { cwd: () => folder.path } };
+    const { bodies } = await readProfile('-', context);
+    assert.deepEqual(bodies, { texts: ['{"question":"één"}', '"two"', '[3]'], contentType: 'application/json' });
+    assert.equal(describeBodies(bodies), 'sending 3 bodies; the first is: {"question":"één"}');
+  }
+  assert.deepEqual(bodiesIn('[{"id": 9007199254740993}, 1.0]', 'a.json').texts, ['{"id":9007199254740993}', '1.0']);
+});
+
+test('files with one body on each line are read by lines, whatever their names', () => {
+  for (const [file, lines] of [
+    ['a.json', ['{"a": 1}', '{"a": 2}']],
+    ['a.json', ['[1, 2]', '[3]']],
+    ['a.json', ['{"a": [1]}']],
+    ['a.jsonl', ['[1, 2]']],
+    ['a.csv', ['1,"Why, then?"', '2,a 5" disk']],
+    ['a.csv', ['Ada,London', 'Grace,New York']],
+    ['a.txt', ['id,question', '1,"Why']],
+  ]) {
+    assert.deepEqual(bodiesIn(`${lines.join('\n')}\n`, file).texts, lines);
+  }
+});
+
+test('a file whose lines are not its bodies gets an error that names the cause', () => {
+  for (const [file, text, message] of [
+    ['a.json', '[]', /found no bodies/],
+    ['a.json', '[\n  1,\n]', /expected a JSON array: /],
+    ['a.json', JSON.stringify(['a', 'é'.repeat(600_000)]), /item 2: found 1200002 bytes/],
+    ['a.json', '{\n  "items": []\n}', /found one JSON value on 3 lines/],
+    ['a.txt', '[\n  1\n]', /an array in a file whose name ends in \.json/],
+    ['a.csv', 'id,question\r\n1,Why?\r\n', /the first line names columns/],
+    ['a.tsv', '"User name"\tage\nAda\t36', /the first line names columns/],
+    ['a.csv', '1,"Dear Ada,\nwhy?"', /a quoted cell continues on the next line/],
+  ]) {
+    assert.throws(() => bodiesIn(text, file), message);
+  }
 });
