@@ -28,13 +28,15 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   const recorder = new Recorder(startedMs, planned);
   const faults: Fault[] = [];
   const under = new Set<string>();
-  let stoppedAt = signal.aborted ? 0 : Number.POSITIVE_INFINITY;
-  signal.addEventListener('abort', () => (stoppedAt = now()), { once: true });
+  // The steps of a ramp wait for their last responses, so its end is not known in advance.
+  if (options.loop.kind === 'ramp') recorder.endLoadAt(Number.POSITIVE_INFINITY);
   const over = new AbortController();
   const stop = AbortSignal.any([signal, over.signal]);
+  const endLoad = (): void => recorder.endLoadAt(Math.min(recorder.loadSeconds, now()));
+  if (signal.aborted) endLoad();
+  signal.addEventListener('abort', endLoad, { once: true });
   let timeAt = (at: number): string =>
     at <= planned ? `${at} of ${planned} s` : `${at} s, waiting for the last responses`;
-  let seconds = planned;
   const generation: Generation = {
     ...{ url: target.url, options, random, next },
     onOutcome: (outcome) => recorder.add(outcome),
@@ -43,7 +45,8 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
     },
   };
   const load = generate(generation, stop).finally(() => {
-    seconds = Math.min(stoppedAt, options.loop.kind === 'ramp' ? now() : planned);
+    signal.removeEventListener('abort', endLoad);
+    if (options.loop.kind === 'ramp') endLoad();
     over.abort();
   });
   const probe = { api, traffic, seconds: planned, now };
@@ -56,7 +59,7 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   ]).finally(() => over.abort());
   onEvent('checking the stored messages');
   const checks = [...unendedFaults, ...(await checkEffects(prepared))];
-  const findings = { at, seconds, users, recorder, convergence, faults, checks, interrupted: signal.aborted };
+  const findings = { at, users, recorder, convergence, faults, checks, interrupted: signal.aborted };
   return buildReport(run, { ...findings, ...generated });
 }
 

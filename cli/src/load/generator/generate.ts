@@ -1,6 +1,7 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { LoadOptions } from '../options.ts';
+import { Backlog } from './backlog.ts';
 import { closedLoop } from './closed-loop.ts';
 import type { Exchange, ExchangeOutcome } from './exchange.ts';
 import { openLoop } from './open-loop.ts';
@@ -43,14 +44,17 @@ export async function generate(generation: Generation, signal: AbortSignal): Pro
   const lateness = latenessHistogram();
   const capacity = await findCapacity(loop.rate, loop.highestRate, async (rate) => {
     generation.onRate(rate);
-    const recorder = new Recorder(performance.now(), seconds);
-    const toBoth = (outcome: ExchangeOutcome): void => {
+    const startedMs = performance.now();
+    const recorder = new Recorder(startedMs, seconds);
+    const backlog = new Backlog(startedMs, seconds);
+    const toAll = (outcome: ExchangeOutcome): void => {
       recorder.add(outcome);
+      backlog.add(outcome);
       onOutcome(outcome);
     };
-    const late = await sendAt(rate, { ...generation, onOutcome: toBoth }, signal);
+    const late = await sendAt(rate, { ...generation, onOutcome: toAll }, signal);
     lateness.add(late);
-    return signal.aborted ? undefined : judgeStep(rate, recorder, p99Ms(late), options);
+    return signal.aborted ? undefined : judgeStep(rate, recorder, backlog, p99Ms(late), options);
   });
   return { lateMs: p99Ms(lateness), capacity };
 }
@@ -67,17 +71,20 @@ async function sendAt(rate: number, generation: Generation, signal: AbortSignal)
 /** Compares a step with the goals. `lateMs` is the generator's own part of the 99th percentile. */
 export function judgeStep(
   rate: number,
-  { failed, errorRate, latencyMs, refusals }: Recorder,
+  { failed, errorRate, perSecond, latencyMs, refusals }: Recorder,
+  backlog: Backlog,
   lateMs: number,
   { maxP99Ms = Number.POSITIVE_INFINITY, maxErrorRate }: Pick<LoadOptions, 'maxP99Ms' | 'maxErrorRate'>,
 ): Step {
-  const step = { rate, p99Ms: latencyMs?.p99 ?? null, errorRate };
+  const step = { rate, perSecond, p99Ms: latencyMs?.p99 ?? null, errorRate };
   if (errorRate > maxErrorRate || step.p99Ms === null) {
     const refused = refusals.reduce((sum, { count }) => sum + count, 0);
     return { ...step, missed: refused > failed / 2 ? 'limits' : 'errors' };
   }
-  if (step.p99Ms <= maxP99Ms) return { ...step, missed: null };
-  return { ...step, missed: lateMs > step.p99Ms / 2 ? 'generator' : 'latency' };
+  const isTooSlow = step.p99Ms > maxP99Ms;
+  if (!isTooSlow && !backlog.hasKeptGrowing) return { ...step, missed: null };
+  if (lateMs > step.p99Ms / 2) return { ...step, missed: 'generator' };
+  return { ...step, missed: isTooSlow ? 'latency' : 'backlog' };
 }
 
 /** In microseconds. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Backlog } from './backlog.ts';
 import { judgeStep } from './generate.ts';
 import { findCapacity, mostSteps } from './ramp.ts';
 import { Recorder } from './recorder.ts';
@@ -29,11 +30,40 @@ test('a step says what made it miss its goals', () => {
     const recorder = new Recorder(0, 1);
     recorder.add({ name: 'job', latencyMs, endedMs: 0, failure: undefined });
     recorder.add({ name: 'job', latencyMs, endedMs: 0, failure });
-    return judgeStep(10, recorder, lateMs, { maxP99Ms: 100, maxErrorRate: 0.01 }).missed;
+    return judgeStep(10, recorder, new Backlog(0, 1), lateMs, { maxP99Ms: 100, maxErrorRate: 0.01 }).missed;
   };
   assert.equal(missed(undefined, 90, 80), null);
   assert.equal(missed(undefined, 200, 1), 'latency');
   assert.equal(missed(undefined, 200, 150), 'generator');
   assert.equal(missed('UNAVAILABLE', 1, 0), 'errors');
   assert.equal(missed('RATE_LIMITED', 1, 0), 'limits');
+});
+
+/** Judges 10 s of 40 requests a second by a generous goal. `endOf` returns when the request that is due then ends. */
+function stepWith(endOf: (dueMs: number) => number) {
+  const [recorder, backlog] = [new Recorder(0, 10), new Backlog(0, 10)];
+  for (let dueMs = 0; dueMs < 10_000; dueMs += 25) {
+    const endedMs = endOf(dueMs);
+    const outcome = { name: 'job', latencyMs: endedMs - dueMs, endedMs, failure: undefined };
+    recorder.add(outcome);
+    backlog.add(outcome);
+  }
+  const { perSecond, missed } = judgeStep(40, recorder, backlog, 0, { maxP99Ms: 60_000, maxErrorRate: 0 });
+  return [Math.round(perSecond), missed];
+}
+
+test('a rate that the target does not keep up with is no capacity, whatever the latency goal', () => {
+  const tenPerSecond = (dueMs) => 4 * dueMs + 100;
+  const thirtyTwoPerSecond = (dueMs) => 1.25 * dueMs + 10;
+  assert.deepEqual(stepWith(tenPerSecond), [10, 'backlog']);
+  assert.deepEqual(stepWith(thirtyTwoPerSecond), [32, 'backlog']);
+});
+
+test('a long latency, a pause and one very late response are no backlog', () => {
+  const distant = (dueMs) => dueMs + 2_000;
+  const paused = (dueMs) => (dueMs < 9_000 ? dueMs + 10 : 10_500);
+  const straggling = (dueMs) => (dueMs === 5_000 ? 35_000 : dueMs + 10);
+  assert.deepEqual(stepWith(distant), [32, null]);
+  assert.deepEqual(stepWith(paused), [36, null]);
+  assert.deepEqual(stepWith(straggling), [40, null]);
 });

@@ -1,12 +1,14 @@
 /** One rate of a ramp, and how the cluster did. */
 export interface Step {
-  /** Requests per second. */
+  /** Requests per second that were offered. */
   readonly rate: number;
+  /** Successful responses per second while the step's requests were sent. */
+  readonly perSecond: number;
   /** Null when no request succeeded. */
   readonly p99Ms: number | null;
   readonly errorRate: number;
   /** Why the step missed its goals; null if it met them. */
-  readonly missed: 'latency' | 'errors' | 'limits' | 'generator' | null;
+  readonly missed: 'latency' | 'backlog' | 'errors' | 'limits' | 'generator' | null;
 }
 
 /** The result of a ramp. */

@@ -76,10 +76,13 @@ export class Recorder {
   readonly #slices: Tally[] = [];
   /** By remedy. */
   readonly #refusals = new Map<string, Refusal>();
+  #loadSeconds: number;
+  #succeededLate = 0;
 
-  /** `startedMs` is a time of the monotonic clock. */
+  /** `startedMs` is a time of the monotonic clock. `seconds` is the planned duration of the load. */
   constructor(startedMs: number, seconds: number) {
     this.#startedMs = startedMs;
+    this.#loadSeconds = seconds;
     this.sliceSeconds = Math.max(1, Math.ceil(seconds / maxSlices));
   }
 
@@ -87,7 +90,9 @@ export class Recorder {
     this.#all.add(outcome);
     const kind = this.#kinds.getOrInsertComputed(outcome.name, () => new Tally(3));
     kind.add(outcome);
-    const number = Math.max(0, Math.floor((outcome.endedMs - this.#startedMs) / 1_000 / this.sliceSeconds));
+    const at = (outcome.endedMs - this.#startedMs) / 1_000;
+    if (outcome.failure === undefined && at > this.#loadSeconds) this.#succeededLate++;
+    const number = Math.max(0, Math.floor(at / this.sliceSeconds));
     while (this.#slices.length <= number) this.#slices.push(new Tally(2));
     this.#slices[number]?.add(outcome);
     const { failure: code, detail = '' } = outcome;
@@ -95,6 +100,24 @@ export class Recorder {
     if (code === undefined || remedy === undefined) return;
     const earlier = this.#refusals.get(remedy) ?? { code, count: 0, detail, remedy };
     this.#refusals.set(remedy, { ...earlier, count: earlier.count + 1 });
+  }
+
+  /** Replaces the planned duration of the load. Call it before that load has ended, or at its end. */
+  endLoadAt(seconds: number): void {
+    this.#loadSeconds = seconds;
+  }
+
+  /** How long requests are sent, in seconds. */
+  get loadSeconds(): number {
+    return this.#loadSeconds;
+  }
+
+  /**
+   * Successful responses per second while requests were sent. Later responses do not count: beyond its capacity, a
+   * target serves them in further time. Nor does that time count, which a single slow response could multiply.
+   */
+  get perSecond(): number {
+    return (this.succeeded - this.#succeededLate) / Math.max(this.#loadSeconds, 0.001);
   }
 
   /** The share of requests that failed. */

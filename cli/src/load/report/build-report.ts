@@ -7,7 +7,7 @@ import { errorRateName, type LoadReport, type Threshold } from './load-report.ts
 
 export interface Findings
   extends Generated,
-    Pick<LoadReport, 'at' | 'seconds' | 'users' | 'convergence' | 'faults' | 'checks' | 'interrupted'> {
+    Pick<LoadReport, 'at' | 'users' | 'convergence' | 'faults' | 'checks' | 'interrupted'> {
   readonly recorder: Recorder;
 }
 
@@ -26,10 +26,11 @@ export function buildReport({ options, profile, target, machine }: LoadRun, find
     scenario: (profile.mix && options.profile) ?? options.scenario,
     load: describeLoop(loop),
     chaos,
+    seconds: recorder.loadSeconds,
     succeeded,
     failed,
     errorRate,
-    perSecond: succeeded / Math.max(findings.seconds, 0.001),
+    perSecond: recorder.perSecond,
     latencyMs,
     generatorLateMs: lateMs,
     requests: recorder.kinds(),

@@ -39,6 +39,7 @@ export interface LoadReport {
   readonly succeeded: number;
   readonly failed: number;
   readonly errorRate: number;
+  /** Successful responses per second during `seconds`. `succeeded` also counts the later ones. */
   readonly perSecond: number;
   /** Null when no request succeeded; the same holds for each interval and each kind. */
   readonly latencyMs: Latencies | null;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Recorder } from '../generator/recorder.ts';
+import { buildReport } from './build-report.ts';
 import type { LoadReport } from './load-report.ts';
 import { reportPage } from './report-page.ts';
 import { summary } from './summary.ts';
@@ -118,13 +119,29 @@ test('the terminal shows the same results', () => {
 
 test('shares are percentages, and a ramp reports the capacity and what ended it', () => {
   const steps = [
-    { rate: 100, p99Ms: 12, errorRate: 0, missed: null },
-    { rate: 150, p99Ms: 15, errorRate: 0.5555, missed: 'limits' },
+    { rate: 100, perSecond: 99, p99Ms: 12, errorRate: 0, missed: null },
+    { rate: 150, perSecond: 66.7, p99Ms: 15, errorRate: 0.5555, missed: 'limits' },
   ] as const;
   const thresholds = [{ name: 'share of failed requests', limit: 0.01, found: 0.5555, met: false }];
   const report = reportOf({ thresholds, capacity: { rate: 100, steps } });
   for (const text of [summary(report), reportPage(report)]) {
     assert.match(text, /share of failed requests: 55\.55 % of at most 1\.00 %/);
+    assert.match(text, /good per s.*66\.7/s);
     assert.match(text, /Capacity: 100 requests\/s\. At 150 requests\/s, limits refused the load/);
+  }
+});
+
+test('beyond capacity, the rate is the one that was served, and the plots show the late responses', () => {
+  for (const isInterrupted of [false, true]) {
+    const recorder = new Recorder(0, isInterrupted ? 60 : 4);
+    if (isInterrupted) recorder.endLoadAt(4);
+    for (let i = 1; i <= 160; i++) {
+      recorder.add({ name: 'web page', latencyMs: 75 * i, endedMs: 100 * i, failure: undefined });
+    }
+    const run = { options: { loop: { kind: 'open', rate: 40 }, maxErrorRate: 0 }, profile: {}, target: {} };
+    const { seconds, succeeded, perSecond, slices } = buildReport(run, { recorder, checks: [] });
+    assert.deepEqual([seconds, succeeded, perSecond], [4, 160, 10]);
+    const [, points = ''] = /<polyline points="([^"]*)"/.exec(reportPage(reportOf({ seconds, slices }))) ?? [];
+    assert.equal(new Set(points.split(' ').map((point) => point.split(',')[0])).size, 16);
   }
 });

@@ -102,9 +102,10 @@ function figures({ succeeded, failed, errorRate, perSecond, latencyMs }: LoadRep
 }
 
 function plots({ slices: all, sliceSeconds, convergence, faults, errors: codes, seconds }: LoadReport): string {
-  const whole = Math.max(seconds, 1);
-  // A shortened interval would look like a collapse, so it is left out here. The tables include its requests.
-  const slices = all.filter(({ at }) => at + sliceSeconds <= seconds + 0.1);
+  // The last interval is usually shortened, and would look like a collapse. The tables include its requests.
+  const slices = all.filter(({ at }, i) => i < all.length - 1 || at + sliceSeconds <= seconds + 0.1);
+  // Beyond capacity, the slowest responses and the timeouts come after the load.
+  const whole = Math.max(seconds, slices.length * sliceSeconds, 1);
   const bands: Band[] = faults.map(({ kind, what, from, to }) => ({ from, to, label: `${kind} ${what}` }));
   const over = (name: string, colour: string, value: (slice: Slice) => number | undefined): TimeSeries => ({
     name,

@@ -6,6 +6,7 @@ import { errorRateName, type LoadReport, type Threshold } from './load-report.ts
 const whyMissed: Readonly<Record<NonNullable<Step['missed']>, string>> = {
   latency: 'the latency goal was missed',
   errors: 'too many requests failed',
+  backlog: 'requests piled up, because responses came at a lower rate',
   limits: 'limits refused the load, so the cluster may be able to do more',
   generator: 'the generator itself was late, so the cluster may be able to do more; run it on another machine',
 };
@@ -67,13 +68,14 @@ export function describeCapacity({ rate, steps }: Capacity): string {
 
 /** The steps of a ramp as a table, with a heading. */
 export function stepRows({ steps }: Capacity): string[][] {
-  const rows = steps.map(({ rate, p99Ms, errorRate, missed }) => [
+  const rows = steps.map(({ rate, perSecond, p99Ms, errorRate, missed }) => [
     `${rate}`,
+    perSecond.toFixed(1),
     milliseconds(p99Ms ?? undefined),
     percent(errorRate),
     missed === null ? 'met' : `missed: ${missed}`,
   ]);
-  return [['requests/s', 'p99', 'failed', 'goals'], ...rows];
+  return [['requests/s', 'good per s', 'p99', 'failed', 'goals'], ...rows];
 }
 
 function mark(passed: boolean): string {

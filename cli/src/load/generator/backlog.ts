@@ -1,0 +1,37 @@
+import type { ExchangeOutcome } from './exchange.ts';
+
+/** A pause or a long latency makes the backlog grow in one or two parts of a step, and overload in all of them. */
+const parts = 4;
+/** Chance alone makes the responses of a part differ a little from its requests. */
+const keptShare = 0.95;
+
+/**
+ * Tells whether a target serves requests at a lower rate than they are due. A generous latency goal does not show that,
+ * because the step ends before the requests have piled up high enough.
+ */
+export class Backlog {
+  readonly #startedMs: number;
+  readonly #partMs: number;
+  readonly #counts = Array.from({ length: parts }, () => ({ due: 0, ended: 0 }));
+
+  /** `startedMs` is a time of the monotonic clock, and `seconds` the duration of the step. */
+  constructor(startedMs: number, seconds: number) {
+    this.#startedMs = startedMs;
+    this.#partMs = (seconds * 1_000) / parts;
+  }
+
+  add({ endedMs, latencyMs }: ExchangeOutcome): void {
+    this.#count('due', endedMs - latencyMs);
+    this.#count('ended', endedMs);
+  }
+
+  /** Whether the target has responded in each part of the step, but to fewer requests than were due. */
+  get hasKeptGrowing(): boolean {
+    return this.#counts.every(({ due, ended }) => ended > 0 && ended < keptShare * due);
+  }
+
+  #count(event: 'due' | 'ended', atMs: number): void {
+    const counts = this.#counts[Math.floor((atMs - this.#startedMs) / this.#partMs)];
+    if (counts !== undefined) counts[event]++;
+  }
+}
