@@ -18,6 +18,12 @@ export interface LossyLinks {
   readonly loss: number;
 }
 
+/** Extra delay for all datagrams that a node sends. */
+export interface SlowSender {
+  readonly from: number;
+  readonly delayMs: number;
+}
+
 /**
  * A network of datagrams between numbered nodes. It loses, delays, reorders, duplicates and cuts off, all by one seed.
  */
@@ -27,6 +33,7 @@ export class Network {
   readonly #random: Random;
   readonly #schedule: (delayMs: number, run: () => void) => void;
   readonly #lossy = new Set<LossyLinks>();
+  readonly #slow = new Set<SlowSender>();
 
   constructor(random: Random, schedule: (delayMs: number, run: () => void) => void) {
     this.#random = random;
@@ -35,7 +42,7 @@ export class Network {
 
   /** Whether nothing disturbs the network. */
   get isFair(): boolean {
-    return this.weather === fairWeather && this.#lossy.size === 0;
+    return this.weather === fairWeather && this.#lossy.size === 0 && this.#slow.size === 0;
   }
 
   /** Adds loss to links until the returned function or `heal` is called. */
@@ -44,8 +51,15 @@ export class Network {
     return () => this.#lossy.delete(links);
   }
 
-  /** Removes all extra loss and restores normal conditions. */
+  /** Adds delay until the returned function or `heal` is called. */
+  delay(sender: SlowSender): () => void {
+    this.#slow.add(sender);
+    return () => this.#slow.delete(sender);
+  }
+
+  /** Removes all extra loss and delay, and restores normal conditions. */
   heal(): void {
+    this.#slow.clear();
     this.#lossy.clear();
     this.weather = fairWeather;
   }
@@ -65,8 +79,14 @@ export class Network {
     for (let copy = 0; copy < copies; copy++) {
       if (this.#random.float() < loss) continue;
       const [least, most] = delay;
-      this.#schedule(least + (most - least) * this.#random.float(), () => deliver(bytes));
+      this.#schedule(this.#delayOf(from) + least + (most - least) * this.#random.float(), () => deliver(bytes));
     }
+  }
+
+  #delayOf(from: number): number {
+    let delayMs = 0;
+    for (const sender of this.#slow) if (sender.from === from) delayMs += sender.delayMs;
+    return delayMs;
   }
 
   #lossOn(from: number, to: number): number {

@@ -18,6 +18,7 @@ import { replay } from './replay.ts';
 import { rotateKeys } from './rotate-keys.ts';
 import { slowDisk } from './slow-disk.ts';
 import { slowNode, stall } from './slow-node.ts';
+import { suddenDelay } from './sudden-delay.ts';
 import { tamper } from './tamper.ts';
 import { weather } from './weather.ts';
 
@@ -43,6 +44,7 @@ export const faults: readonly ActKind[] = [
   replay,
   forget,
   restoreCopy,
+  suddenDelay,
 ];
 
 /**

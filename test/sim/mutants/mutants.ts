@@ -456,6 +456,17 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { test: 'test/sim/silent-peer.test.ts' },
   },
   {
+    name: 'forgets the pulls that have timed out',
+    patches: [
+      {
+        file: `${core}/gossip/puller.ts`,
+        find: 'const failedRequests = 256;',
+        replace: 'const failedRequests = 0;',
+      },
+    ],
+    caughtBy: { test: 'test/sim/sudden-delay.test.ts' },
+  },
+  {
     name: 'loses contact with members that left and came back immediately',
     patches: [
       {

@@ -22,6 +22,12 @@ const maxEarlySegments = 256;
  * passed.
  */
 const recentRequests = 8;
+/**
+ * Number of older requests that are remembered because they had no response. Only their late responses can tell a long
+ * round trip from a loss. A longer timeout after each failure would make a lossy network several times as slow. Even
+ * with the shortest timeout they cover 10 s, about as long as a silent peer counts as a member.
+ */
+const failedRequests = 256;
 
 /** A request for data. Its response may come after its pull has ended. */
 interface RecentRequest {
@@ -90,6 +96,7 @@ export class Puller {
    */
   readonly #withheld = new Set<string>();
   readonly #recent: RecentRequest[] = [];
+  readonly #failed: RecentRequest[] = [];
   #pull: Pull | undefined;
   readonly #flowControl = new FlowControl();
   #nextRequestId: number;
@@ -138,8 +145,7 @@ export class Puller {
    */
   begin(peer: string, isAhead: boolean, nowMs: number): { requestId: number; budget: number } {
     const requestId = this.newsRequestId();
-    this.#recent.push({ requestId, peer, requestedAtMs: nowMs, hasResponse: false });
-    if (this.#recent.length > recentRequests) this.#recent.shift();
+    this.#remember({ requestId, peer, requestedAtMs: nowMs, hasResponse: false });
     const pull = {
       requestId,
       peer,
@@ -169,7 +175,8 @@ export class Puller {
    */
   receive(response: PullResponse, sender: string, nowMs: number): ReceivedSegments {
     const received = noneYet();
-    const request = this.#recent.find(({ requestId }) => requestId === response.requestId);
+    const isItsRequest = ({ requestId }: RecentRequest): boolean => requestId === response.requestId;
+    const request = this.#recent.find(isItsRequest) ?? this.#failed.find(isItsRequest);
     if (request === undefined) return received;
     // Late responses count too. Otherwise a timeout that is shorter than the round trip would never grow.
     if (!request.hasResponse) this.#flowControl.responded(request.peer, nowMs - request.requestedAtMs);
@@ -224,6 +231,13 @@ export class Puller {
   reset(): void {
     this.#waiting.clear();
     this.#pull = undefined;
+  }
+
+  #remember(request: RecentRequest): void {
+    this.#recent.push(request);
+    const oldest = this.#recent.length > recentRequests ? this.#recent.shift() : undefined;
+    if (oldest?.hasResponse === false) this.#failed.push(oldest);
+    if (this.#failed.length > failedRequests) this.#failed.shift();
   }
 
   #end(pull: Pull, isComplete: boolean, nowMs: number): PullEnd {
