@@ -7,7 +7,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import type { Route } from '../routes/route.ts';
-import { rateKeyOf } from './address-key.ts';
+import { callerOf, ReservedPlaces, tooManyOpen } from './reserved-places.ts';
 import { SlowTransfers } from './slow-transfers.ts';
 import { StreamQuotas } from './stream-quotas.ts';
 
@@ -17,7 +17,8 @@ type LoadOptions = GatewayConfig['load'];
 export type ShedReason = 'in-flight' | 'streams' | 'cell' | 'route' | 'loop-delay';
 
 /** The limits for open requests: of the process, of a cell and of a route. */
-type RequestLimit = Exclude<ShedReason, 'streams' | 'loop-delay'>;
+const requestLimits = ['in-flight', 'cell', 'route'] as const;
+type RequestLimit = (typeof requestLimits)[number];
 
 /** The load as the admin listener shows it. */
 export interface LoadStatus extends LoadOptions {
@@ -32,11 +33,12 @@ export interface LoadStatus extends LoadOptions {
 const priorityShare = 1.1;
 
 /**
- * Detects overload of this process. Requests wait only briefly for CPU time, and never for a place: they would be served
- * late and delay the others, whereas rejected ones can be retried elsewhere or later.
+ * Detects overload of this process. Requests wait only briefly for CPU time, and never for a place: they would be
+ * served late and delay the others, whereas rejected ones can be retried elsewhere or later.
  */
 export class LoadLimits {
   readonly slowTransfers: SlowTransfers;
+  readonly reserved = new ReservedPlaces();
   readonly pacer = new RequestPacer();
   #options: LoadOptions;
   /**
@@ -69,10 +71,10 @@ export class LoadLimits {
    * flood on one route leaves the others alone. Calls neither function if the client has gone meanwhile.
    */
   defer(context: RequestContext, begin: () => void, refuse: () => void): void {
-    const { route, cell, identity, address } = context;
+    const { route, cell } = context;
     this.pacer.defer({
       group: isPriority(context) ? priorityGroup : keyIn(cell, route?.name ?? ''),
-      caller: identity?.subject ?? rateKeyOf(address),
+      caller: callerOf(context),
       begin: () => context.finished || begin(),
       refuse: () => {
         this.#shed['loop-delay']++;
@@ -83,7 +85,7 @@ export class LoadLimits {
 
   /**
    * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
-   * called when it has finished. A stream above its caller's quota gets `RATE_LIMITED`.
+   * called when it has finished. A caller who has too many streams or open requests gets `RATE_LIMITED`.
    */
   enter(context: RequestContext, asksForStream: boolean): ShedReason | GrapevineError | undefined {
     const refusal = asksForStream ? this.#streams.refusal(context, isPriority(context)) : undefined;
@@ -93,6 +95,7 @@ export class LoadLimits {
       this.#shed[reason]++;
       return reason;
     }
+    if (requestLimits.some((limit) => this.#isReserved(limit, context))) return tooManyOpen;
     this.#countInFlight(context, 1);
     this.#countOnRoute(context, 1);
     return undefined;
@@ -142,14 +145,21 @@ export class LoadLimits {
     return (limit === 'cell' ? cell?.maxInFlight : verdict?.maxInFlight.config.maxInFlight) ?? Infinity;
   }
 
+  #takenOf(limit: RequestLimit, { verdict, cell }: RequestContext): number {
+    if (limit === 'route') return verdict === undefined ? 0 : this.#openOn(verdict.maxInFlight, cell);
+    return limit === 'cell' ? (this.#byCell.get(cell?.name ?? '') ?? 0) : this.#inFlight;
+  }
+
   #isFull(limit: RequestLimit, context: RequestContext): boolean {
-    const { cell } = context;
-    const route = context.verdict?.maxInFlight;
     const size = this.#sizeOf(limit, context);
     if (size === Infinity) return false;
-    if (limit === 'route') return route !== undefined && this.#openOn(route, cell) >= size;
-    const open = limit === 'cell' ? (this.#byCell.get(cell?.name ?? '') ?? 0) : this.#inFlight;
-    return open >= size && (!isPriority(context) || open >= Math.ceil(size * priorityShare));
+    const taken = this.#takenOf(limit, context);
+    return taken >= size && (limit === 'route' || !isPriority(context) || taken >= Math.ceil(size * priorityShare));
+  }
+
+  #isReserved(limit: RequestLimit, context: RequestContext): boolean {
+    const size = this.#sizeOf(limit, context);
+    return size !== Infinity && this.reserved.areKeptFrom(context, this.#takenOf(limit, context), size);
   }
 
   #makeRoom(limit: RequestLimit, context: RequestContext): boolean {
@@ -160,7 +170,9 @@ export class LoadLimits {
     return this.slowTransfers.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
   }
 
-  #countInFlight({ cell }: RequestContext, change: number): void {
+  #countInFlight(context: RequestContext, change: number): void {
+    const { cell } = context;
+    this.reserved.count(context, change);
     this.#inFlight += change;
     if (cell !== undefined) this.#byCell.set(cell.name, (this.#byCell.get(cell.name) ?? 0) + change);
   }

@@ -20,6 +20,7 @@ export interface Places {
 /** What later steps may ask of the limits that have admitted a request. */
 interface AdmittingLimits {
   countAsStream(context: RequestContext): boolean;
+  readonly reserved: { areKeptFrom(context: RequestContext, taken: number, size: number): boolean };
   readonly slowTransfers: { makeRoom(address: string, places: Places): boolean };
 }
 

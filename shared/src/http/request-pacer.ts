@@ -7,7 +7,7 @@ import { FairQueue, type Share } from './fair-queue.ts';
 const budgetMs = 10;
 /** Requests that may begin in one turn. Those of one HTTP/2 connection do their work only after all have begun. */
 const maxPerTurn = 128;
-/** Longest time for which waiting requests yield to new connections, so that a flood of these does not stop all work. */
+/** Longest time for which waiting requests yield to new connections, so that a flood does not stop all work. */
 const acceptingMs = 40;
 /**
  * A wait has to last this many turns to be too long. A single pause, such as a garbage collection, is over before

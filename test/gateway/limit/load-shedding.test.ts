@@ -114,6 +114,28 @@ test('an overloaded route does not affect the others', async () => {
   assert.equal((await gateway.fetch('/reports/c')).status, 200);
 });
 
+const slowRoute = { name: 'web', path: '/web/**', upstream: 'web', scopes: 'authenticated' };
+for (const [limit, settings] of [
+  ['the process', { load: { maxInFlight: 100, maxLoopDelayMs: 60_000 } }],
+  ['an instance', { upstreamMaxInFlight: 100 }],
+  ['a route', { routes: [{ ...slowRoute, maxInFlight: 100 }] }],
+] as const) {
+  test(`one caller whose requests wait leaves a tenth of the places of ${limit} to others`, async () => {
+    const rate = { perSecond: 1_000, burst: 1_000 };
+    gateway = await startRunningGateway({ ...settings, rateLimit: { principal: rate, address: rate } });
+    const release = holdAnswers();
+    const waiting = Array.from({ length: 90 }, () => gateway.fetch('/web/x'));
+    await until('all are open', () => gateway.web.started() === 90, patientMs);
+    const signal = AbortSignal.timeout(patientMs);
+    assert.equal(await code(await gateway.fetch('/web/x', { signal })), '429 RATE_LIMITED');
+    const authorization = `Bearer ${await gateway.token({ subject: 'other' })}`;
+    waiting.push(gateway.fetch('/web/x', { headers: { authorization } }));
+    await until('the other caller is served', () => gateway.web.started() > 90, patientMs);
+    release();
+    for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
+  });
+}
+
 test('without time for all requests, only the caller who sends the most is rejected', async (t) => {
   gateway = await startRunningGateway({ load: { maxLoopDelayMs: 1_000 } });
   const asOperator = await operator();

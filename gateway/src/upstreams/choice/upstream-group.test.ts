@@ -15,7 +15,15 @@ function instance(t, name, { healthy = true, isTested = false }) {
   t.after(() => health[Symbol.dispose]());
   for (let count = 0; count < config.healthCheck.unhealthyAfter; count++) health.checked(healthy, false);
   const send = async () => ({ status: 200, name });
-  return { health, host, hasCapacity: true, makeRoomFor: () => false, loadFor: () => 0, send };
+  return {
+    health,
+    host,
+    hasCapacity: true,
+    isReservedAgainst: () => false,
+    makeRoomFor: () => false,
+    loadFor: () => 0,
+    send,
+  };
 }
 
 /** Returns the names of the instances that get some of many requests. */

@@ -4,6 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import { tooManyOpen } from '../../limit/reserved-places.ts';
 import type { Exchange } from '../engines/exchange.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
@@ -168,13 +169,15 @@ export class UpstreamGroup {
     const own = this.#stickyInstance(exchange);
     const { client } = exchange.options;
     if (own?.hasCapacity === false && !own.makeRoomFor(client)) throw overloaded();
-    const instances = admitted(this.instances);
+    if (own?.isReservedAgainst(client)) throw tooManyOpen;
+    const instances = admitted(this.instances).filter((instance) => !instance.isReservedAgainst(client));
     const chosen =
       own ??
       (exchange.tried.length > 0 ? this.#choose(this.#untried(exchange), exchange) : undefined) ??
       this.#choose(instances.filter(accepts), exchange) ??
       instances.find((instance) => !instance.health.refuses && instance.makeRoomFor(client));
     if (chosen !== undefined) return chosen;
+    if (this.instances.some((instance) => instance.isReservedAgainst(client))) throw tooManyOpen;
     if (this.instances.length === 0) throw refusal('UNAVAILABLE', `No instance of the service ${this.name} was found.`);
     for (const { health } of this.instances) health.breaker.refuse();
     if (!this.instances.every(({ health }) => health.refuses)) throw overloaded();

@@ -188,6 +188,12 @@ export class UpstreamInstance implements AttemptOwner {
     return this.#load.open - this.#load.streams < this.#options.maxInFlight;
   }
 
+  /** Whether it has places left, but only for callers with fewer open requests. */
+  isReservedAgainst(client: RequestContext): boolean {
+    const taken = this.#load.open - this.#load.streams;
+    return this.hasCapacity && client.load?.reserved.areKeptFrom(client, taken, this.#options.maxInFlight) === true;
+  }
+
   /** Breaks off a stalled download here, if one has to yield to this request. Returns whether there is room now. */
   makeRoomFor({ address, load }: RequestContext): boolean {
     const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>

@@ -1,0 +1,39 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { Counts } from '../collections/counts.ts';
+import { keyIn } from '../request/cell.ts';
+import type { RequestContext } from '../request/request-context.ts';
+import { rateKeyOf } from './address-key.ts';
+
+/** The part of a limit's places that callers with many open requests must leave free. */
+const reserve = 1 / 10;
+/** More than this part of the places counts as many. */
+const many = 1 / 100;
+
+export const tooManyOpen = new GrapevineError(
+  'RATE_LIMITED',
+  'This caller has too many open requests; the remaining places are kept for others.',
+  { retryAfterSeconds: 1 },
+);
+
+/**
+ * Keeps one caller from taking all places of a limit for open requests, for example with requests that wait. It has no
+ * effect until places become scarce, because a single service may be the only caller.
+ */
+export class ReservedPlaces {
+  /** Open requests without streams, by principal, or without one by address. */
+  readonly #open = new Counts();
+
+  count(context: RequestContext, change: number): void {
+    this.#open.add(callerOf(context), change);
+  }
+
+  /** Whether the free places of a limit are kept for other callers. Limits below 100 are too small to be divided. */
+  areKeptFrom(context: RequestContext, taken: number, size: number): boolean {
+    if (size * many < 1 || size - taken > size * reserve) return false;
+    return this.#open.of(callerOf(context)) > size * many;
+  }
+}
+
+export function callerOf({ identity, cell, address }: RequestContext): string {
+  return identity === undefined ? rateKeyOf(address) : keyIn(cell, identity.subject);
+}
