@@ -5,8 +5,8 @@ import { type GatewayReport, gatewayIn } from './gateway-list.ts';
 import { reused } from './reused.ts';
 import { type ServiceReport, servicesIn } from './service-list.ts';
 
-/** Timeout for the metrics of one gateway in milliseconds. Slower ones count as unavailable. */
-const scrapeMs = 2_000;
+/** Timeout for the metrics of one process in milliseconds. Slower ones count as unavailable. */
+export const scrapeMs = 2_000;
 /** Limit for the metrics of one gateway: ten times as much as one with hundreds of instances exposes. */
 const maxExpositionBytes = 4 * 1024 * 1024;
 
@@ -58,10 +58,13 @@ export class GatewayMetrics {
   }
 
   /** Returns the metrics of the gateways, and of the BFFs that they know, as far as they respond. */
-  async scrapeWithBffs(): Promise<Exposition[]> {
+  async scrapeServices(): Promise<ProcessScrape[]> {
     const [gateways, services] = await Promise.all([this.scrape(), this.services()]);
-    const bffs = await Promise.all(services.map(scrapeBff));
-    return [...gateways.map(({ exposed }) => exposed), ...bffs.filter((exposed) => exposed !== undefined)];
+    const bffs = services.map(async (service) => {
+      const exposed = await scrapeBff(service);
+      return exposed === undefined ? [] : [{ process: service.url, exposed }];
+    });
+    return [...gateways, ...(await Promise.all(bffs)).flat()];
   }
 
   /** Returns the number of subscribers at one of `services()`; `null` if it is no BFF or does not respond. */

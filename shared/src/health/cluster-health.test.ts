@@ -246,3 +246,13 @@ test('whatever could not be checked is listed', async () => {
     assert.match(health({ services, ...changes }).unchecked.join(), expected);
   }
 });
+
+test('a process that is overloaded is called so, and not silent', () => {
+  const nodes = [node('a'), node('b', { reachable: false })];
+  const services = [{ kind: 'bff', name: 'web', url: 'http://c:8081', available: true, certificates: [] }];
+  assert.deepEqual(sentences({ nodes, services, finding: unproven }), ['b does not respond']);
+  assert.deepEqual(sentences({ nodes, services, finding: unproven, overloaded: ['b', 'http://c:8081'] }), [
+    'b is overloaded, and rejects requests',
+    'BFF http://c:8081 (web) is overloaded, and rejects requests',
+  ]);
+});

@@ -7,6 +7,7 @@ import type { HostFacts } from './host-facts.ts';
 import { type HostFindings, judgeHosts, runningNodes } from './host-problems.ts';
 import { missingVoters, withAdvice } from './lost-nodes.ts';
 import { type NodeFacts, nodeProblems } from './node-problems.ts';
+import { overloadProblems } from './overload-problems.ts';
 import type { Problem } from './problem.ts';
 import { type ProcessFacts, strayNodes, uncheckedProcesses } from './process-problems.ts';
 import { queueProblems } from './queue-problems.ts';
@@ -27,6 +28,8 @@ export interface ClusterFacts extends ReadGroups {
   readonly hosts?: HostFacts | undefined;
   /** Names that two running processes use. Undefined if bff-web has not reported them. */
   readonly contestedNames?: readonly string[] | undefined;
+  /** Names of nodes and URLs of services. Undefined if they have not been read. */
+  readonly overloaded?: readonly string[] | undefined;
   /** What the caller has run into while it read these facts. */
   readonly failures?: readonly Problem[];
   /** Milliseconds since 1970. */
@@ -59,10 +62,13 @@ export function healthOf(facts: ClusterFacts): Health {
   const { consistency, finding, services = [], gateways, processes, hosts, failures = [], groups, nowMs } = facts;
   const nodes = finding.kind === 'proven' ? facts.nodes.map(afterProof) : facts.nodes;
   const replicas = replicaState({ ...facts, nodes }, knownDifferences(nodes) !== undefined);
+  const { overloaded = [] } = facts;
   const unlisted = finding.kind === 'incomplete' ? finding.missing : [];
   const found = [
     ...replicaProblems(finding, consistency.pairs, nodes),
-    ...nodeProblems(nodes, nowMs),
+    ...overloadProblems(overloaded, services),
+    // An overloaded node may have refused its report, but it responds.
+    ...nodeProblems(nodes, nowMs).filter(({ about = '' }) => !overloaded.includes(about)),
     ...gossipProblems(nodes),
     ...nameConflicts(facts.contestedNames ?? []),
     ...strayNodes(processes, [...nodes.map(({ name }) => name), ...unlisted]),

@@ -76,8 +76,8 @@ function outage(service: ServiceFacts): Problem {
       ? (['does not respond', 'docs/reference/runbooks.md#grapevinegatewaydown'] as const)
       : (['fails the health checks of a gateway', 'docs/reference/runbooks.md#grapevinebffdown'] as const);
   return {
-    headline: service.kind === 'gateway' ? `Gateway ${service.name} ${words}` : `${named(service)} ${words}`,
-    sentence: `${named(service)} ${words}`,
+    headline: service.kind === 'gateway' ? `Gateway ${service.name} ${words}` : `${serviceName(service)} ${words}`,
+    sentence: `${serviceName(service)} ${words}`,
     place,
     runbook,
     about: service.url,
@@ -127,10 +127,10 @@ function expiries(service: ServiceFacts, nowMs: number): Problem[] {
     const leftMs = Date.parse(expiresAt) - nowMs;
     if (leftMs > certificateWarningMs(option)) return [];
     const expiry = leftMs > 0 ? `expires at ${expiresAt}` : `has expired at ${expiresAt}, so others refuse it`;
-    const sentence = `${named(service)}: the certificate of ${option} ${expiry}`;
+    const sentence = `${serviceName(service)}: the certificate of ${option} ${expiry}`;
     const rank = leftMs > 0 ? 'warning' : 'cause';
     return {
-      headline: `A certificate of ${named(service)} ${leftMs > 0 ? 'expires soon' : 'has expired'}`,
+      headline: `A certificate of ${serviceName(service)} ${leftMs > 0 ? 'expires soon' : 'has expired'}`,
       sentence,
       suspects: [service.url],
       place,
@@ -140,6 +140,6 @@ function expiries(service: ServiceFacts, nowMs: number): Problem[] {
   });
 }
 
-function named({ kind, name, url }: ServiceFacts): string {
+export function serviceName({ kind, name, url }: ServiceFacts): string {
   return kind === 'gateway' ? `gateway ${name}` : `BFF ${url} (${name})`;
 }

@@ -35,6 +35,7 @@ export const documents = {
   } }`,
   hosts: `query Hosts { cluster { ${hostFields} } }`,
   contestedNames: 'query ContestedNames { cluster { contestedNames } }',
+  overloaded: 'query Overloaded { cluster { overloaded } }',
   routes: 'query Routes { cluster { gateways { name routes { name path methods action upstream } } } }',
   space: `query Space { cluster { nodes { name ${nodeSpaceFields} ${agreementFields} } } }`,
   heads: `query Heads { cluster { nodes { name heads { ${headFields} } } } }`,

@@ -27,6 +27,8 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   const hosts = usePolledQuery('hosts', {});
   // A failure of this query also affects `space`, which reports it.
   const names = usePolledQuery('contestedNames', {});
+  // A bff-web of 0.7.0 refuses this query. Any other failure also affects `space`, which reports it.
+  const overloaded = usePolledQuery('overloaded', {});
   const may = useMay();
   const areScopesKnown = useContext(Scopes).length > 0;
   const mayInspect = may('cluster:inspect') || may('queues:work');
@@ -44,6 +46,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
     processes,
     hosts: hosts.data?.cluster.hosts,
     contestedNames: names.data?.cluster.contestedNames,
+    overloaded: overloaded.data?.cluster.overloaded,
     gateways: gateways.data?.cluster.gateways ?? [],
     groups: queues?.groups ?? [],
     unchecked: queues?.unchecked,
@@ -63,6 +66,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
     gateways.data ?? gateways.problem,
     hosts.data ?? hosts.problem,
     names.data ?? names.problem,
+    overloaded.data ?? overloaded.problem,
   ].includes(undefined);
   return { ...health, finding, unchecked, isLoading, processes, space };
 }

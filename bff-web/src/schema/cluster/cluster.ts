@@ -9,6 +9,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { GraphContext } from '../../context/graph-context.ts';
+import { overloadedProcesses } from '../../metric-history/overloaded-processes.ts';
 import { builder } from '../builder.ts';
 import { ClusterNodeType } from './cluster-node.ts';
 import { ComparisonType } from './comparison.ts';
@@ -85,6 +86,13 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
       description:
         'The routes and instances of each gateway that responds. Empty if `bffWeb.gatewayMetrics` is not set.',
       resolve: (_look, _args, { gateways }) => gateways.reports(),
+    }),
+    overloaded: t.stringList({
+      description:
+        'The `name` of each node, and the `url` of each service, that has rejected a request for lack of CPU time in the last 10 s.',
+      // It reads the metrics of every process.
+      extensions: { scope: operations.heads.scope, cost: 500 } satisfies FieldRules,
+      resolve: (_look, _args, { cluster, gateways }) => overloadedProcesses(cluster, gateways),
     }),
     processes: t.field({
       type: [PlannedProcessType],

@@ -19,6 +19,9 @@ builder.queryField('limitedPrincipals', (t) =>
     // It reads the metrics of every gateway and BFF.
     extensions: { scope: 'cluster:read', cost: 500 } satisfies FieldRules,
     resolve: async (_root, _args, { registry, gateways }) =>
-      limitedIn(new Exposition(await registry.metrics()), await gateways.scrapeWithBffs()),
+      limitedIn(
+        new Exposition(await registry.metrics()),
+        (await gateways.scrapeServices()).map(({ exposed }) => exposed),
+      ),
   }),
 );

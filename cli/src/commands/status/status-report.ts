@@ -70,6 +70,7 @@ const reportSchema = z.object({
   processes: z.array(processFactsSchema),
   hosts: hostFactsSchema.optional(),
   contestedNames: z.array(z.string()).optional(),
+  overloaded: z.array(z.string()).optional(),
   consistency: z.object({
     verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
     pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
@@ -85,14 +86,14 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly nowMs: number;
 }
 
-const query = `{
+const queryWith = (newFields: string): string => `{
   cluster {
     nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${unfitnessFields} deadPeers }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
     gateways { name troubles instances { upstream url state inUse reason } }
     ${processFields}
-    ${hostFields} contestedNames
+    ${hostFields} contestedNames ${newFields}
   }
 }`;
 
@@ -104,7 +105,12 @@ export function senderOf(client: GatewayClient): SendDocument {
 }
 
 export async function fetchReport(client: GatewayClient): Promise<Report & Partial<CellList>> {
-  const { cluster } = await client.graphql(z.object({ cluster: reportSchema }), query);
+  const ask = (newFields: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(newFields));
+  const { cluster } = await ask('overloaded').catch((error: unknown) => {
+    // A bff-web of 0.7.0 lacks the field.
+    if (!(error instanceof Error && error.message.includes('Cannot query field "overloaded"'))) throw error;
+    return ask('');
+  });
   return { ...cluster, ...(await client.cells()) };
 }
 

@@ -172,7 +172,7 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
   const { nodes, consistency, finding } = status;
   const rows = nodes.map(({ name, state, reachable, root, messages }) => [
     name,
-    reachable ? state : `${state}, no response`,
+    status.overloaded?.includes(name) ? `${state}, overloaded` : reachable ? state : `${state}, no response`,
     String(messages ?? '-'),
     root?.slice(0, shownRootDigits) ?? '-',
   ]);

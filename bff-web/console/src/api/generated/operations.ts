@@ -279,6 +279,10 @@ export type ContestedNamesOperationVariables = Exact<{ [key: string]: never }>;
 
 export type ContestedNamesOperation = { readonly cluster: { readonly contestedNames: ReadonlyArray<string> } };
 
+export type OverloadedOperationVariables = Exact<{ [key: string]: never }>;
+
+export type OverloadedOperation = { readonly cluster: { readonly overloaded: ReadonlyArray<string> } };
+
 export type RoutesOperationVariables = Exact<{ [key: string]: never }>;
 
 export type RoutesOperation = {
@@ -933,6 +937,7 @@ export interface Operations {
   gateways: { variables: GatewaysOperationVariables; data: GatewaysOperation };
   hosts: { variables: HostsOperationVariables; data: HostsOperation };
   contestedNames: { variables: ContestedNamesOperationVariables; data: ContestedNamesOperation };
+  overloaded: { variables: OverloadedOperationVariables; data: OverloadedOperation };
   routes: { variables: RoutesOperationVariables; data: RoutesOperation };
   space: { variables: SpaceOperationVariables; data: SpaceOperation };
   heads: { variables: HeadsOperationVariables; data: HeadsOperation };

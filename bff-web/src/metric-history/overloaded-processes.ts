@@ -1,0 +1,24 @@
+import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { Exposition } from './exposition.ts';
+import { type GatewayMetrics, scrapeMs } from './gateway-metrics.ts';
+
+/**
+ * Returns the names of the nodes, and the URLs of the services, whose metrics say that they are overloaded. Requests
+ * for metrics wait for no others, so such a process responds to them.
+ */
+export async function overloadedProcesses(
+  cluster: Pick<ClusterClient, 'metrics' | 'nodeNames'>,
+  gateways: GatewayMetrics,
+): Promise<string[]> {
+  const scrapeNode = (process: string) =>
+    cluster.metrics(process, AbortSignal.timeout(scrapeMs)).then(
+      (text) => [{ process, exposed: new Exposition(text) }],
+      () => [],
+    );
+  const scrapes = await Promise.all([
+    gateways.scrapeServices(),
+    ...cluster.nodeNames().slice(0, limits.acks).map(scrapeNode),
+  ]);
+  return scrapes.flat().flatMap(({ process, exposed }) => (exposed.sum('grapevine_overloaded') > 0 ? process : []));
+}
