@@ -17,6 +17,7 @@ import { jobs } from './jobs.ts';
 import { live } from './live.ts';
 import { manySubscribers } from './many-subscribers.ts';
 import { type BenchOptions, help, readOptions } from './options.ts';
+import { overload } from './overload.ts';
 import { pages } from './pages.ts';
 import { previousRelease } from './previous-release.ts';
 import { proxy } from './proxy.ts';
@@ -37,6 +38,7 @@ const benchmarks: readonly Benchmark[] = [
   jobs,
   live,
   manySubscribers,
+  overload,
   pages,
   previousRelease,
   proxy,

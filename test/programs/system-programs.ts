@@ -53,6 +53,7 @@ const both = [...tests, ...benchmarks];
 export const systemPrograms: readonly SystemProgram[] = [
   { name: 'git', use: 'earlier releases', purposes: both, source: debian('git') },
   { name: 'unshare', use: 'small disks', purposes: tests, source: debian('util-linux') },
+  { name: 'taskset', use: 'an overloaded core', purposes: benchmarks, source: debian('util-linux') },
   { name: 'ip', use: 'several machines', purposes: tests, source: debian('iproute2') },
   { name: 'script', use: 'completion in a terminal', purposes: tests, source: debian('bsdutils') },
   { name: 'curl', use: 'HTTP/2 and the guides', purposes: tests, source: debian('curl') },

@@ -16,6 +16,8 @@ const keySetSchema = z.object({ keys: z.array(z.object({ kid: z.string(), k: z.s
 
 export interface DefaultCluster extends Stack {
   readonly gateway: string;
+  /** The base URLs of all services. */
+  readonly urls: readonly string[];
   /** May read and write every topic. */
   readonly token: string;
   readonly operatorToken: string;
@@ -33,14 +35,16 @@ export async function startDefaultCluster(
     environment,
     ...(checkout === undefined ? {} : { checkout }),
   });
+  const { processes } = await cluster.readFile();
   return {
     name,
     gateway: cluster.gateway,
+    urls: processes.map(({ http }) => http),
     token: cluster.tokens.web,
     operatorToken: cluster.tokens.operator,
     tokenKey: sharedKeyIn(join(dataDir, 'secrets/jwks.json')),
     port: Number(new URL(cluster.gateway).port),
-    processes: [...(await cluster.readFile()).processes, { name: 'supervisor', pid: cluster.supervisorPid }],
+    processes: [...processes, { name: 'supervisor', pid: cluster.supervisorPid }],
     copyFolder: join(dataDir, 'node-1'),
     close: async () => void (await cluster.stop()),
   };
