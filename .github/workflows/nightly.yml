@@ -12,7 +12,7 @@ permissions:
 jobs:
   soak:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 150
     container:
       image: node:22-bookworm
       options: --privileged --init

@@ -31,6 +31,7 @@ const longest = [
 const saturating = [
   'test/cost/cost.long.test.ts',
   'test/e2e/http2/http2.long.test.ts',
+  'test/e2e/neighbours/neighbours.long.test.ts',
   'test/e2e/previous-release/from-0.7.0.long.test.ts',
   'test/e2e/several-machines/several-machines.long.test.ts',
 ];

@@ -4,12 +4,12 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
-import { Agent, getGlobalDispatcher, setGlobalDispatcher } from 'undici';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { type NodeApi, nodeApis } from '../node-api.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 import { allWays } from '../ways/all-ways.ts';
+import { closeIdleConnectionsSoon } from '../ways/idle-connections.ts';
 import { startOwnBff } from '../ways/own-bff.ts';
 import type { Entry, Reply, Values, Way } from '../ways/way.ts';
 import { type CallerKind, lobby, scopesOf } from './callers.ts';
@@ -123,16 +123,6 @@ export class Matrix {
       tokenOf(this.#cluster.dataDir, subject, { scope }),
     );
   }
-}
-
-/**
- * After each aborted stream, `fetch` opens a spare connection and keeps it for minutes. The gateway closes one that has
- * sent nothing after 10 s, and a call that chose it at that moment would fail.
- */
-function closeIdleConnectionsSoon(resources: AsyncDisposableStack): void {
-  const usual = getGlobalDispatcher();
-  setGlobalDispatcher(resources.adopt(new Agent({ keepAliveMaxTimeout: 4_000 }), (agent) => agent.destroy()));
-  resources.defer(() => setGlobalDispatcher(usual));
 }
 
 /** Runs `task` for all items, `width` at a time, and returns what they have returned. */

@@ -89,7 +89,7 @@ export function mobileGraphqlWay(door: Door, name = 'mobile GraphQL'): Way {
   return { name, api: 'mobile GraphQL', entries: new Map(entries) };
 }
 
-function rootFieldsIn(file: string): RootField[] {
+export function rootFieldsIn(file: string): RootField[] {
   const schema = buildSchema(readFileSync(join(root, file), 'utf8'));
   return [schema.getQueryType(), schema.getMutationType(), schema.getSubscriptionType()].flatMap((type) =>
     Object.values(type?.getFields() ?? {}).map((field) => ({ kind: String(type).toLowerCase(), field })),
@@ -108,7 +108,7 @@ function paramsOf({ kind, field: { name, args, type } }: RootField, values: Valu
 function inputOf(name: string, wrapped: GraphQLInputType, values: Values): unknown {
   const type = getNullableType(wrapped);
   if (isListType(type)) return [inputOf(name, type.ofType, values)].flat();
-  if (!isInputObjectType(type)) return values[name];
+  if (!isInputObjectType(type) || name in values) return values[name];
   const fields = Object.values(type.getFields());
   return Object.fromEntries(fields.map((field) => [field.name, inputOf(field.name, field.type, values)]));
 }

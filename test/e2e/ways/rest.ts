@@ -6,14 +6,25 @@ import { root } from '../../runner/test-files.ts';
 import { errorOf } from '../clients.ts';
 import type { Call, Door, Entry, Reply, Values, Way } from './way.ts';
 
-interface JsonSchema {
+export interface JsonSchema {
   readonly $ref?: string;
+  readonly type?: string | readonly string[];
+  readonly format?: string;
+  readonly enum?: readonly string[];
+  readonly required?: readonly string[];
+  readonly additionalProperties?: JsonSchema | boolean;
   readonly items?: JsonSchema;
   readonly properties?: Readonly<Record<string, JsonSchema>>;
 }
+interface Parameter {
+  readonly name: string;
+  readonly in: string;
+  readonly required?: boolean;
+  readonly schema: JsonSchema;
+}
 interface Endpoint {
   readonly operationId: string;
-  readonly parameters?: readonly { readonly name: string; readonly in: string }[];
+  readonly parameters?: readonly Parameter[];
   readonly requestBody?: { readonly content: { readonly 'application/json': { readonly schema: JsonSchema } } };
 }
 interface OpenApi {
@@ -21,7 +32,7 @@ interface OpenApi {
   readonly components: { readonly schemas: Readonly<Record<string, JsonSchema>> };
 }
 
-const { paths, components }: OpenApi = JSON.parse(readFileSync(join(root, 'bff-mobile/openapi.json'), 'utf8'));
+export const { paths, components }: OpenApi = JSON.parse(readFileSync(join(root, 'bff-mobile/openapi.json'), 'utf8'));
 export const itemErrorSchema = z.object({ results: z.array(z.object({ error: z.object({ code: z.string() }) })) });
 
 /** The ending of endpoints that take their topic, group or pattern in the query. */
@@ -44,12 +55,16 @@ async function send(door: Door, method: string, pattern: string, endpoint: Endpo
   const { token, values, signal } = call;
   const { parameters = [], requestBody } = endpoint;
   const path = pattern.replaceAll(/\{(\w+)\}/g, (_, name: string) => encodeURIComponent(String(values[name])));
-  const query = parameters.filter(({ name, in: place }) => place === 'query' && name in values);
-  const search = new URLSearchParams(query.map(({ name }) => [name, String(values[name])]));
+  const givenIn = (place: string): [string, string][] =>
+    parameters
+      .filter((parameter) => parameter.in === place && parameter.name in values)
+      .map(({ name }) => [place === 'header' ? name.toLowerCase() : name, String(values[name])]);
+  const search = new URLSearchParams(givenIn('query'));
   const body = requestBody && JSON.stringify(bodyOf('schema', requestBody.content['application/json'].schema, values));
   const headers = {
     ...door.headersFor(token),
     ...('idempotencyKey' in values && { 'idempotency-key': String(values['idempotencyKey']) }),
+    ...Object.fromEntries(givenIn('header')),
     ...(body !== undefined && { 'content-type': 'application/json' }),
   };
   const response = await fetch(`${door.url}/mobile/v1${path}?${search}`, {
@@ -68,8 +83,8 @@ async function send(door: Door, method: string, pattern: string, endpoint: Endpo
 
 function bodyOf(name: string, { $ref, items, properties }: JsonSchema, values: Values, depth = 0): unknown {
   if ($ref !== undefined) return bodyOf(name, components.schemas[$ref.replace(/.*\//, '')] ?? {}, values, depth);
-  // The items of a batch are made from the values too.
-  if (items?.$ref !== undefined) return [bodyOf(name, items, values)];
+  // The items of a batch are made from the values too, unless they are given.
+  if (items?.$ref !== undefined) return values[name] ?? [bodyOf(name, items, values)];
   if (properties === undefined || depth > 0) return values[name];
   return Object.fromEntries(Object.entries(properties).map(([key, one]) => [key, bodyOf(key, one, values, 1)]));
 }

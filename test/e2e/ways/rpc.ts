@@ -19,10 +19,13 @@ import { type Call, type Door, type Entry, type Reply, replyOfStream, type Value
 const folder = join(root, 'bff-service/src/generated/grapevine/v1');
 const itemErrorSchema = z.object({ error: z.object({ code: z.string() }) });
 
-export async function rpcWay(door: Door, transport: Transport, name: string): Promise<Way> {
+export async function publishedServices(): Promise<DescService[]> {
   const modules: object[] = await Promise.all((await readdir(folder)).map((file) => import(join(folder, file))));
-  const services = modules.flatMap(Object.values).filter((one): one is DescService => one.kind === 'service');
-  const entries = services.flatMap((service) => {
+  return modules.flatMap(Object.values).filter((one): one is DescService => one.kind === 'service');
+}
+
+export async function rpcWay(door: Door, transport: Transport, name: string): Promise<Way> {
+  const entries = (await publishedServices()).flatMap((service) => {
     const client = createClient(service, transport);
     return service.methods.map((method): [string, Entry] => [
       `${service.name}/${method.name}`,
@@ -62,10 +65,11 @@ async function* openStreamOf(message: object, signal: AbortSignal): AsyncGenerat
   if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));
 }
 
-/** The field `message` is made from the values too. Other fields with messages stay empty. */
+/** The field `message` is made from the values too. Other fields with messages take only objects. */
 function messageOf({ members }: DescMessage, values: Values): object {
   const valueFor = (member: DescField | DescOneof): unknown => {
-    if (member.kind === 'oneof' || member.fieldKind !== 'message') return values[member.localName];
+    const given = values[member.localName];
+    if (member.kind === 'oneof' || member.fieldKind !== 'message' || typeof given === 'object') return given;
     return member.localName === 'message' ? messageOf(member.message, values) : undefined;
   };
   return Object.fromEntries(members.map((member) => [member.localName, valueFor(member)]));

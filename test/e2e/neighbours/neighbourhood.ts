@@ -1,0 +1,85 @@
+/** Runs cases: a greedy caller and its neighbour on one cluster. */
+import { catalogue, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import type { Case, Load } from './cases.ts';
+import { GreedyCaller, type Plan, waiting } from './greedy-caller.ts';
+import { Neighbour } from './neighbour.ts';
+import { Scene } from './scene.ts';
+import { Site, type State } from './site.ts';
+
+export interface Result {
+  /** Those in capitals are failures. docs/internals/testing.md explains them. */
+  readonly verdict: 'harmless' | 'forbidden' | 'HARMFUL' | 'UNCLEAR' | 'UNTESTED';
+  /** The sizes of the arguments, what the greedy caller got, and what went wrong for the neighbour. */
+  readonly details: string;
+}
+
+interface Running {
+  readonly state: State;
+  readonly site: Site;
+  readonly neighbour: Neighbour;
+}
+
+export function isFailure({ verdict }: Result): boolean {
+  return verdict === verdict.toUpperCase();
+}
+
+export class Neighbourhood implements AsyncDisposable {
+  readonly #plans = new Map<Load, Plan | undefined>();
+  readonly #bounds = new Map<string, number>();
+  readonly #openCalls: number;
+  #resources = new AsyncDisposableStack();
+  #running: Running | undefined;
+
+  /** `openCalls`: how many calls a greedy service makes if they stay open. */
+  constructor(openCalls: number) {
+    this.#openCalls = openCalls;
+  }
+
+  /** The next case gets the same cluster, unless it needs another state or this case has done harm. */
+  async run({ load, state }: Case): Promise<Result> {
+    const { site, neighbour } = await this.#runningIn(state);
+    using greedy = new GreedyCaller(site, load);
+    const plan = this.#plans.has(load) ? this.#plans.get(load) : await greedy.plan(this.#bounds, this.#openCalls);
+    this.#plans.set(load, plan);
+    if (plan === undefined) return { verdict: 'forbidden', details: '' };
+    await neighbour.workDuring(greedy.burst(await Scene.prepare(site, load.operation), plan));
+    if (plan.staysOpen || greedy.outcomes.has(waiting)) await neighbour.workDuring(Promise.resolve());
+    const { outcomes } = greedy;
+    const problems = [...neighbour.problems, ...(await site.cluster.fatalLogLines())];
+    if (problems.length > 0) this.#running = undefined;
+    const verdict = problems.length > 0 ? 'HARMFUL' : verdictOn([...outcomes.keys()]);
+    return { verdict, details: [describe(plan, outcomes), ...problems.slice(0, 4)].join('\n    ') };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#resources.disposeAsync();
+  }
+
+  async #runningIn(state: State): Promise<Running> {
+    if (this.#running?.state === state) return this.#running;
+    await this.#resources.disposeAsync();
+    this.#resources = new AsyncDisposableStack();
+    const site = await Site.start(this.#resources, state);
+    const neighbour = await Neighbour.start(this.#resources, site);
+    await neighbour.workDuring(Promise.resolve());
+    if (neighbour.problems.length > 0) throw new Error(`without a greedy caller: ${neighbour.problems.join('; ')}`);
+    this.#running = { state, site, neighbour };
+    return this.#running;
+  }
+}
+
+/** Judges the codes that the greedy caller got. A conflict, such as `NOT_YET`, shows that a call was executed too. */
+function verdictOn(codes: readonly string[]): Result['verdict'] {
+  const isAccepted = (code: string): boolean => code === 'ok' || code === waiting;
+  if (codes.some((code) => !isAccepted(code) && (!isErrorCode(code) || code === 'INTERNAL'))) return 'UNCLEAR';
+  const statuses = codes.filter(isErrorCode).map((code) => catalogue[code].status);
+  // The last calls of a burst can be on their way to the same refusal as all others.
+  const isExecuted = codes.includes('ok') || statuses.includes(409);
+  const isHeld = codes.includes(waiting) && statuses.every((status) => status === 429 || status >= 500);
+  return isExecuted || isHeld ? 'harmless' : 'UNTESTED';
+}
+
+function describe({ sizes, leftOut }: Plan, outcomes: ReadonlyMap<string, number>): string {
+  const given = [...Array.from(sizes, ([path, size]) => `${path}=${size}`), ...leftOut.map((path) => `no ${path}`)];
+  return `(${given.join(', ')}) got ${Array.from(outcomes, ([code, count]) => `${count} ${code}`).join(', ')}`;
+}
