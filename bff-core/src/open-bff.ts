@@ -5,6 +5,7 @@ import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { exposeIdentityRefusals } from '@grapevine/shared/identity/identity-metrics.ts';
 import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import { BusyMeter } from '@grapevine/shared/ports/cpu.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { instanceId } from '@grapevine/shared/run-service/instance-id.ts';
 import { openTracing } from '@grapevine/shared/run-service/open-tracing.ts';
@@ -66,6 +67,7 @@ export async function openBff(
     seeds,
     signer: keys.signer,
     clock,
+    cpu: new BusyMeter(clock),
     random: systemRandom,
     tls: keys.tls,
     requestTimeoutMs,

@@ -4,47 +4,58 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
-import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ada, clientFor, clientInMemory, startScriptedNode } from './cluster-client.fixture.ts';
-import { HungNodeWatch } from './nodes/hung-node-watch.ts';
 
-const readConnections = 64;
+const places = 64;
 const unknownId = 'a'.repeat(64);
 const publish = { messages: [{ topic: 'news', body: 'x' }] };
 
-/** Starts a node whose connections for reads are all in use, while it keeps responding to publishes. */
+const stored = { results: [], token: 'AQAA' };
+const withKey = { messages: [{ topic: 'news', body: 'x', idempotencyKey: 'k' }] };
+
+/** Starts a node that works on as many reads as it has places, and never ends them. */
 async function startBusyNode(t) {
   const reads = [];
   const node = await startScriptedNode((request, response) =>
-    request.method === 'GET' ? reads.push(response) : response.end('{}'),
+    request.method === 'GET' ? reads.push(response) : response.writeHead(201).end(JSON.stringify(stored)),
   );
   const client = clientFor([node.url], 120_000);
   const ending = new AbortController();
   const caller = { ...ada, signal: ending.signal };
-  const calls = Array.from({ length: readConnections }, () => client.messages(caller, 'news', {}).catch(() => {}));
-  const keepPublishing = async () => {
-    while (!ending.signal.aborted) await client.publish(caller, publish).catch(() => {});
-  };
+  const calls = Array.from({ length: places }, () => client.messages(caller, 'news', {}).catch(() => {}));
   t.after(async () => {
     ending.abort();
     await Promise.all(calls);
     await client.stop();
     await node[Symbol.asyncDispose]();
   });
-  await until(() => reads.length === readConnections);
-  calls.push(keepPublishing());
+  await until(() => reads.length === places);
   return { node, client, caller, reads };
 }
 
-test('a call that finds no free connection is rejected, and never sent', async (t) => {
+test('a call that finds no free place is rejected, and never sent', async (t) => {
   const { client, caller, reads } = await startBusyNode(t);
-  const hurried = { ...caller, deadlineMs: systemClock.monotonicMs() + 4_000 };
+  const hurried = { ...caller, deadlineMs: systemClock.monotonicMs() + 1_000 };
   await assert.rejects(client.messages(hurried, 'late', {}), { code: 'OVERLOADED', retryAfterSeconds: 1 });
   void client.messages(caller, 'next', {}).catch(() => {});
-  reads[0].writeHead(403).end(JSON.stringify(problemOf(new GrapevineError('FORBIDDEN', 'This frees a connection.'))));
-  await until(() => reads.length > readConnections);
-  assert.match(reads[readConnections].req.url, /next/);
+  reads[0].writeHead(403).end(JSON.stringify(problemOf(new GrapevineError('FORBIDDEN', 'This frees a place.'))));
+  await until(() => reads.length > places);
+  assert.match(reads[places].req.url, /next/);
+});
+
+test('a call that only waits at its node leaves its place to the next one', async (t) => {
+  const { client, caller, reads } = await startBusyNode(t);
+  void client.messages(caller, 'next', {}).catch(() => {});
+  reads[0].writeProcessing();
+  await until(() => reads.length > places);
+  assert.match(reads[places].req.url, /next/);
+});
+
+test('reads and writes have their own places', async (t) => {
+  const { client, caller } = await startBusyNode(t);
+  assert.equal((await client.publish(caller, publish)).acknowledged, true);
 });
 
 test('a BFF stays ready and learns of new nodes while its node is busy', async (t) => {
@@ -63,17 +74,25 @@ test('a BFF stays ready and learns of new nodes while its node is busy', async (
   assert.deepEqual(client.nodeNames(), ['node-0', 'node-1']);
 });
 
-test('a publish without a key leaves a busy node, which stays the first choice', async (t) => {
-  const full = new GrapevineError('DISK_FULL', 'The disk is full.');
-  const { client, sent } = clientInMemory(t, 2, ({ node }) => (node === sent[0].node ? new NodeBusy(node) : full));
-  for (let i = 0; i < 2; i++) await assert.rejects(client.publish(ada, publish), { code: 'DISK_FULL' });
-  const [first, second] = sent.map(({ node }) => node);
-  assert.notEqual(first, second);
-  assert.deepEqual(
-    sent.map(({ node }) => node),
-    [first, second, first, second],
-  );
-});
+const pushbacks = {
+  'has no free place': new NodeBusy('node'),
+  'refuses it': new GrapevineError('OVERLOADED', 'The queue is full.'),
+};
+for (const [what, pushback] of Object.entries(pushbacks)) {
+  test(`no publish leaves a node that ${what}`, async (t) => {
+    const { client, sent } = clientInMemory(t, 3, () => pushback);
+    for (const request of [publish, withKey, { ...withKey, acks: 2 }]) {
+      await assert.rejects(client.publish(ada, request), { code: 'OVERLOADED' });
+    }
+    assert.deepEqual(nodesOf(sent), Array(3).fill(sent[0].node));
+    await assert.rejects(client.publish(ada, publish, 'stream'), { code: 'OVERLOADED' });
+    assert.equal(sent.length, 4);
+  });
+}
+
+function nodesOf(sent) {
+  return sent.map(({ node }) => node);
+}
 
 test('a call asks each busy node only once', async (t) => {
   const { client, sent } = clientInMemory(t, 3, ({ node }) => new NodeBusy(node));
@@ -114,48 +133,12 @@ test('a lookup with a consistency token needs no response of a busy node', async
   assert.equal(sent.length, 2);
 });
 
-test('the publishes of a stream leave a busy node, instead of timing out without having been sent', async (t) => {
-  const { client, sent } = clientInMemory(t, 1, () => new GrapevineError('FORBIDDEN', 'This ends the call.'));
-  await assert.rejects(client.publish(ada, publish, 'stream'), { code: 'FORBIDDEN' });
-  assert.equal(sent[0].leavesIfBusy, true);
+test('an erasure whose outcome is unknown is not reported as merely refused', async (t) => {
+  const outcomes = [
+    new NodeFailure('timeout', 'no response'),
+    new GrapevineError('OVERLOADED', 'Full.'),
+    new NodeBusy(''),
+  ];
+  const { client } = clientInMemory(t, 3, () => outcomes.shift());
+  await assert.rejects(client.erase(ada, { ids: [unknownId] }), /An earlier attempt may have succeeded/);
 });
-
-test('publishes that give up at a stalled node do not bring back those without keys', async (t) => {
-  const full = new GrapevineError('DISK_FULL', 'The disk is full.');
-  const stuck = Promise.withResolvers();
-  const { client, clock, sent } = clientInMemory(t, 2, ({ node }) => {
-    if (sent.length === 1) return stuck.promise;
-    return node === sent[0].node ? new NodeBusy(node) : full;
-  });
-  const withKey = { messages: [{ topic: 'news', body: 'x', idempotencyKey: 'k' }] };
-  const first = assert.rejects(client.publish(ada, { ...withKey, acks: 2 }));
-  await until(() => sent.length === 1);
-  clock.advance(300);
-  await assert.rejects(client.publish(ada, withKey), { code: 'DISK_FULL' });
-  await assert.rejects(client.publish(ada, publish), { code: 'DISK_FULL' });
-  assert.deepEqual(
-    sent.slice(1, 4).map(({ node }) => node === sent[0].node),
-    [true, false, false],
-  );
-  stuck.resolve(full);
-  await first;
-});
-
-test('a call that only one node can serve keeps waiting for a connection', async (t) => {
-  const { client, caller, reads } = await startBusyNode(t);
-  const hurried = { ...caller, deadlineMs: systemClock.monotonicMs() + 1_000 };
-  await assert.rejects(client.callAt(hurried, 'node-0', 'root', {}), { code: 'UPSTREAM_TIMEOUT' });
-  assert.equal(reads.length, readConnections);
-});
-
-for (const isBusy of [true, false]) {
-  test(`a node that fails its health check ${isBusy ? 'because it is busy does not hang' : 'hangs'}`, async () => {
-    const clock = new ManualClock();
-    const silence = new NodeFailure('timeout', 'no response');
-    const request = ({ isLongPoll }) => Promise.reject(isBusy && !isLongPoll ? new NodeBusy('node') : silence);
-    using call = new HungNodeWatch({ url: 'node', request }, clock).watch(undefined);
-    clock.advance(1_000);
-    await nextTurn();
-    assert.equal(call.signal.aborted, !isBusy);
-  });
-}

@@ -478,17 +478,17 @@ test('a publish with an unknown outcome is retried only with idempotency keys', 
   await client.stop();
 });
 
-test('a call is retried elsewhere if a node rejects it because it is full, publishes included', async () => {
+test('a call is retried elsewhere if a node rejects it because its disk is full, publishes included', async () => {
   await using under = await startClient(2);
   const [full, free] = under.cluster.nodes;
   assert.ok(full !== undefined && free !== undefined);
-  full.failure = new GrapevineError('OVERLOADED', 'Full.', { retryAfterSeconds: 3 });
+  full.failure = new GrapevineError('DISK_FULL', 'Full.', { retryAfterSeconds: 3 });
   for (let i = 0; i < 10; i++) await under.client.publish(ada, { messages: [draft] }, `affinity ${i}`);
   assert.equal(free.service.views.count(), 10);
   free.failure = full.failure;
   await assert.rejects(under.client.publish(ada, { messages: [draft] }), (error) => {
     assert.ok(error instanceof GrapevineError);
-    assert.deepEqual([error.code, error.retryAfterSeconds], ['OVERLOADED', 3]);
+    assert.deepEqual([error.code, error.retryAfterSeconds], ['DISK_FULL', 3]);
     return true;
   });
 });

@@ -80,8 +80,8 @@ interface ViewOfPeers {
  * that `NodeHealth` ranks best. `Search` decides when it is retried at another one.
  *
  * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with
- * `retryAfterSeconds` means that no node could be reached, `OVERLOADED` that all are busy, `UPSTREAM_TIMEOUT` that the
- * time ran out, and `UPSTREAM_FAILED` that the outcome is unknown or the response was invalid.
+ * `retryAfterSeconds` means that no node could be reached, `OVERLOADED` that the nodes are busy, `UPSTREAM_TIMEOUT`
+ * that the time ran out, and `UPSTREAM_FAILED` that the outcome is unknown or the response was invalid.
  */
 export class ClusterClient implements Stoppable {
   readonly name = 'cluster client';
@@ -163,8 +163,8 @@ export class ClusterClient implements Stoppable {
    * the first one certainly did not store them, or if every message has an idempotency key.
    *
    * All publishes go to the same node while it is available, from every BFF. They can then share requests and segments,
-   * and two nodes rarely accept the same key at the same time. Those without keys leave that node sooner, because they
-   * cannot be retried. With `affinity`, the text chooses the node instead. Any publish leaves a node that is busy.
+   * keep their order, and two nodes rarely accept the same key at the same time. With `affinity`, the text chooses the
+   * node instead. Publishes leave a node that fails or is slow. If it is only busy, they get `OVERLOADED`.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages
    * are stored then, so each needs an idempotency key that makes the retry safe.

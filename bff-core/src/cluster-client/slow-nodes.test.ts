@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
+import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
@@ -26,7 +27,8 @@ const published = JSON.stringify({
 
 /**
  * Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. So do
- * three in five publishes at `failing.node`, and `frozen.node` responds to none. `publish` returns the node.
+ * three in five publishes at `failing.node`, and `frozen.node` responds to none. `busy.node` says that it is busy.
+ * `publish` returns the node.
  */
 async function start(t) {
   const clock = new ManualClock();
@@ -34,6 +36,7 @@ async function start(t) {
   const writeMs = [0, 0, 0];
   const failing = { node: -1, publishes: 0 };
   const frozen = { node: -1, responses: [] };
+  const busy = { node: -1 };
   let last = -1;
   const handler = (index) => (request, response) => {
     if (index === frozen.node) return void frozen.responses.push(response);
@@ -43,7 +46,7 @@ async function start(t) {
     }
     last = index;
     clock.advance(writeMs[index]);
-    response.writeHead(201).end(published);
+    response.writeHead(201, index === busy.node ? { [busyHeader]: 'true' } : {}).end(published);
   };
   const nodes = await Promise.all(writeMs.map((_, index) => startScriptedNode(handler(index), [], () => nodes[0].url)));
   for (const node of nodes) {
@@ -61,7 +64,7 @@ async function start(t) {
     while (used.length < count) used.push(await publish());
     return used;
   };
-  return { client, clock, nodes, writeMs, failing, frozen, publish, publishTimes };
+  return { client, clock, nodes, writeMs, failing, frozen, busy, publish, publishTimes };
 }
 
 test('publishes leave a slow preferred node, try it rarely, and return when it is quick again', async (t) => {
@@ -122,24 +125,48 @@ test('a node that fails three publishes in five is left out, until that is forgo
   assert.ok((await failuresIn(60)) > 0);
 });
 
-test('publishes without keys, which cannot be retried, leave a node that has stopped responding', async (t) => {
-  const { clock, frozen, publish } = await start(t);
+test('publishes stay at a node that is slow because it is busy, and leave it if it stays slow', async (t) => {
+  const { writeMs, busy, publish, publishTimes } = await start(t);
+  const preferred = await publish();
+  writeMs[preferred] = 1_500;
+  busy.node = preferred;
+  assert.deepEqual(new Set(await publishTimes(10)), new Set([preferred]));
+  busy.node = -1;
+  assert.notEqual((await publishTimes(7)).at(-1), preferred);
+});
+
+for (const isBusy of [true, false]) {
+  test(`a publish that times out ${isBusy ? 'is repeated at a busy node' : 'leaves an idle node'}`, async (t) => {
+    const { client, clock, busy, frozen, publish } = await start(t);
+    const preferred = await publish();
+    clock.advance(1_000);
+    frozen.node = preferred;
+    const late = publish();
+    await until(() => frozen.responses.length === 1);
+    frozen.node = -1;
+    busy.node = isBusy ? preferred : -1;
+    clock.advance(4_000);
+    await client.publish(ada, { messages: [{ topic: 'news', body: 'x' }] });
+    clock.advance(1_000);
+    await nextTurn();
+    // Ends the lingering at a node that has a batch in progress.
+    clock.advance(defaultLingerMs);
+    assert.equal((await late) === preferred, isBusy);
+    frozen.responses[0].destroy();
+  });
+}
+
+test('a publish that waits for copies does not move the others', async (t) => {
+  const { client, clock, frozen, publish } = await start(t);
   const preferred = await publish();
   frozen.node = preferred;
-  const stuck = publish({});
+  const waiting = client.publish(ada, { messages: [{ topic: 'news', body: 'x' }], acks: 64 });
   await until(() => frozen.responses.length === 1);
-  clock.advance(250);
   frozen.node = -1;
-  const moved = publish({});
-  await nextTurn();
-  // Ends the lingering at a node that has a batch in progress.
-  clock.advance(defaultLingerMs);
-  assert.notEqual(await moved, preferred);
-  assert.equal(await publish(), preferred, 'those with keys stay');
-  frozen.responses[0].writeHead(201).end(published);
-  await stuck;
-  clock.advance(1_000);
+  clock.advance(900);
   assert.equal(await publish({}), preferred);
+  frozen.responses[0].writeHead(202).end(published);
+  await waiting;
 });
 
 test('one broken connection does not keep publishes with keys from the node that other BFFs use', async (t) => {

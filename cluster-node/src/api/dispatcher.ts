@@ -1,13 +1,16 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { parse as parseQuery } from 'node:querystring';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
 import { type OperationName, type Operations, operations, scopesOf } from '@grapevine/shared/contracts/operations.ts';
+import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';
 import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Request, RequestHandler, Router } from 'express';
 import { z } from 'zod';
@@ -16,6 +19,7 @@ import { verifyCaller } from './authorize.ts';
 import { awaitReadable, type Consistency } from './consistency.ts';
 import type { Forwarder } from './forwarder.ts';
 import { rejectOtherCells } from './other-cells.ts';
+import { reportWaiting } from './report-waiting.ts';
 import { resource, sendJson } from './routing.ts';
 
 /**
@@ -23,23 +27,6 @@ import { resource, sendJson } from './routing.ts';
  * requests of maximum size. A body counts until its response has ended. It takes more memory once it is parsed.
  */
 const maxBodiesBytes = 64 * 1024 * 1024;
-
-/** Limits the memory for request bodies with messages. */
-class BodyBudget {
-  #open = 0;
-
-  /** Counts a body until its response has ended. Throws `OVERLOADED` if all bodies together would exceed the limit. */
-  admit(bytes: number, response: ServerResponse): void {
-    if (this.#open + bytes > maxBodiesBytes) {
-      const detail = `Requests in progress have ${this.#open} bytes; ${bytes} more would exceed the limit of ${maxBodiesBytes}.`;
-      throw new GrapevineError('OVERLOADED', detail, { retryAfterSeconds: 1 });
-    }
-    this.#open += bytes;
-    response.on('close', () => {
-      this.#open -= bytes;
-    });
-  }
-}
 
 /** A request in progress. A handler may set the status and headers of `response`. */
 export interface Exchange {
@@ -75,6 +62,7 @@ export interface DispatcherOptions {
   readonly maxBodyBytes: number;
   readonly clock: Clock;
   readonly random: Random;
+  readonly cpu: Cpu;
   /** The name of the cluster, if it is one of several cells. */
   readonly cell?: string | undefined;
 }
@@ -88,14 +76,15 @@ const noQuery = z.strictObject({});
 export function routeOperations(
   router: Router,
   handlers: Partial<Handlers<OperationName>>,
-  { service, verifier, maxBodyBytes, cell, clock, random }: DispatcherOptions,
+  { service, verifier, maxBodyBytes, cell, clock, random, cpu }: DispatcherOptions,
   forwarder: Forwarder,
 ): void {
-  const budget = new BodyBudget();
-  const readBody = ({ maxBytes }: Command, request: IncomingMessage, response: ServerResponse): Promise<unknown> => {
+  const bodies = new Quota('bytes of requests in progress', Number.POSITIVE_INFINITY, maxBodiesBytes);
+  const readBody = ({ maxBytes }: Command, { subject }: Identity, response: ServerResponse): Promise<unknown> => {
+    const { req: request } = response;
     if (maxBytes !== 'ofMessages') return readJson(request, maxBytes);
     const largest = maxRequestBytes(maxBodyBytes);
-    budget.admit(Math.min(Number(request.headers['content-length'] ?? largest), largest), response);
+    response.on('close', bodies.take(subject, Math.min(Number(request.headers['content-length'] ?? largest), largest)));
     return readJson(request, largest);
   };
   const serve = (name: OperationName, handle: AnyHandler): RequestHandler => {
@@ -107,10 +96,12 @@ export function routeOperations(
       const decoded = decodeUrl(operation, request);
       let json: unknown;
       if (operation.method === 'POST') {
-        const sent = await readBody(operation, request, response);
+        const sent = await readBody(operation, identity, response);
         Object.assign(decoded, decodeBody(operation, sent));
         if (operation.node === 'owner') json = sent;
       }
+      // A call to an owner waits for the decisions before it, which are this node's own work.
+      using _report = operation.node === 'owner' ? undefined : reportWaiting(response, service, clock);
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
       const requireCaller = (): void => {
@@ -120,7 +111,9 @@ export function routeOperations(
       if ('overwrites' in operation) await nextTurn().then(nextTurn).then(requireCaller);
       try {
         const result = await handle(decoded, { identity, request, response, clock, random, requireCaller });
-        if (result !== responded) sendJson(response, response.statusCode, result ?? {});
+        if (result === responded) return;
+        if (cpu.isBusy) response.setHeader(busyHeader, 'true');
+        sendJson(response, response.statusCode, result ?? {});
       } catch (error) {
         if (operation.node !== 'owner') throw error;
         await forwarder.forward(error, { operation, request, json, response });

@@ -4,6 +4,7 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { Registry } from '@prometheus-io/client';
 import { listenForApi } from './listen-for-api.ts';
 
 const backlog = 30;
@@ -26,10 +27,14 @@ async function overload(t, meanwhile = () => {}) {
   const api = ({ url: path }, response) => {
     response.end();
     if (path === '/open') return;
-    nowMs += 100;
+    nowMs += 12;
     if (begun.push({ path, turn }) === 3) meanwhile(...sockets.slice(backlog));
   };
-  const server = await listenForApi(api, { name: 'node', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
+  const server = await listenForApi(
+    api,
+    { name: 'node', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 },
+    new Registry(),
+  );
   t.after(() => {
     clearImmediate(counter);
     for (const socket of sockets) socket.destroy();
@@ -65,12 +70,12 @@ for (const check of ['/healthz', '/readyz', '/v1/members']) {
   });
 }
 
-test('only one request of each connection waits, however many its caller sends at once', async (t) => {
-  const begun = await overload(t, (first) => first.write(requestFor('/pipelined').repeat(10)));
-  await until(() => begun.length === backlog + 10);
+test('pipelined requests wait like all others', async (t) => {
+  const begun = await overload(t, (first) => first.write(requestFor('/pipelined').repeat(3)));
+  await until(() => begun.length === backlog + 3);
   assert.deepEqual(
-    begun.slice(-2).map(({ path }) => path),
-    ['/slow', '/pipelined'],
+    begun.slice(-4).map(({ path }) => path),
+    ['/slow', '/pipelined', '/pipelined', '/pipelined'],
   );
 });
 

@@ -11,6 +11,7 @@ function node({ catchingUp = false, peerIsCatchingUp = false, trouble }) {
     name: 'node-1',
     head: () => undefined,
     waitFor: async () => false,
+    catchUp: () => null,
     unready: () => trouble,
     members: () => [
       { name: 'node-1', origin: 'b'.repeat(32), catchingUp },

@@ -69,7 +69,7 @@ function vectorOfCursor(cursor: string): Vector {
 /** For example, a node that has started with an empty folder lacks even the log of its own earlier origin. */
 function mayLackLogs(service: ClusterNode): boolean {
   const self = service.members().find(({ name }) => name === service.name);
-  return service.unready() !== undefined || self?.catchingUp === true;
+  return service.unready() !== undefined || service.catchUp() !== null || self?.catchingUp === true;
 }
 
 function isForeign(service: ClusterNode, place: Vector): boolean {

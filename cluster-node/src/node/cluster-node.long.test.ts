@@ -220,12 +220,18 @@ describe('a node', () => {
     assert.equal(node.views.count(), 1 + bodies.length - refused.length);
   });
 
-  it('limits the number of publishes that wait for other nodes', async () => {
-    const { publish } = sole(await startNodes(1));
+  it('limits the writes of each author that wait for other nodes', async () => {
+    const { node, publish } = sole(await startNodes(1));
     const message = { topic: 'a', body: 'x' };
-    const waiting = Array.from({ length: 4_096 }, () => publish({ messages: [message], acks: 2, timeoutMs: 30_000 }));
-    await publish({ messages: [message] });
-    await assert.rejects(publish({ messages: [message], acks: 2 }), { code: 'OVERLOADED', retryAfterSeconds: 1 });
+    const concern = { acks: 2, timeoutMs: 30_000 };
+    const waiting = Array.from({ length: 3_687 }, () => node.publish('eve', { messages: [message], ...concern }));
+    const [{ id }] = (await publish({ messages: [message] })).results;
+    const refusal = { code: 'RATE_LIMITED', retryAfterSeconds: 1 };
+    await assert.rejects(node.publish('eve', { messages: [message], ...concern }), refusal);
+    await assert.rejects(node.erase('eve', [id], concern), refusal);
+    assert.equal(node.views.count(), waiting.length + 1, 'a refused write changes nothing');
+    const other = await node.publish('ada', { messages: [message], acks: 2, timeoutMs: 1 });
+    assert.equal(other.results[0].heldBy, 1);
     assert.equal(
       (await publish({ messages: [message] })).acknowledged,
       true,
@@ -235,11 +241,12 @@ describe('a node', () => {
     for (const { acknowledged } of await Promise.all(waiting)) assert.equal(acknowledged, false);
   });
 
-  it('limits the number of waiting readers, and responds to others immediately', async () => {
+  it('limits the number of waiting readers, by ending the longest wait', async () => {
     const { node, publish } = sole(await startNodes(1));
     const next = new Map([[node.origin, 1]]);
     const waiting = Array.from({ length: 10_000 }, () => node.waitFor(next, 30_000));
-    assert.equal(await node.waitFor(next, 30_000), false);
+    waiting.push(node.waitFor(next, 30_000));
+    assert.equal(await waiting.shift(), false);
     await publish({ messages: [{ topic: 'a', body: 'x' }] });
     assert.deepEqual(new Set(await Promise.all(waiting)), new Set([true]));
     assert.equal(await Promise.race([node.waitFor(new Map([[node.origin, 2]]), 30_000), 'waits']), 'waits');

@@ -125,8 +125,9 @@ export class ClusterNode {
   }
 
   /**
-   * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
-   * body over the limit, `SCHEMA_MISMATCH`, `WRONG_DATE`, and `UNAVAILABLE` if the node does not accept writes.
+   * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `RATE_LIMITED` if too
+   * many writes of the author wait for copies, `PAYLOAD_TOO_LARGE` for a body over the limit, `SCHEMA_MISMATCH`,
+   * `WRONG_DATE`, and `UNAVAILABLE` if the node does not accept writes.
    */
   async publish(author: string, request: Publication): Promise<PublishOutcome> {
     this.#requireWritable();
@@ -180,6 +181,12 @@ export class ClusterNode {
   /** Resolves to true once this node has everything that `required` covers, or to false after `timeoutMs`. */
   waitFor(required: Vector, timeoutMs: number): Promise<boolean> {
     return this.driver.waiters.waitFor(required, timeoutMs);
+  }
+
+  /** Returns a test of whether all writes that have begun so far are on this node's disk, or have failed. */
+  watchWrites(): () => boolean {
+    const { nextTicket } = this.driver.publisher;
+    return () => (this.replica.oldestUnflushedTicket ?? nextTicket) >= nextTicket;
   }
 
   /** Calls back after every commit until the returned function is called. */

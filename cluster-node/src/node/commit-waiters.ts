@@ -1,7 +1,10 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 
-/** Maximum number of reads that wait for this node to catch up. Further ones do not wait. */
+/**
+ * Maximum number of reads that wait for this node to catch up. A further read ends the longest wait, because an
+ * ordinary one takes milliseconds, and a caller whose token no node reaches must not keep the others from waiting.
+ */
 const maxWaiters = 10_000;
 
 interface Waiter {
@@ -27,7 +30,9 @@ export class CommitWaiters {
   /** Resolves to true once this node has everything that `required` covers, or to false after `timeoutMs`. */
   waitFor(required: Vector, timeoutMs: number): Promise<boolean> {
     if (this.#covers(required)) return Promise.resolve(true);
-    if (timeoutMs <= 0 || this.#stopping || this.#waiters.size >= maxWaiters) return Promise.resolve(false);
+    if (timeoutMs <= 0 || this.#stopping) return Promise.resolve(false);
+    const [oldest] = this.#waiters;
+    if (oldest !== undefined && this.#waiters.size >= maxWaiters) this.#release(oldest, false);
     return new Promise((resolve) => {
       const timer = this.#clock.setTimer(() => this.#release(waiter, false), timeoutMs);
       const waiter = { required, resolve, timer };

@@ -2,6 +2,7 @@ import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { estimatedBytes, requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
@@ -102,18 +103,30 @@ const diskTimeoutMs = 15_000;
  */
 const ownerHoldersMs = 1_000;
 
+/**
+ * Writes that wait for copies on other nodes: about as many as arrive in a second. Each step of the replica checks all
+ * of them.
+ */
+const maxWaitsForCopies = 4_096;
+
 /** Accepts publishes, recognises repeated ones by their idempotency keys, and waits for the replica's results. */
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
   /** Messages with idempotency keys whose publishes are in progress, by claim. Limited by the replica's queue. */
   readonly #pending = new Map<string, PendingMessage>();
+  readonly #waitsForCopies = new Quota('writes that wait for copies', Number.POSITIVE_INFINITY, maxWaitsForCopies);
   #queue: PublishOrder[] = [];
   #nextTicket = 1;
   #drained: (() => void) | undefined;
 
   constructor(parts: PublisherParts) {
     this.#parts = parts;
+  }
+
+  /** Writes that begin from now on get this ticket, or a higher one. */
+  get nextTicket(): number {
+    return this.#nextTicket;
   }
 
   /** Publishes the messages whose idempotency keys are new, all or none. */
@@ -139,7 +152,18 @@ export class Publisher {
     return await this.#write(record.author, [record], concern, kind, () => record);
   }
 
-  /** Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. */
+  /**
+   * Counts a write of `principal` as waiting for copies, until the result is disposed. Call it before anything is
+   * written, because it throws `RATE_LIMITED` or `OVERLOADED` if too many wait.
+   */
+  reserveWait(principal: string, { acks }: WriteConcern): Disposable | undefined {
+    return acks === 1 ? undefined : { [Symbol.dispose]: this.#waitsForCopies.take(principal) };
+  }
+
+  /**
+   * Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. The caller
+   * must hold the result of `reserveWait`.
+   */
   async awaitCopies(entries: readonly KnownEntry[], concern: WriteConcern): Promise<PublishOutcome> {
     const { heldBy, acknowledged } = await this.#awaitHolders(entries, concern);
     const results = entries.map((entry) => ({ ...entry, duplicate: false, heldBy, idMayChange: false }));
@@ -181,6 +205,7 @@ export class Publisher {
     draftOf: (message: Message, index: number) => EntryDraft,
     admission?: Admission,
   ): Promise<PublishOutcome> {
+    using _wait = this.reserveWait(author, concern);
     const { drafts, claims, earlier, sources } = this.#plan(author, messages, concern, draftOf);
     const admitted = admission?.admit(drafts);
     if (admitted !== undefined && 'refused' in admitted)

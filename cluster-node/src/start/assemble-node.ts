@@ -98,8 +98,8 @@ function startQueues(
   node: ClusterNode,
   members: Members,
 ): OpenQueues | undefined {
-  const { config, folder, clock, random, logger, metrics, opened } = startup;
-  const ports = { folder, clock: startup.lastingClock, random, logger };
+  const { config, folder, clock, random, cpu, logger, metrics, opened } = startup;
+  const ports = { folder, clock: startup.lastingClock, random, cpu, logger };
   const usualMs = () => members.clock.usualMs();
   const queues = openQueues({ ...ports, usualMs, settings: config.node, node, store, bootEpoch, access });
   if (queues === undefined) return undefined;
@@ -126,7 +126,7 @@ function startQueues(
 
 /** Returns the port. */
 async function serveApi(
-  { config, clock, random, logger, metrics, tracing, opened }: Startup,
+  { config, clock, random, cpu, logger, metrics, tracing, opened }: Startup,
   { verifier, access, serve }: NodeNetwork,
   service: ClusterNode,
   queues: OpenQueues | undefined,
@@ -134,7 +134,7 @@ async function serveApi(
   const { maxBodyBytes, maxStreams } = config.node;
   const served = { service, queues: queues?.service, conditional: queues?.conditional, newQueues: queues?.newQueues };
   const checks = { verifier, headVerifier: nodeHeadVerifier, treeHash: nodeTreeHash };
-  const ports = { access, clock, random, logger, metrics, tracing };
+  const ports = { access, clock, random, cpu, logger, metrics, tracing };
   const http = await startNodeHttp(
     { ...served, ...checks, ...ports, maxBodyBytes, maxStreams, cell: config.cell },
     serve,

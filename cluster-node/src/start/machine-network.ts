@@ -64,7 +64,7 @@ export async function openMachineNetwork(
     seal: (origin, bootEpoch) => sealWithKeys({ keys, origin, bootEpoch, logger }),
     identityKeys: keys.identityKeys('node-identity'),
     fetch: tls?.fetch ?? directFetch,
-    serve: (api, endStreams) => listenForApi(api, { ...address, drainMs, idleGraceMs, endStreams }, tls),
+    serve: (api, endStreams) => listenForApi(api, { ...address, drainMs, idleGraceMs, endStreams }, metrics, tls),
     reload: async () => void (await Promise.all([keys.reload(), tls?.reload()])),
     [Symbol.asyncDispose]: () => open.disposeAsync(),
   };

@@ -2,6 +2,7 @@ import { uptime } from 'node:os';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { BusyMeter } from '@grapevine/shared/ports/cpu.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import type { Logger } from 'pino';
@@ -29,6 +30,7 @@ export function machinePorts(
     clock: systemClock,
     lastingClock: countSuspensions(systemClock, () => uptime() * 1_000),
     random: systemRandom,
+    cpu: new BusyMeter(systemClock),
     verifier: new AheadVerifier(),
     folder: diskFolder(dataDir),
     openStore: (observer) => openNodeStore(dataDir, observer),

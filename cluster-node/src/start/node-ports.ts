@@ -3,6 +3,7 @@ import type { RequestListener } from 'node:http';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
@@ -24,6 +25,7 @@ export interface NodePorts {
   /** Its monotonic time also counts while the machine is suspended. Ownership of groups depends on that. */
   readonly lastingClock: Clock;
   readonly random: Random;
+  readonly cpu: Cpu;
   readonly verifier: EarlyVerifier;
   readonly folder: DataFolder;
   readonly logger: Logger;

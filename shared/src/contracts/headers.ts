@@ -77,6 +77,12 @@ export const watermarksHeader = 'grapevine-watermarks';
 export const forwardHeader = 'grapevine-forward-to';
 
 /**
+ * Marks a response of a node that lacks spare CPU time. The BFF then attributes delays to load, and keeps publishing at
+ * that node. Nodes of 0.7.0 do not send it.
+ */
+export const busyHeader = 'grapevine-busy';
+
+/**
  * Maximum size of the headers that BFFs accept: the gateway accepts 16 KiB from clients and adds up to 12 KiB with the
  * caller's identity.
  */

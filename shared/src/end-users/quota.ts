@@ -1,9 +1,15 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 
-/** Limits how many of something each principal, and all together, may hold in this process. */
+/** The part of what the other principals leave that one principal may hold. The rest stays free for newcomers. */
+const maxShare = 0.9;
+
+/**
+ * Limits how much of something each principal, and all together, may hold in this process. However high its own limit
+ * is, a principal gets only nine tenths of what the others leave. So the principal who takes the most is refused first.
+ */
 export class Quota {
   readonly #what: string;
-  /** Those who hold more after a change keep it, but get no more. */
+  /** Principals that hold more after a change keep it, but get no more. */
   perPrincipal: number;
   readonly #inAll: number;
   readonly #held = new Map<string, number>();
@@ -20,24 +26,36 @@ export class Quota {
     return this.#size;
   }
 
-  /** Counts one until the returned function is called, once. Throws `RATE_LIMITED` and `OVERLOADED`. */
-  take(principal: string): () => void {
-    if ((this.#held.get(principal) ?? 0) >= this.perPrincipal) {
+  /** Counts `amount` until the returned function is called, once. Throws like `add`. */
+  take(principal: string, amount = 1): () => void {
+    this.add(principal, amount);
+    return () => this.remove(principal, amount);
+  }
+
+  /** Throws `RATE_LIMITED` if the principal has too much, and `OVERLOADED` if all principals together have. */
+  add(principal: string, amount = 1): void {
+    const held = this.#held.get(principal) ?? 0;
+    if (held + amount > this.perPrincipal) {
       const message = `Expected at most ${this.perPrincipal} ${this.#what} of one principal; end one first.`;
       throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 5 });
     }
-    if (this.#size >= this.#inAll) {
-      const message = `This server already has ${this.#inAll} ${this.#what}, which is the limit.`;
-      throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 5 });
+    if (this.#size + amount > this.#inAll) {
+      const message = `This server already has ${this.#size} ${this.#what}, and its limit is ${this.#inAll}.`;
+      throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
     }
-    this.#add(principal, 1);
-    return () => this.#add(principal, -1);
+    const leftByOthers = this.#inAll - (this.#size - held);
+    if (held + amount > Math.ceil(maxShare * leftByOthers)) {
+      const message = `This principal has ${held} of at most ${this.#inAll} ${this.#what}; the rest is kept for others.`;
+      throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 1 });
+    }
+    this.#held.set(principal, held + amount);
+    this.#size += amount;
   }
 
-  #add(principal: string, count: number): void {
-    const held = (this.#held.get(principal) ?? 0) + count;
+  remove(principal: string, amount = 1): void {
+    const held = (this.#held.get(principal) ?? 0) - amount;
     if (held > 0) this.#held.set(principal, held);
     else this.#held.delete(principal);
-    this.#size += count;
+    this.#size -= amount;
   }
 }

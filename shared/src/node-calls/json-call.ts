@@ -21,10 +21,13 @@ export interface ChannelRequest {
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
-  /** See `Call`. */
-  readonly isLongPoll?: boolean | undefined;
-  /** Whether it fails with `NodeBusy` if it finds no free connection for a part of its time. */
-  readonly leavesIfBusy?: boolean | undefined;
+  /** The subject of the caller. Absent if it is this process, or if the request is a batch of several callers. */
+  readonly principal?: string | undefined;
+  /**
+   * Absent for an ordinary call. A `long poll` waits for something that may not happen. A `check` asks whether the node
+   * responds at all, so it waits for no other request.
+   */
+  readonly kind?: 'long poll' | 'check' | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -33,6 +36,8 @@ export interface ChannelResponse {
   readonly headers: ReceivedHeaders;
   /** Parsed JSON, not validated yet; `undefined` if there was none. */
   readonly body: unknown;
+  /** Milliseconds from the node's report that the request only waits until this response. Absent without a report. */
+  readonly waitedMs?: number | undefined;
 }
 
 /** Sends one request to a node and collects its response. */
@@ -74,7 +79,7 @@ export class JsonCall implements ResponseSink {
     this.#outgoing.cancel();
   }
 
-  /** A node sends 102 while it receives messages from a slow archive. */
+  /** A node sends 102 when a request begins to wait, and again while it receives messages from a slow archive. */
   interim(status: number): void {
     if (status === 102 && this.#reports++ < maxReports) this.#onProgress?.();
   }

@@ -28,13 +28,10 @@ export class NotAccepted extends NodeFailure {
   }
 }
 
-/**
- * A request has found no free connection, while the node responded to others. The node works, but gets more calls than
- * it can serve.
- */
+/** A request was not sent, because the node still works on too many others. */
 export class NodeBusy extends NodeFailure {
   constructor(url: string) {
-    super('refused', `${url} has no free connection`);
+    super('refused', `${url} is busy with other calls`);
   }
 }
 

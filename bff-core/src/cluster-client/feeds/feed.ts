@@ -1,6 +1,7 @@
 import { stateWaitMs } from '@grapevine/shared/contracts/node-api.ts';
 import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { historyExpired } from '@grapevine/shared/contracts/positions/expired-history.ts';
+import type { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
@@ -21,6 +22,8 @@ const lingerMs = 1_000;
 export interface FeedPorts {
   readonly source: FeedSource;
   readonly reads: ReadQueue;
+  /** Counts the subscriptions of all feeds. */
+  readonly subscriptions: Quota;
   readonly clock: Clock;
 }
 
@@ -74,9 +77,10 @@ export class Feed<Event extends FeedEvent> {
     return this.#subscribers;
   }
 
-  /** `request.since` must be a valid token. */
+  /** `request.since` must be a valid token. Throws like `Quota.add`. */
   subscribe(identity: Identity, request: SubscriptionRequest, sink: Sink<Event>): Subscription {
     const subscriber = subscriberOf(identity, request, sink);
+    this.#ports.subscriptions.add(identity.subject);
     this.#subscribers.add(subscriber);
     this.#linger?.close();
     if (this.#run === undefined) void this.#follow();
@@ -104,6 +108,7 @@ export class Feed<Event extends FeedEvent> {
 
   close(subscriber: Subscriber<Event>): void {
     if (!this.#subscribers.delete(subscriber)) return;
+    this.#ports.subscriptions.remove(subscriber.identity.subject);
     this.#leave(subscriber, 'closed', this.tokenOf(subscriber));
     this.#starting.delete(subscriber);
     const { clock } = this.#ports;

@@ -145,6 +145,13 @@ test('refuses subscriptions above the limit, with an invalid token, and after th
   assert.throws(() => subscribe('c'), { code: 'UNAVAILABLE' });
 });
 
+test('one service cannot take the last subscriptions', (t) => {
+  const { subscribe } = start(t, 20);
+  for (let i = 0; i < 18; i++) subscribe('a', { subject: 'greedy' });
+  assert.throws(() => subscribe('a', { subject: 'greedy' }), { code: 'RATE_LIMITED' });
+  subscribe('a');
+});
+
 /** Lets reads of the topic `brief` report expired messages. `skip` does so in the newest stream. */
 function withExpiry(t, cluster) {
   const sync = cluster.sync.bind(cluster);

@@ -1,5 +1,6 @@
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
+import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
@@ -16,7 +17,7 @@ export interface MessagesRequest extends SubscriptionRequest {
   readonly newestPerKey?: boolean | undefined;
 }
 
-export interface FeedsOptions extends Omit<FeedPorts, 'reads'> {
+export interface FeedsOptions extends Omit<FeedPorts, 'reads' | 'subscriptions'> {
   readonly maxSubscriptions?: number | undefined;
   /** Without it, end users are not limited. */
   readonly quotas?: Quotas | undefined;
@@ -36,7 +37,6 @@ export class Feeds {
   readonly #erasures: Feed<ErasureEvent>;
   readonly #all: readonly (Feed<MessageEvent> | Feed<ErasureEvent>)[];
   readonly #reads: ReadQueue;
-  readonly #maxSubscriptions: number;
   readonly #quotas: Quotas | undefined;
   #stopped = false;
 
@@ -46,12 +46,12 @@ export class Feeds {
       source: quotas === undefined ? source : sourceWithinQuotas(quotas, source),
       clock,
       reads: this.#reads,
+      subscriptions: new Quota('subscriptions (maxSubscriptions)', Number.POSITIVE_INFINITY, maxSubscriptions),
     };
     this.#messages = new Feed(messages, ports);
     this.#states = new Feed(states, ports);
     this.#erasures = new Feed(erasures, ports);
     this.#all = [this.#messages, this.#states, this.#erasures];
-    this.#maxSubscriptions = maxSubscriptions;
     this.#quotas = quotas;
   }
 
@@ -115,9 +115,6 @@ export class Feeds {
     }
     decodeToken(since);
     if (this.#stopped) throw stopping();
-    if (this.#all.reduce((sum, feed) => sum + feed.subscribers.size, 0) < this.#maxSubscriptions) return;
-    const message = `This instance already has ${this.#maxSubscriptions} subscriptions, which is its maxSubscriptions.`;
-    throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
   }
 }
 

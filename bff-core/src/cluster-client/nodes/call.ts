@@ -35,10 +35,7 @@ export interface CallOptions {
   readonly prefers?: string | undefined;
   /** Calls with the same text go to the same node while it is available. */
   readonly affinity?: string | undefined;
-  /**
-   * Whether `affinity` only saves work, so that the call leaves a node that has stalled, or fails far more calls than
-   * the others.
-   */
+  /** Whether the call gives up its `affinity` for a node that fails far more calls than the others. */
   readonly isLoose?: boolean;
   /**
    * Publishes of the same group can share a request. They must usually take equally long, because they get their

@@ -15,15 +15,12 @@ import { traceparentHeader } from '@grapevine/shared/telemetry/tracing/tracepare
 import type { Logger } from 'pino';
 import type { Caller } from '../caller.ts';
 import { type CallOptions, type CallResponse, callOf } from './call.ts';
+import { checkTimeoutMs } from './hung-node-watch.ts';
 import type { KnownNode } from './known-node.ts';
 import { type DirectoryOptions, isChosenByCaller, NodeDirectory } from './node-directory.ts';
 import { foundIn, isNodesFault, readResponse, refusalOf } from './responses.ts';
 import { type Attempt, type Failure, Search } from './search.ts';
 
-/** Timeout for fetching the membership in milliseconds: a slower node should not get calls anyway. */
-const membersTimeoutMs = 1_000;
-/** The same for a busy node, which may take seconds to accept a connection. No caller waits for this. */
-const busyMembersTimeoutMs = 10_000;
 /**
  * Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a
  * second.
@@ -32,7 +29,7 @@ const invalidEventsLogMs = 10_000;
 
 /**
  * Receives the outcome of every attempt at a node, except for long polls that succeeded: `failed` is the node's fault,
- * `refused` the request's, and `busy` means that no connection was free.
+ * `refused` the request's, and `busy` means that the request was not sent because the node has too many.
  */
 export type CallObserver = (attempt: {
   readonly node: string;
@@ -72,7 +69,7 @@ export class ClusterCalls {
     this.random = options.random;
     this.requestTimeoutMs = options.requestTimeoutMs;
     this.self = { identity: { subject: options.name, scopes: ['cluster:read'] } };
-    this.nodes = new NodeDirectory({ ...options, fetchMembers: (node, isBusy) => this.#members(node, isBusy) });
+    this.nodes = new NodeDirectory({ ...options, fetchMembers: (node) => this.#members(node) });
   }
 
   /**
@@ -132,7 +129,7 @@ export class ClusterCalls {
 
   /** Returns the node's response or failure. Throws if the caller has aborted. */
   async #send(caller: Caller, attempt: Attempt): Promise<CallResponse<unknown> | Failure> {
-    const { node, call, timeoutMs, isHurried } = attempt;
+    const { node, call, timeoutMs } = attempt;
     const { operation, method, body, workGroup, isLongPoll } = call;
     const path = withShorterWait(call.path, timeoutMs);
     const startedMs = this.clock.monotonicMs();
@@ -143,17 +140,15 @@ export class ClusterCalls {
     // Workers that wait put no load on the node.
     if (!isLongPoll) node.health.begin(operation);
     const begun = call.beginAttempt?.();
-    // A call that needs a certain node waits for it. A worker's job would run again if its settlement gave up.
-    const leavesIfBusy = call.node === undefined && call.ownerOf === undefined;
-    let wasBusy = false;
+    const isOwnCheck = caller === this.self && operation === 'members';
+    const kind = isOwnCheck ? 'check' : isLongPoll ? 'long poll' : undefined;
+    const principal = caller.identity.subject;
     try {
       const common = { ...this.#headers(caller), ...call.headers, ...begun?.headers };
       const signal = watch?.signal ?? caller.signal;
       const ask = (traceparent?: string): Promise<ChannelResponse> => {
         const headers = traceparent === undefined ? common : { ...common, [traceparentHeader]: traceparent };
-        return node
-          .senderOf(call)
-          .request({ method, path, body, headers, timeoutMs, signal, workGroup, isLongPoll, leavesIfBusy });
+        return node.request(call, { method, path, body, headers, timeoutMs, signal, workGroup, principal, kind });
       };
       // Calls of this process itself, such as for the membership, are not part of the client's trace.
       const response =
@@ -162,28 +157,33 @@ export class ClusterCalls {
       const ms = this.clock.monotonicMs() - startedMs;
       // The duration of a write depends on the peers that it waits for, so it says little about this node.
       node.health.succeeded(operation, method === 'GET' ? ms : undefined);
-      // A publish with status 202 has waited in vain for other nodes, so its duration says nothing about this node.
-      if (operation === 'publish' && response.status === 201) node.health.published(ms);
+      // A wait for other nodes says nothing about this one. A node of 0.7.0 shows it only by the status 202.
+      if (operation === 'publish' && response.status === 201) node.health.published(ms - (response.waitedMs ?? 0));
       if (!isLongPoll) this.#options.onAttempt?.({ node: node.url, outcome: 'ok', ms });
       return { node: node.url, status: response.status, body: decoded };
     } catch (error) {
       begun?.failed(error);
-      wasBusy = error instanceof NodeBusy;
       const ms = this.clock.monotonicMs() - startedMs;
-      const kind = error instanceof NodeFailure ? error.kind : undefined;
-      if (operation === 'publish' && kind === 'timeout' && !isHurried) node.health.published(ms);
-      const isOwnCheck = caller === this.self && operation === 'members';
-      const isBlamed = !(isHurried && kind === 'timeout') && this.#blame(node, error, operation, isOwnCheck);
-      if (isBlamed && kind !== undefined && call.ownerOf !== undefined) node.health.needsDetour = true;
-      // A node that refuses connections is avoided anyway, and is probably a new process when it returns.
-      if (isBlamed && !isChosenByCaller(call) && kind !== 'refused' && !isOwnCheck) this.nodes.compare(node);
-      const withoutBlame = wasBusy ? 'busy' : 'refused';
+      const isBlamed = this.#judge(attempt, error, ms, isOwnCheck);
+      const withoutBlame = error instanceof NodeBusy ? 'busy' : 'refused';
       this.#options.onAttempt?.({ node: node.url, outcome: isBlamed ? 'failed' : withoutBlame, ms });
       if (error instanceof NodeFailure || error instanceof GrapevineError) return error;
       throw error;
     } finally {
-      if (!isLongPoll) node.health.end(operation, wasBusy);
+      if (!isLongPoll) node.health.end(operation);
     }
+  }
+
+  /** Records an attempt that has failed after `ms` milliseconds, and returns whether the node caused the failure. */
+  #judge({ node, call, isHurried }: Attempt, error: unknown, ms: number, isOwnCheck: boolean): boolean {
+    const kind = error instanceof NodeFailure ? error.kind : undefined;
+    if (kind === 'timeout' && (isHurried || node.health.wasUnderLoad(ms))) return false;
+    if (kind === 'timeout' && call.operation === 'publish') node.health.published(ms);
+    if (!this.#blame(node, error, call.operation, isOwnCheck)) return false;
+    if (kind !== undefined && call.ownerOf !== undefined) node.health.needsDetour = true;
+    // A node that refuses connections is avoided anyway, and is probably a new process when it returns.
+    if (!isChosenByCaller(call) && kind !== 'refused' && !isOwnCheck) this.nodes.compare(node);
+    return true;
   }
 
   /**
@@ -205,10 +205,8 @@ export class ClusterCalls {
     return true;
   }
 
-  async #members(node: KnownNode, isBusy = false): Promise<ResponseOf<'members'>> {
-    // A long poll does not wait for the connections of other calls.
-    const call = { ...callOf('members', {}), isLongPoll: isBusy };
-    const attempt = { node, call, timeoutMs: isBusy ? busyMembersTimeoutMs : membersTimeoutMs, isHurried: isBusy };
+  async #members(node: KnownNode): Promise<ResponseOf<'members'>> {
+    const attempt = { node, call: callOf('members', {}), timeoutMs: checkTimeoutMs, isHurried: false };
     const outcome = await this.#send(this.self, attempt);
     if (outcome instanceof Error) throw outcome;
     return foundIn(outcome.body) as ResponseOf<'members'>;

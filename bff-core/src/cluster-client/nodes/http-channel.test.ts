@@ -77,7 +77,7 @@ const call = { method: 'GET', path: '/', headers: {}, timeoutMs: 600_000 };
 test('a silent long poll opens no test connections', async (t) => {
   const channel = await serve(t, () => {});
   const suspect = t.mock.method(channel.host, 'suspect');
-  await assert.rejects(channel.request({ ...call, isLongPoll: true, timeoutMs: 600 }), /did not respond/);
+  await assert.rejects(channel.request({ ...call, kind: 'long poll', timeoutMs: 600 }), /did not respond/);
   assert.equal(suspect.mock.callCount(), 0);
   await assert.rejects(channel.request({ ...call, timeoutMs: 600 }), /did not respond/);
   assert.notEqual(suspect.mock.callCount(), 0);
@@ -89,7 +89,7 @@ test('a long poll ends when another call finds that the host has vanished', asyn
   await using stack = new AsyncDisposableStack();
   const host = stack.adopt(await startVanishingHost(Number(new URL(node.url).port)), (started) => started.stop());
   const channel = new HttpChannel(host.url);
-  const poll = assert.rejects(channel.request({ ...call, isLongPoll: true }), /has vanished/);
+  const poll = assert.rejects(channel.request({ ...call, kind: 'long poll' }), /has vanished/);
   await until(() => requests === 1);
   await host.vanish();
   await assert.rejects(channel.request(call), /has vanished/);

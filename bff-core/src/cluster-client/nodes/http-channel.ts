@@ -6,21 +6,9 @@ import { Handshakes } from '@grapevine/shared/http-client/handshakes.ts';
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
 import { type ChannelRequest, type ChannelResponse, JsonCall } from '@grapevine/shared/node-calls/json-call.ts';
-import { failureOf, NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { failureOf, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { NodeChannel } from './node-channel.ts';
 
-/**
- * Connections for short calls of each method to one node; further calls wait for a free one. With more connections,
- * they would only wait inside the node.
- */
-const maxConnections = 64;
-/**
- * The part of its timeout for which a call waits for a free connection. If it could wait longer, every call to an
- * overloaded node would be sent just before its timeout, and none would succeed.
- */
-const waitingShare = 0.25;
-/** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
-const maxLongPolls = 16_384;
 /**
  * Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their
  * own timeouts.
@@ -47,10 +35,8 @@ const quietStreamMs = 1_000;
 export class HttpChannel implements NodeChannel {
   readonly url: string;
   readonly host: HostWatch;
-  /** By method, so that reads continue while writes wait for the acks of peers that are down. */
-  readonly #calls: Readonly<Record<ChannelRequest['method'], HttpClient>>;
-  /** Long polls and streams have connections of their own, because they would occupy all those of short calls. */
-  readonly #longPolls: HttpClient;
+  /** `KnownNode` limits the open requests. Each kind has its own connections, so that none waits for another. */
+  readonly #clients: Readonly<Record<NonNullable<ChannelRequest['kind']> | 'call', HttpClient>>;
   readonly #streams: HttpClient;
   readonly #openCalls = new Set<JsonCall>();
   readonly #handshakes = new Handshakes();
@@ -60,30 +46,34 @@ export class HttpChannel implements NodeChannel {
     // Handshakes that a vanished host has lost would keep calls from opening connections when it is back.
     this.host = new HostWatch(url, { onAway: () => this.#handshakes.giveUp() });
     const connect = connector({ timeoutMs: connectTimeoutMs, handshakeMs, handshakes: this.#handshakes, tls });
-    const forCalls = { connect, maxConnections, opensGradually: true };
-    this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
-    this.#longPolls = new HttpClient(url, { connect, maxConnections: maxLongPolls });
+    this.#clients = {
+      call: new HttpClient(url, { connect, opensGradually: true }),
+      check: new HttpClient(url, { connect, opensGradually: true }),
+      'long poll': new HttpClient(url, { connect }),
+    };
     // The node limits the number of streams.
     this.#streams = new HttpClient(url, { connect, headMs: streamHeadMs, silenceMs: streamSilenceMs });
   }
 
-  async request(request: ChannelRequest): Promise<ChannelResponse> {
-    const { method, path, body, timeoutMs, signal } = request;
+  async request(request: ChannelRequest, onWaiting?: () => void): Promise<ChannelResponse> {
+    const { method, path, body, timeoutMs, signal, kind = 'call' } = request;
     signal?.throwIfAborted();
     if (this.host.vanished) throw this.#vanished('refused');
-    const client = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
     const options = { method, path, headers: listOf(request.headers), body, upgrade: false };
-    const call: JsonCall = new JsonCall(this, client, options, () => timer.refresh());
+    const call: JsonCall = new JsonCall(this, this.#clients[kind], options, () => {
+      timer.refresh();
+      onWaiting?.();
+    });
     const abort = (): void => call.abort(signal?.reason);
     const timer = setTimeout(() => {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
     }, timeoutMs).unref();
     signal?.addEventListener('abort', abort);
-    const maxWaitMs = request.leavesIfBusy === true ? timeoutMs * waitingShare : Infinity;
     // Silence is normal for a long poll, so it tests no host. It ends when another call finds that the host is gone.
-    const leaveHost = request.isLongPoll
-      ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
-      : this.#watch(call, quietCallMs, (failure) => call.abort(failure), maxWaitMs);
+    const leaveHost =
+      kind === 'long poll'
+        ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
+        : this.#watch(call, quietCallMs, (failure) => call.abort(failure));
     this.#openCalls.add(call);
     try {
       return await call.response;
@@ -112,7 +102,7 @@ export class HttpChannel implements NodeChannel {
 
   async close(): Promise<void> {
     this.#streams.destroy();
-    const clients = [this.#calls.GET, this.#calls.POST, this.#longPolls];
+    const clients = Object.values(this.#clients);
     // The clients would also wait for handshakes whose calls have ended.
     for (const client of clients) void client.close();
     await Promise.allSettled(this.#openCalls.values().map(({ response }) => response));
@@ -122,24 +112,17 @@ export class HttpChannel implements NodeChannel {
   }
 
   /**
-   * Checks every `everyMs` whether a call can still expect a response, and calls `end` if not. It may wait
-   * `maxWaitMs` for a connection to a busy node. The returned function stops the checks.
+   * Checks every `everyMs` whether a call can still expect a response, and calls `end` if not. The returned
+   * function stops the checks.
    */
-  #watch(
-    call: { readonly isSent: boolean },
-    everyMs: number,
-    end: (failure: NodeFailure) => void,
-    maxWaitMs = Infinity,
-  ): () => void {
+  #watch(call: { readonly isSent: boolean }, everyMs: number, end: (failure: NodeFailure) => void): () => void {
     let waitedMs = 0;
     const check = (): void => {
       waitedMs += everyMs;
       // A frozen node completes no handshake. Unlike a busy one, it does not respond to other calls either.
       const isFrozen = !call.isSent && Math.min(waitedMs, this.host.silentMs) >= connectTimeoutMs;
-      const isBusy = !call.isSent && waitedMs >= maxWaitMs && this.host.silentMs < waitedMs;
       if (this.host.vanished) end(this.#vanished(call.isSent ? 'timeout' : 'refused'));
       else if (isFrozen) end(new NodeFailure('refused', `${this.url} accepts no connection, and sends nothing`));
-      else if (isBusy) end(new NodeBusy(this.url));
       else this.host.quiet();
     };
     const timer = setInterval(check, everyMs).unref();

@@ -1,11 +1,11 @@
-import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
+import { NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { NodeChannel } from './node-channel.ts';
 
 /** Milliseconds between two health checks. */
 const checkEveryMs = 1_000;
 /** Timeout of a health check in milliseconds: longer than a busy node needs for the simplest response. */
-const checkTimeoutMs = 2_000;
+export const checkTimeoutMs = 2_000;
 
 /** A call that is watched until it is disposed. */
 export interface WatchedCall extends Disposable {
@@ -48,19 +48,14 @@ export class HungNodeWatch {
 
   async #check(): Promise<void> {
     try {
-      // The check is sent both as a short call and as a long poll, because either can be slow at a healthy node: a
-      // short call waits for a free connection, and the new connection of a long poll waits behind those of many
-      // workers.
-      const check = {
+      await this.#channel.request({
         method: 'GET',
         path: '/healthz',
         headers: {},
         timeoutMs: checkTimeoutMs,
-        leavesIfBusy: true,
-      } as const;
-      await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
-    } catch (error) {
-      if (error instanceof AggregateError && error.errors.some((failure) => failure instanceof NodeBusy)) return;
+        kind: 'check',
+      });
+    } catch {
       const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
       // Calls that have only just begun are spared: a node that is stopping refuses the check, but still finishes short
       // calls.

@@ -1,10 +1,16 @@
 import type { Readable } from 'node:stream';
 import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
+import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { Operation } from '@grapevine/shared/contracts/operation.ts';
+import { type OperationName, operations } from '@grapevine/shared/contracts/operations.ts';
+import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import { LRUCache } from 'lru-cache';
 import type { Call } from './call.ts';
+import { CallWindow } from './call-window.ts';
 import { HttpChannel } from './http-channel.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
 import type { NodeChannel } from './node-channel.ts';
@@ -16,9 +22,13 @@ import { publishes, RequestCombiner, works } from './request-combiner.ts';
  * that clients choose, such as their timeout. A queue that is dropped still sends what it has.
  */
 const maxPublishGroups = 64;
+/** Long polls at one node, such as workers that wait for jobs: as many as a gateway admits. Each has a connection. */
+const maxLongPolls = 16_384;
 
 export interface NodeOptions {
   readonly clock: Clock;
+  /** Whether this process lacks spare CPU time. Default: it never does. */
+  readonly cpu?: Cpu | undefined;
   /** Returns the channel to the node with this base URL. Default: an `HttpChannel`. */
   readonly connect?: (url: string) => NodeChannel;
   /** Certificates of this service; required for https URLs. */
@@ -37,23 +47,48 @@ export class KnownNode {
   readonly movableStreams = new Set<Readable>();
   /** `undefined` for a seed until a membership contains it. */
   name: string | undefined;
+  /** So reads continue while the disk holds up writes, and writes continue while no majority confirms decisions. */
+  readonly #windows: Readonly<Record<'reads' | 'writes' | 'decisions', CallWindow>>;
+  readonly #longPolls = new Quota('long polls at one node', Number.POSITIVE_INFINITY, maxLongPolls);
   readonly #works: RequestCombiner;
   readonly #publishes: LRUCache<string, RequestCombiner>;
 
-  constructor(url: string, { clock, connect, tls, lingerMs = defaultLingerMs }: NodeOptions) {
+  constructor(url: string, { clock, cpu, connect, tls, lingerMs = defaultLingerMs }: NodeOptions) {
     this.url = url;
     this.channel = connect?.(url) ?? new HttpChannel(url, tls);
-    this.health = new NodeHealth(clock, this.channel.host);
+    this.health = new NodeHealth(clock, this.channel.host, cpu);
     this.hangs = new HungNodeWatch(this.channel, clock);
-    const send = (request: ChannelRequest): Promise<ChannelResponse> => this.channel.request(request);
-    this.#works = new RequestCombiner(send, clock, works);
-    const memoMethod = (): RequestCombiner => new RequestCombiner(send, clock, publishes(lingerMs));
+    const window = (): CallWindow => new CallWindow(this.channel, clock);
+    this.#windows = { reads: window(), writes: window(), decisions: window() };
+    this.#works = new RequestCombiner((batch) => this.#send(batch, 'workBatch'), clock, works);
+    const memoMethod = (): RequestCombiner =>
+      new RequestCombiner((batch) => this.#send(batch, 'publishBatch'), clock, publishes(lingerMs));
     this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod });
   }
 
-  /** Returns what sends this call: the queue in which it can share a request, or else the channel itself. */
-  senderOf({ group, workGroup }: Call): Pick<NodeChannel, 'request'> {
-    if (group !== undefined) return this.#publishes.memo(group);
-    return workGroup === undefined ? this.channel : this.#works;
+  /** Sends the request of a call, in a batch with others if the call allows that. Throws like `CallWindow.request`. */
+  request({ operation, group, workGroup }: Call, request: ChannelRequest): Promise<ChannelResponse> {
+    if (group !== undefined) return this.#publishes.memo(group).request(request);
+    return workGroup === undefined ? this.#send(request, operation) : this.#works.request(request);
+  }
+
+  async #send(request: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
+    const { kind, principal = '' } = request;
+    const endPoll = kind === 'long poll' ? this.#longPolls.take(principal) : undefined;
+    try {
+      const response = await (kind === undefined
+        ? this.#windowOf(operation).request(request, { principal, operation })
+        : this.channel.request(request));
+      if (response.headers[busyHeader] !== undefined) this.health.reportedBusy();
+      return response;
+    } finally {
+      endPoll?.();
+    }
+  }
+
+  #windowOf(name: OperationName): CallWindow {
+    const operation: Operation = operations[name];
+    if (operation.node === 'owner' || name === 'workBatch') return this.#windows.decisions;
+    return operation.method === 'GET' || operation.onlyReads === true ? this.#windows.reads : this.#windows.writes;
   }
 }

@@ -7,8 +7,11 @@ export interface NodeChannel {
   /** The base URL of the node. */
   readonly url: string;
   readonly host: Pick<HostWatch, 'away' | 'doubtful'>;
-  /** Throws `NodeFailure`, after `timeoutMs` at the latest, or the reason with which `signal` was aborted. */
-  request(request: ChannelRequest): Promise<ChannelResponse>;
+  /**
+   * Throws `NodeFailure`, after `timeoutMs` at the latest, or the reason with which `signal` was aborted. Calls
+   * `onWaiting` whenever the node reports that the request waits for something.
+   */
+  request(request: ChannelRequest, onWaiting?: () => void): Promise<ChannelResponse>;
   /** Opens a stream. Aborting `signal` ends it at any time. Throws like `request`. */
   open(path: string, headers: ChannelRequest['headers'], signal: AbortSignal): Promise<StreamedResponse>;
   /** Waits for open calls and closes streams immediately. */

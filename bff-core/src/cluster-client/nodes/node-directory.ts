@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { Reach } from '@grapevine/shared/contracts/edge/reach.ts';
 import type { Member, MembersResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { NodeBusy, NotAccepted } from '@grapevine/shared/node-calls/node-failure.ts';
+import { NotAccepted } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { LRUCache } from 'lru-cache';
 import type { CallOptions, Choice } from './call.ts';
@@ -29,7 +29,7 @@ const maxAttempts = 4;
  * Shortest time in milliseconds between two requests for the membership to nodes that get no calls. It is longer than
  * such a request can take.
  */
-const secondOpinionMs = 2_000;
+const secondOpinionMs = 3_000;
 /** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
 const maxOwners = 10_000;
 
@@ -48,8 +48,8 @@ export interface DirectoryOptions extends NodeOptions {
   /** HTTP base URLs of some nodes; the others are discovered through them. */
   readonly seeds: readonly string[];
   readonly random: Random;
-  /** Fetches the membership from one node; throws if that fails. `isBusy`: the node has no free connection. */
-  readonly fetchMembers: (node: KnownNode, isBusy?: boolean) => Promise<MembersResponse>;
+  /** Fetches the membership from one node; throws if that fails. */
+  readonly fetchMembers: (node: KnownNode) => Promise<MembersResponse>;
 }
 
 /** All known nodes: at first the seeds, then the members that the seeds report. Also chooses the node for each call. */
@@ -63,7 +63,6 @@ export class NodeDirectory {
   #refreshing: Promise<GrapevineError | undefined> | undefined;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
   #secondOpinionAtMs = Number.NEGATIVE_INFINITY;
-  #isAskingBusy = false;
   #known = false;
   /** The counts of the last report that was believed. */
   #believed: Reach = { reached: 0, known: 0 };
@@ -208,11 +207,6 @@ export class NodeDirectory {
         void this.#askAvoided(report);
         return undefined;
       } catch (error) {
-        if (error instanceof NodeBusy) {
-          void this.#learnFromBusy(node);
-          // The node responds to other calls. If the BFF were not ready, the gateway would stop those too.
-          return undefined;
-        }
         // `fetchMembers` has recorded the failure in the node's health. The next node may respond.
         failure = error;
       }
@@ -222,19 +216,10 @@ export class NodeDirectory {
     return new GrapevineError('UNAVAILABLE', 'No node of the cluster responds.', { retryAfterSeconds: 1 });
   }
 
-  /** An operator who adds nodes against overload needs the BFFs to find them. Never throws. */
-  async #learnFromBusy(node: KnownNode): Promise<void> {
-    if (this.#isAskingBusy) return;
-    this.#isAskingBusy = true;
-    const report = await this.#reportOf(node, true).catch(() => undefined);
-    this.#isAskingBusy = false;
-    if (report !== undefined) this.#learn(await this.#verified(report));
-  }
-
   /** Fetches the membership from a node, and notes whether that node is cut off. Throws if it does not respond. */
-  async #reportOf(node: KnownNode, isBusy = false): Promise<MembersResponse> {
-    const report = await this.#options.fetchMembers(node, isBusy).catch((error: unknown) => {
-      if (!(error instanceof NodeBusy)) node.health.liveMembers = 0;
+  async #reportOf(node: KnownNode): Promise<MembersResponse> {
+    const report = await this.#options.fetchMembers(node).catch((error: unknown) => {
+      node.health.liveMembers = 0;
       throw error;
     });
     node.health.liveMembers = countAlive(report);

@@ -74,7 +74,6 @@ test('load grows with open calls and latency, and old latency fades', () => {
 
 /** From the best state to the worst. Each function puts a node into its state for publishes. */
 const causes = {
-  stalled: (health) => health.begin('publish'),
   suspect: (health, { clock }) => {
     for (let i = 0; i < 4; i++) health.compareWith([new NodeHealth(clock, host)]);
   },
@@ -96,7 +95,6 @@ function healthIn(t, states) {
   timeBreakersBy(new ManualClock(), t);
   const health = new NodeHealth(clock, ownHost);
   for (const state of states) causes[state](health, { clock, ownHost });
-  clock.advance(250);
   t.mock.reset();
   return health;
 }
@@ -107,13 +105,21 @@ test('a state is worse than all earlier ones together, which still decide among 
   const states = Object.keys(causes);
   for (const [i, state] of states.entries()) {
     assert.ok(rankIn(...states.slice(0, i)) < rankIn(state), state);
-    if (i > 0) assert.ok(rankIn(state) < rankIn('stalled', state), state);
+    if (i > 0) assert.ok(rankIn(state) < rankIn('suspect', state), state);
   }
 });
 
 test('a call that needs a certain node does not leave it on a suspicion', (t) => {
-  const health = healthIn(t, ['stalled', 'suspect']);
+  const health = healthIn(t, ['suspect']);
   assert.equal(health.rankFor({ operation: 'publish', affinity: 'keys' }, false), 0);
   assert.equal(health.rankFor({ operation: 'readPage' }, true), 0);
   assert.ok(health.rankFor({ operation: 'readPage' }, false) > 0);
+});
+
+test('slow publishes do not count against a node while this process is busy', (t) => {
+  const clock = new ManualClock();
+  timeBreakersBy(new ManualClock(), t);
+  const health = new NodeHealth(clock, host, { isBusy: true });
+  causes.slow(health, { clock });
+  assert.equal(health.rankFor({ operation: 'publish', affinity: 'keys' }, false), 0);
 });

@@ -1,5 +1,6 @@
 import type { MemberState } from '@grapevine/shared/contracts/node-api.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import { type Backoff, backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import { TrackRecord } from '@grapevine/shared/resilience/track-record.ts';
@@ -12,24 +13,22 @@ import type { NodeChannel } from './node-channel.ts';
  */
 const states = {
   sound: 0,
-  /** Publishes are open, and none has ended for `stallMs`. */
-  stalled: 1,
   /** It has failed far more calls than the other nodes. */
-  suspect: 2,
-  /** All its publishes are slow, as with a failing disk. */
-  slow: 4,
+  suspect: 1,
+  /** All its publishes are slow although CPU time is left, as with a failing disk. */
+  slow: 2,
   /** The operation of the call has just failed there. */
-  failing: 8,
+  failing: 4,
   /** It is far behind or stands still, so its responses would lack many messages. */
-  catchingUp: 16,
+  catchingUp: 8,
   /** By its own last report, it reaches no majority of the members. What it stores then has too few copies. */
-  cutOff: 32,
+  cutOff: 16,
   /** It is listed with another URL. A seed can be a host name of a member, or a load balancer. */
-  alias: 64,
+  alias: 32,
   /** The members do not list it as alive, or a connection or this process's own check has just failed. */
-  down: 128,
+  down: 64,
   /** Its host accepts no connections. */
-  unreachable: 256,
+  unreachable: 128,
 } as const;
 
 /**
@@ -39,12 +38,12 @@ const states = {
 const skips: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Time until a slow node gets one publish as a trial. It is long, because each trial may be slow for its caller. */
 const slowSkips: Backoff = { firstMs: 30_000, maxMs: 300_000 };
-/** A publish that takes longer is slow, in milliseconds. A healthy node needs a few, and a busy one some dozens. */
+/** A publish that takes longer is slow, in milliseconds. A healthy node needs a few. */
 const slowMs = 500;
 /** Milliseconds for which all publishes must be slow, so that one stall of the disk or the process moves none. */
 const lastingMs = 2_000;
-/** A busy node ends some publishes every few dozen milliseconds, and others need seconds to notice one that hangs. */
-const stallMs = 250;
+/** Milliseconds for which a node counts as busy after it has said so. */
+const busyMs = 1_000;
 /** Failures, beyond what another node would have had, after which a node is suspect until they are forgotten. */
 const maxSuspicion = 3;
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
@@ -64,6 +63,7 @@ export class NodeHealth {
   needsDetour = false;
   readonly #clock: Clock;
   readonly #host: NodeChannel['host'];
+  readonly #ownCpu: Cpu;
   readonly #down = breakerWith(skips);
   readonly #slow = breakerWith(slowSkips);
   /** The operations whose last call failed. One that works has no breaker, and costs nothing. */
@@ -72,8 +72,7 @@ export class NodeHealth {
   readonly #record = new TrackRecord();
   #inFlight = 0;
   readonly #inFlightByOperation = new Map<string, number>();
-  /** When a publish last ended, or began while no other was open. */
-  #publishedMs = 0;
+  #busyUntilMs = Number.NEGATIVE_INFINITY;
   /** When the first of the current consecutive slow publishes ended. */
   #slowSinceMs: number | undefined;
   #downSinceMs = 0;
@@ -81,9 +80,10 @@ export class NodeHealth {
   #latencyMs = 0;
   #measuredAtMs = 0;
 
-  constructor(clock: Clock, host: NodeChannel['host']) {
+  constructor(clock: Clock, host: NodeChannel['host'], ownCpu: Cpu = { isBusy: false }) {
     this.#clock = clock;
     this.#host = host;
+    this.#ownCpu = ownCpu;
   }
 
   /** Returns the sum of the states that matter for a call; lower is better. `isPreferred`: the call prefers it. */
@@ -93,10 +93,16 @@ export class NodeHealth {
     if (operation === 'publish' && this.#pauses(this.#slow, operation)) rank += states.slow;
     // Some calls are best served by one node, such as publishes with keys. They do not leave it on a mere suspicion.
     if (isPreferred || (affinity !== undefined && !isLoose)) return rank;
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#record.suspicionAt(nowMs) >= maxSuspicion) rank += states.suspect;
-    if (isLoose && this.#inFlightOf('publish') > 0 && nowMs - this.#publishedMs >= stallMs) rank += states.stalled;
+    if (this.#record.suspicionAt(this.#clock.monotonicMs()) >= maxSuspicion) rank += states.suspect;
     return rank;
+  }
+
+  /**
+   * Whether the node has lacked spare CPU time during a request that has taken `tookMs` until now, or this process
+   * lacks it. A late response is then no sign of a failure.
+   */
+  wasUnderLoad(tookMs: number): boolean {
+    return this.#ownCpu.isBusy || this.#clock.monotonicMs() - tookMs < this.#busyUntilMs;
   }
 
   /** False during the pause after a failure of the whole node. It then gets one call at a time until one succeeds. */
@@ -125,14 +131,11 @@ export class NodeHealth {
   }
 
   begin(operation: string): void {
-    if (operation === 'publish' && this.#inFlightOf(operation) === 0) this.#publishedMs = this.#clock.monotonicMs();
     this.#inFlight++;
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) + 1);
   }
 
-  /** `wasBusy`: the call found no free connection, so its end is no sign of progress. */
-  end(operation: string, wasBusy = false): void {
-    if (operation === 'publish' && !wasBusy) this.#publishedMs = this.#clock.monotonicMs();
+  end(operation: string): void {
     this.#inFlight--;
     this.#inFlightByOperation.set(operation, this.#inFlightOf(operation) - 1);
   }
@@ -156,6 +159,11 @@ export class NodeHealth {
     this.#measuredAtMs = this.#clock.monotonicMs();
   }
 
+  /** Records that the node has said that it lacks spare CPU time. */
+  reportedBusy(): void {
+    this.#busyUntilMs = this.#clock.monotonicMs() + busyMs;
+  }
+
   /** Records a failure that no caller can cause. Further ones during the pause count as the same. */
   failed(): void {
     if (this.#down.state === 'closed') this.#downSinceMs = this.#clock.monotonicMs();
@@ -175,7 +183,7 @@ export class NodeHealth {
 
   /** Records the duration of a publish. A quick one ends `slow`, so one client cannot cause it while others publish. */
   published(tookMs: number): void {
-    if (tookMs <= slowMs) {
+    if (this.wasUnderLoad(tookMs) || tookMs <= slowMs) {
       if (this.#slowSinceMs !== undefined) this.#slow.close();
       this.#slowSinceMs = undefined;
       return;

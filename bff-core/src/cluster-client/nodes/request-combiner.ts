@@ -158,6 +158,7 @@ export class RequestCombiner {
         ...first.request,
         path: this.#combination.path,
         headers: headersOf(first.request, waiting),
+        principal: principalOf(first.request, waiting),
         body: batchOf(waiting, this.#combination),
         timeoutMs: Math.max(...waiting.map(({ request }) => request.timeoutMs)),
         // One caller must not end the requests of others.
@@ -182,6 +183,11 @@ function lengthInBatch({ headers, body = '' }: ChannelRequest): number {
   return body.length + (headers[identityHeader]?.length ?? 0) + 256;
 }
 
+/** A batch takes the turn of a principal only if all its requests are from that principal. */
+function principalOf({ principal }: ChannelRequest, waiting: readonly Waiting[]): string | undefined {
+  return waiting.every(({ request }) => request.principal === principal) ? principal : undefined;
+}
+
 /** A batch has the headers of its first request, and the ids by which each worker can abandon its own job. */
 function headersOf({ headers }: ChannelRequest, waiting: readonly Waiting[]): ChannelRequest['headers'] {
   if (headers[leaseCallHeader] === undefined) return headers;
@@ -200,11 +206,12 @@ function batchOf(waiting: readonly Waiting[], { list }: Combination): string {
   return `{"${list}":[${items.join(',')}]}`;
 }
 
-function responsesIn({ status, body }: ChannelResponse): ChannelResponse[] {
+function responsesIn({ status, body, waitedMs }: ChannelResponse): ChannelResponse[] {
   const parsed = status === 200 ? publishBatchResponseSchema.safeParse(body) : undefined;
   return (parsed?.data?.responses ?? []).map(({ status, body, retryAfter }) => ({
     status,
     body,
     headers: { 'retry-after': retryAfter },
+    waitedMs,
   }));
 }

@@ -91,10 +91,10 @@ export function mayRetryElsewhere(error: NodeFailure | GrapevineError, repeatabl
 
 class AfterUnknownOutcome extends GrapevineError {}
 
-/** Returns the error of a publish whose earlier attempt had an unknown outcome. Only a final refusal settles that. */
+/** Returns the error of a command whose earlier attempt had an unknown outcome. Only a final refusal settles that. */
 export function afterUnknownOutcome(error: GrapevineError): GrapevineError {
   if (mayBeStored(error) || !catalogue[error.code].retryable) return error;
-  const message = `${error.message} An earlier attempt may have stored the messages.`;
+  const message = `${error.message} An earlier attempt may have succeeded.`;
   // This code promises that they are not stored.
   if (error.code === 'QUEUE_FULL') return new GrapevineError('UPSTREAM_FAILED', message);
   return new AfterUnknownOutcome(error.code, message, error);
@@ -108,6 +108,11 @@ export function mayBeStored(error: GrapevineError): boolean {
 /** Returns the name of the owner, if another node than the one that was asked owns the group. */
 export function ownerIn({ code, extensions: { owner } }: GrapevineError): string | undefined {
   return code === 'NOT_OWNER' && typeof owner === 'string' ? owner : undefined;
+}
+
+/** Whether a node did not execute a request because it has too many. */
+export function isPushback(failure: unknown): boolean {
+  return failure instanceof NodeBusy || (failure instanceof GrapevineError && failure.code === 'OVERLOADED');
 }
 
 /** Whether another node may have the groups of an owner by now. An error that names a `topic` is the same at all. */

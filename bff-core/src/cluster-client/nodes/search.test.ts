@@ -112,7 +112,7 @@ test('a later refusal keeps its code, unless that promises that the message is n
     for (const [last, code] of Object.entries(codes)) {
       const { error } = await run(t, { script: ['broken'], last }, published, call);
       assert.equal(error.code, code);
-      assert.match(error.message, /earlier attempt may have stored/);
+      assert.match(error.message, /earlier attempt may have succeeded/);
     }
   }
   const { error } = await run(t, { script: ['broken'], last: 'KEY_CHANGED' }, published, publishIf);

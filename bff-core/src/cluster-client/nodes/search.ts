@@ -8,7 +8,14 @@ import type { Caller } from '../caller.ts';
 import { type Call, type CallOptions, type CallResponse, callOf } from './call.ts';
 import type { KnownNode } from './known-node.ts';
 import type { NodeDirectory } from './node-directory.ts';
-import { afterUnknownOutcome, failureAsError, mayHaveMoved, mayRetryElsewhere, ownerIn } from './responses.ts';
+import {
+  afterUnknownOutcome,
+  failureAsError,
+  isPushback,
+  mayHaveMoved,
+  mayRetryElsewhere,
+  ownerIn,
+} from './responses.ts';
 
 /** Attempts in a row that may fail. Further ones rarely help, and put more load on the remaining nodes. */
 const maxFailures = 4;
@@ -76,8 +83,8 @@ export class Search<Name extends OperationName> {
   #call: Call;
   #current: Round | undefined;
   #rounds = 0;
-  /** Whether it is a publish that an earlier attempt may have stored. */
-  #mayBeStored = false;
+  /** Whether it is a command that an earlier attempt may have executed. */
+  #mayHaveRun = false;
 
   constructor(parts: SearchParts, caller: Caller, name: Name, request: RequestOf<Name>, options?: CallOptions) {
     this.#parts = parts;
@@ -111,8 +118,8 @@ export class Search<Name extends OperationName> {
     return { node, call, timeoutMs: leftMs - spareMs, isHurried };
   }
 
-  after({ node }: Attempt, outcome: CallResponse<unknown> | Failure): Step {
-    return outcome instanceof Error ? this.#failed(node, outcome) : this.#responded(outcome);
+  after(attempt: Attempt, outcome: CallResponse<unknown> | Failure): Step {
+    return outcome instanceof Error ? this.#failed(attempt, outcome) : this.#responded(outcome);
   }
 
   /** Must be called if there is no next attempt. */
@@ -143,16 +150,22 @@ export class Search<Name extends OperationName> {
     return { next: 'another node' };
   }
 
-  #failed(node: KnownNode, failure: Failure): Step {
+  #failed(attempt: Attempt, failure: Failure): Step {
+    const { node } = attempt;
     const round = this.#round;
     if (!mayRetryElsewhere(failure, round.call.repeatable)) return this.#endRound(failure);
-    const isPublish = round.call.operation === 'publish' || round.call.operation === 'publishIf';
-    this.#mayBeStored ||= isPublish && !mayRetryElsewhere(failure, false);
+    this.#mayHaveRun ||= round.call.method === 'POST' && !mayRetryElsewhere(failure, false);
     round.failure = moreUseful(round.failure, failure);
+    round.failed.push(node);
+    // At another node, a publish could overtake earlier ones or be stored twice. So load alone does not move it.
+    if (round.call.operation === 'publish' && isCausedByLoad(failure, attempt)) {
+      round.tried.delete(node.url);
+      const isStillBest = this.#parts.nodes.choose(this.#spent, round.call) === node;
+      return isStillBest && isPushback(failure) ? this.#endRound(round.failure) : { next: 'another node' };
+    }
     // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
     const isBroken = failure instanceof NodeFailure && failure.kind === 'broken';
-    if (isBroken && !round.failed.includes(node)) round.tried.delete(node.url);
-    round.failed.push(node);
+    if (isBroken && round.failed.filter((one) => one === node).length === 1) round.tried.delete(node.url);
     return { next: 'another node' };
   }
 
@@ -165,7 +178,7 @@ export class Search<Name extends OperationName> {
     const isMoving = named !== undefined || (owner !== undefined && mayHaveMoved(error));
     if (call.ownerOf === undefined) return this.#failWith(error);
     // A former owner that is behind or full can refuse every call before it names its successor.
-    if (isMoving || mayRetryElsewhere(error, true)) nodes.owners.set(call.ownerOf, named);
+    if (isMoving || (mayRetryElsewhere(error, true) && !isPushback(error))) nodes.owners.set(call.ownerOf, named);
     if (!isMoving) return this.#failWith(error);
     this.#current = undefined;
     // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each other.
@@ -177,7 +190,7 @@ export class Search<Name extends OperationName> {
   }
 
   #failWith(error: GrapevineError): Step {
-    return { next: 'done', result: this.#mayBeStored ? afterUnknownOutcome(error) : error };
+    return { next: 'done', result: this.#mayHaveRun ? afterUnknownOutcome(error) : error };
   }
 
   /** A round begins only when it is needed, because other calls may find the owner while this one waits. */
@@ -221,6 +234,11 @@ export class Search<Name extends OperationName> {
 }
 
 const allIfNotFound = (body: unknown): object | undefined => (body instanceof GrapevineError ? {} : undefined);
+
+function isCausedByLoad(failure: Failure, { node, timeoutMs }: Attempt): boolean {
+  const isTimeout = failure instanceof NodeFailure && failure.kind === 'timeout';
+  return isTimeout ? node.health.wasUnderLoad(timeoutMs) : isPushback(failure);
+}
 
 /** Returns the failure that tells the caller more; usually the later one. */
 function moreUseful(earlier: Failure | undefined, later: Failure): Failure {

@@ -145,11 +145,11 @@ test('a full queue returns 503 with Retry-After', async (t) => {
   assert.deepEqual([answer.status, codeOf(answer), answer.headers.get('retry-after')], [503, 'OVERLOADED', '2']);
 });
 
-test('returns 503 for bodies that together exceed the memory limit, before reading them', async (t) => {
+test('refuses bodies beyond a principal’s share of the memory, before reading them', async (t) => {
   await using node = await TestNode.start();
   const largest = 1024 * 1024 + 16 * limits.messageBodyBytes;
   const headers = { ...vouched(), 'content-type': 'application/json' };
-  const unsent = Array.from({ length: Math.floor((64 * 1024 * 1024) / largest) }, () =>
+  const unsent = Array.from({ length: Math.floor((0.9 * 64 * 1024 * 1024) / largest) }, () =>
     request(`${node.url}/v1/messages`, {
       method: 'POST',
       headers: { ...headers, 'content-length': largest },
@@ -161,11 +161,13 @@ test('returns 503 for bodies that together exceed the memory limit, before readi
   });
   for (const one of unsent) one.on('error', () => {}).flushHeaders();
   const publish = (): Promise<Answer> => node.post('/v1/messages', { messages: [draft('x'.repeat(largest - 100))] });
-  await until(async () => (await publish()).status === 503);
+  await until(async () => (await publish()).status === 429);
   const refused = await publish();
-  assert.deepEqual([codeOf(refused), refused.headers.get('retry-after')], ['OVERLOADED', '1']);
+  assert.deepEqual([codeOf(refused), refused.headers.get('retry-after')], ['RATE_LIMITED', '1']);
+  const other = await node.post('/v1/messages', { messages: [draft('x')] }, vouched(undefined, 'bob'));
+  assert.equal(other.status, 201);
   for (const one of unsent) one.destroy();
-  await until(async () => (await publish()).status !== 503);
+  await until(async () => (await publish()).status !== 429);
 });
 
 test('reads many messages by id, in the requested order', async () => {

@@ -19,6 +19,7 @@ import { keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { awaitConsistency } from '../consistency.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
+import { reportWaiting } from '../report-waiting.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from '../request-batch.ts';
 
 const { path, scope } = operations.publish;
@@ -57,7 +58,7 @@ export function publishIfHandler(
   conditional: Pick<ConditionalPublisher, 'publish'>,
 ): Handlers<'publishIf'> {
   return {
-    async publishIf({ message: sent, newest }, { identity, request, requireCaller }) {
+    async publishIf({ message: sent, newest }, { identity, request, response, clock, requireCaller }) {
       // Success and refusal both tell what the newest message is.
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
@@ -66,7 +67,10 @@ export function publishIfHandler(
       const [{ key = sent.key, idempotencyKey = sent.idempotencyKey, ...content } = sent] = messages;
       const message = { ...content, key, idempotencyKey };
       const consistency = request.headers[consistencyHeader]?.toString();
-      if (consistency !== undefined) await awaitConsistency(service, { consistency, waitMs: defaultWaitMs });
+      if (consistency !== undefined) {
+        using _report = reportWaiting(response, service, clock);
+        await awaitConsistency(service, { consistency, waitMs: defaultWaitMs });
+      }
       const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
       return await conditional.publish(identity.subject, { message, newest, requireAllowed, requireCaller });
     },

@@ -1,5 +1,6 @@
 import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
 import { type Clock, timeoutSignal } from '@grapevine/shared/ports/clock.ts';
+import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import type { ClusterNode } from '../../node/cluster-node.ts';
@@ -39,6 +40,7 @@ export interface OpenQueuesParts {
   readonly folder: DataFolder;
   /** Its monotonic time has to count while the machine is suspended. */
   readonly clock: Clock;
+  readonly cpu: Cpu;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -118,6 +120,7 @@ export function openQueues({
     onVotesRecovered: () => votesRecovered(folder),
     clock,
     random: parts.random,
+    cpu: parts.cpu,
     logger: parts.logger,
   });
   node.fitness.progress = driver.progress;

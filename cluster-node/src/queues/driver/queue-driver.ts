@@ -3,6 +3,7 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
+import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
@@ -91,6 +92,7 @@ export interface QueueDriverParts extends Pick<QueuesPorts, 'keys' | 'usualMs'> 
   /** Has to count while the machine is suspended. */
   readonly clock: Clock;
   readonly random: Random;
+  readonly cpu: Cpu;
   readonly logger: Logger;
 }
 
@@ -431,18 +433,20 @@ export class QueueDriver {
   }
 
   #reviewProgress(nowMs: number): void {
-    const { node, options, usualMs } = this.#parts;
+    const { options, usualMs, cpu } = this.#parts;
     const othersMs = this.voters.waitsOfOthers(this.#available);
-    this.progress.review(this.queues.stalledSinceMs, othersMs, nowMs);
+    this.progress.review(this.queues.stalledSinceMs, othersMs, nowMs, cpu.isBusy);
     const takesPart = this.#available.includes(options.name) && this.#rank !== 'unfit';
     if (!takesPart || !this.progress.needsProbe(othersMs, nowMs)) return;
     // An empty list of refusals says nothing, and all releases erase it. A probe that fails is simply repeated.
-    this.#time(node.append(refusalDrafts([], usualMs(), options.name), 'new'));
+    void this.#appendTimed(refusalDrafts([], usualMs(), options.name), 'new');
   }
 
-  /** Tells `progress` of a write that has just begun. */
-  #time(appended: Promise<number>): void {
-    const write = this.progress.begin(this.clock.monotonicMs());
+  /** Like `QueueNode.append`, and tells `progress` of the write. */
+  #appendTimed(drafts: readonly EntryDraft[], kind: WriteKind, window?: ClockWindow): Promise<number> {
+    const appended = this.#parts.node.append(drafts, kind, window);
+    const bytes = drafts.reduce((sum, { body }) => sum + body.length, 0);
+    const write = this.progress.begin(bytes, this.clock.monotonicMs());
     appended.then(
       (size) => {
         write.size = size;
@@ -450,6 +454,7 @@ export class QueueDriver {
       },
       () => this.progress.failed(write, this.clock.monotonicMs()),
     );
+    return appended;
   }
 
   #reviewFitness(): void {
@@ -538,9 +543,7 @@ export class QueueDriver {
   #write(effect: WriteEffect): void {
     const { writeId } = effect;
     const failures = effect.type === 'write' ? newFailuresIn(effect, this.queues) : [];
-    const appended = this.#append(effect);
-    this.#time(appended);
-    appended.then(
+    this.#append(effect).then(
       (size) => {
         if (effect.type === 'write') this.counts.noteWritten(failures.length, effect.deadLetters.length);
         for (const failure of failures) this.onFailure?.(failure);
@@ -557,8 +560,8 @@ export class QueueDriver {
 
   /** Has to call `append` before it returns, because the records must be in the order of the effects. */
   async #append(effect: WriteEffect): Promise<number> {
-    const { node, options, results } = this.#parts;
-    if (effect.type === 'append') return await node.append(effect.drafts, effect.kind, effect.window);
+    const { options, results } = this.#parts;
+    if (effect.type === 'append') return await this.#appendTimed(effect.drafts, effect.kind, effect.window);
     const { records, deadLetters, kind } = effect;
     const drafts = deadLetters.length === 0 ? [] : this.#deadLetters.draftsOf(deadLetters);
     const author = `node:${options.name}`;
@@ -571,7 +574,7 @@ export class QueueDriver {
         drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
       }
     }
-    return await node.append(drafts, kind);
+    return await this.#appendTimed(drafts, kind);
   }
 
   #noteErasures(segments: readonly CheckedSegment[]): void {

@@ -133,7 +133,8 @@ export class Replica {
       refusing: (nowMs) => this.#catchUp.isBringing(nowMs) || this.#isPaused,
       isBesideStream: (origin) => this.#catchUp.isBusyWithOtherLogs(origin) && !this.#isPaused,
       recognizedSlots: (origin) => this.recognizedSlots(origin),
-      catchingUp: () => this.#catchUp.busy || this.isSlow(),
+      isStreaming: () => this.#catchUp.busy,
+      isSlow: () => this.isSlow(),
       hasDiskTrouble: () => this.hasDiskTrouble(),
       // Without encryption, anyone could make this node send requests to any address by claiming to be a member there.
       catchUp: (peer, sizes, nowMs) => !options.seedsOnly && this.#catchUp.begin(peer, sizes, signer.origin, nowMs),
@@ -185,6 +186,11 @@ export class Replica {
   /** Whether the member with this name has lately sent an entry without its message. */
   hasSentHole(name: string, origin: string, seq: number): boolean {
     return this.members().some((member) => member.name === name && this.#sentHoles.has(member.origin, origin, seq));
+  }
+
+  /** The ticket of the oldest publish that is not on this node's disk yet; undefined if there is none. */
+  get oldestUnflushedTicket(): number | undefined {
+    return this.#pipeline.oldestTicket;
   }
 
   /** Whether a peer has reported entries that this node lacks. */
@@ -395,8 +401,6 @@ export class Replica {
       this.#reject([ticket], 'superseded', this.#retired);
     } else if (this.#diskFailure !== undefined && this.#isFailing(now)) {
       this.#reject([ticket], 'store-refuses', this.#diskFailure.reason);
-    } else if (acks > 1 && this.#acks.isFull) {
-      this.#reject([ticket], 'queue-full', tooManyWait);
     } else if (!this.#writer.offer({ ticket, drafts, acks, isRecord, window, deadlineMs })) {
       this.#reject([ticket], 'queue-full', `${this.#writer.queueBytes} bytes are waiting to be committed`);
     }
@@ -468,12 +472,9 @@ export class Replica {
   }
 
   #awaitHolders({ ticket, places, hlc, acks, timeoutMs }: HoldersOrder, now: Now): void {
-    if (acks > 1 && this.#acks.isFull) this.#reject([ticket], 'queue-full', tooManyWait);
-    else {
-      const deadlineMs = now.monotonicMs + timeoutMs;
-      this.#acks.add({ ticket, placements: [], last: places, acks, deadlineMs, keyedHlc: hlc });
-      this.#followAwaited();
-    }
+    const deadlineMs = now.monotonicMs + timeoutMs;
+    this.#acks.add({ ticket, placements: [], last: places, acks, deadlineMs, keyedHlc: hlc });
+    this.#followAwaited();
   }
 
   /**
@@ -505,7 +506,6 @@ export class Replica {
 
 const outOfTime =
   "its clock or that of the previous owner differs from most members', or a disk or the network is too slow";
-const tooManyWait = 'too many publishes are waiting for other nodes';
 
 /** Describes the later process, so that an operator can find and stop one of the two. */
 export function supersededBy({ name, origin, bootEpoch, udp }: MemberDigest): string {

@@ -1,3 +1,4 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { trueWallMs } from '../../node-clock.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
@@ -7,7 +8,7 @@ type Draft = Pick<Sent, 'topic' | 'body' | 'key'>;
 
 /** Publishes a batch once, followed by `others` that the ledger does not know. Returns whether it was acknowledged. */
 export async function publish(world: World, batch: readonly Sent[], others: readonly Draft[] = []): Promise<boolean> {
-  const [hasKeys, acks] = [world.random.float() < 0.8, Math.min(world.nodes.length, 1 + world.random.below(2))];
+  const [hasKeys, acks] = [world.random.float() < 0.8, drawAcks(world)];
   const messages = batch.map(({ topic, body, key, headers }) => ({
     topic,
     body,
@@ -35,6 +36,12 @@ export async function publish(world: World, batch: readonly Sent[], others: read
   const isMisdated = stored.some(({ hlc, heldBy }) => heldBy > 1 && hlcHexMs(hlc) < trueWallMs(startedMs) - 32_000);
   world.story.expect(!isMisdated || startedMs < contradictedMs, 'no copy contradicts an acknowledged date', what, what);
   return true;
+}
+
+/** Most callers ask for one or two copies. The others ask for any legal number, which the cluster may never reach. */
+function drawAcks({ random, nodes }: World): number {
+  if (random.float() < 0.95) return Math.min(nodes.length, 1 + random.below(2));
+  return 1 + random.below(random.float() < 0.5 ? nodes.length : limits.acks);
 }
 
 /** Returns one of the last messages of a topic that were acknowledged. */

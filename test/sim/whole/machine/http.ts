@@ -3,9 +3,11 @@ import { createServer, request as httpRequest } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { NodeChannel } from '@grapevine/bff-core/cluster-client/nodes/node-channel.ts';
 import type { Network } from '@grapevine/cluster-node/start/node-ports.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 import { StreamedCall } from '@grapevine/shared/http-client/streamed-call.ts';
+import { shareOf } from '@grapevine/shared/identity/request-share.ts';
 import { JsonCall } from '@grapevine/shared/node-calls/json-call.ts';
 import { failureOf, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import type { Connections } from './connections.ts';
@@ -13,6 +15,10 @@ import type { SimProcess } from './sim-process.ts';
 
 /** Time for which a server that stops lets open requests finish, in milliseconds. */
 const drainMs = 500;
+/** As in `listenForApi`: these wait for no other request. */
+const checks = ['/healthz', '/v1/members'];
+/** A request without a body takes as much CPU time as this many bytes. */
+const requestBytes = 512;
 /** As in `HttpChannel`: the longest waits of a stream for its head, and then for any data. */
 const [streamHeadMs, streamSilenceMs] = [10_000, 37_500];
 /** As in `PeerClients`. */
@@ -20,7 +26,11 @@ const peerSilenceMs = 300_000;
 
 export function serveOn(connections: Connections, process: SimProcess, port: number): Network['serve'] {
   return async (api, endStreams) => {
-    const server = createServer({ maxHeaderSize: 80 * 1024 }, api);
+    const server = createServer({ maxHeaderSize: 80 * 1024 }, (request, response) => {
+      if (checks.includes(request.url ?? '')) return api(request, response);
+      const bytes = requestBytes + Number(request.headers['content-length'] ?? 0);
+      process.cpu.beginRequest(shareOf(request.headers[identityHeader]), bytes, () => api(request, response));
+    });
     const open = new Set<Duplex>();
     const accept = (socket: Duplex): void => {
       open.add(socket.once('close', () => open.delete(socket)));
@@ -53,13 +63,14 @@ export function channelTo(connections: Connections, process: SimProcess, url: st
   return {
     url,
     host,
-    async request({ method, path, body, headers, timeoutMs, signal }) {
+    async request({ method, path, body, headers, timeoutMs, signal }, onWaiting) {
       signal?.throwIfAborted();
       const startTimer = () =>
         process.setTimer(() => call.abort(new NodeFailure('timeout', `${url} is late`)), timeoutMs);
       const restartTimer = (): void => {
         timer.close();
         timer = startTimer();
+        onWaiting?.();
       };
       const request = { method, path, headers: Object.entries(headers).flat(), body, upgrade: false };
       const call = new JsonCall({ url, host }, clientOf(connections, process, hostname), request, restartTimer);

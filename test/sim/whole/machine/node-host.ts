@@ -26,6 +26,8 @@ export const injectedFailure = 'the port has failed';
 export class NodeHost implements Host {
   readonly name: string;
   clockAheadMs = 0;
+  /** It applies from the next start on. */
+  cpuMsPerKib = 0;
   /** Since when it can hear from most nodes that its clock is wrong. */
   contradictedSinceMs = Number.POSITIVE_INFINITY;
   /** Both apply from the next start on. */
@@ -119,7 +121,10 @@ export class NodeHost implements Host {
     node.replica.step = (...event) =>
       step(...event).map((effect) => {
         this.#world.invariants.check(watched, effect);
-        if (effect.type === 'commit') for (const { segment } of effect.segments) watched.disk.noteReceived(segment);
+        for (const { segment } of effect.type === 'commit' ? effect.segments : []) {
+          watched.disk.noteReceived(segment);
+          process.cpu.spend(segment.bytes.length);
+        }
         return this.intercept?.(effect) ?? effect;
       });
   }
@@ -129,7 +134,7 @@ export class NodeHost implements Host {
     const { disk, config } = this;
     const watched = <Port extends object>(port: Port, prefix = ''): Port =>
       this.#world.watchesPorts ? this.faultyPorts.wrap(port, process, prefix) : port;
-    const ports = watched<Omit<NodePorts, 'openStore'>>({
+    const ports = watched<Omit<NodePorts, 'openStore' | 'cpu'>>({
       clock: process,
       lastingClock: process.lasting,
       random: new SeededRandom(random.below(2 ** 32)),
@@ -144,6 +149,7 @@ export class NodeHost implements Host {
     // The store is the node's own code. Its port is the database below it.
     return {
       ...ports,
+      cpu: process.cpu,
       archiveExpiryPauseMs: archive.expiryPauseMs,
       openStore: (observer) => nodeStoreOn(watched(disk.open(process, observer), 'database.'), process),
     };

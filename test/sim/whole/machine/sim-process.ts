@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import { trueWallMs } from '../../node-clock.ts';
+import { SimCpu } from './cpu.ts';
 import { clocksOf, type HostClocks } from './host-clocks.ts';
 import type { Time } from './time.ts';
 
@@ -8,6 +9,8 @@ export interface Host {
   readonly name: string;
   /** By how much its wall clock was set ahead. What its `HostClocks` gain or lose comes on top. */
   clockAheadMs: number;
+  /** The time that its processes take for 1 KiB of work, in milliseconds. Default: none. */
+  cpuMsPerKib?: number;
 }
 
 /**
@@ -16,6 +19,7 @@ export interface Host {
  */
 export class SimProcess implements Clock {
   readonly host: Host;
+  readonly cpu: SimCpu;
   readonly #time: Time;
   readonly #startedMs: number;
   readonly #clocks: HostClocks;
@@ -31,6 +35,7 @@ export class SimProcess implements Clock {
     this.#time = time;
     this.#clocks = clocksOf(host, time);
     this.#startedMs = this.#clocks.nowMs;
+    this.cpu = new SimCpu(time, this, host.cpuMsPerKib ?? 0);
   }
 
   get isAlive(): boolean {
@@ -74,11 +79,12 @@ export class SimProcess implements Clock {
 
   run(event: () => void): void {
     this.hasStalled ||= this.#clocks.isStopped;
-    this.#clocks.run(() => {
+    const handle = (): void => {
       if (!this.#isAlive) return;
       if (this.#waiting === undefined) event();
       else this.#waiting.push(event);
-    });
+    };
+    this.#clocks.run(() => this.cpu.handleEvent(handle));
   }
 
   freeze(): void {

@@ -5,7 +5,7 @@ import { EventQueue } from '../../event-queue.ts';
 /** Turns of the event loop after which work that takes no simulated time counts as endless. */
 const maxTurns = 100_000;
 
-/** Simulated time. Computing takes none of it: it passes only when all processes wait for a timer, a disk or a peer. */
+/** Simulated time. It passes only when all processes wait: for a timer, a disk, a peer or their `SimCpu`. */
 export class Time {
   nowMs = 0;
   readonly #events = new EventQueue();

@@ -8,19 +8,21 @@ class Voter {
   nowMs = 0;
   othersMs = [5];
   stalledSinceMs = Number.POSITIVE_INFINITY;
+  isBusy = false;
+  bytes = 100;
   #size = 0;
 
   pass(ms) {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
       this.nowMs += 100;
-      this.progress.review(this.stalledSinceMs, this.othersMs, this.nowMs);
+      this.progress.review(this.stalledSinceMs, this.othersMs, this.nowMs, this.isBusy);
     }
   }
 
   /** Writes one after another, each with its wait. Returns whether the voter is then slow. */
   write(...waitsMs) {
     for (const ms of waitsMs) {
-      this.progress.begin(this.nowMs).size = ++this.#size;
+      this.progress.begin(this.bytes, this.nowMs).size = ++this.#size;
       this.pass(ms);
       this.progress.held(this.#size, this.nowMs);
     }
@@ -37,6 +39,14 @@ test('a voter is slow once its writes have been late for three seconds in a row'
   assert.equal(new Voter().write(1_100, 1_100, 1_100), true);
   assert.equal(new Voter().write(2_900, 100, 2_900), false);
   assert.equal(new Voter().write(...Array(20).fill(900)), false);
+});
+
+test('a voter that is busy or writes much is slow only once a write takes four seconds', () => {
+  for (const load of [{ isBusy: true }, { bytes: 200_000 }]) {
+    const voter = Object.assign(new Voter(), load);
+    assert.equal(voter.write(...Array(20).fill(3_900)), false);
+    assert.equal(voter.write(4_000), true);
+  }
 });
 
 test('late writes with a rest between them do not add up', () => {
@@ -58,7 +68,7 @@ test('a voter that lacks votes or entries is slow although its writes are quick'
 
 test('a write that is refused is not waited for', () => {
   const voter = new Voter();
-  voter.progress.failed(voter.progress.begin(0), 0);
+  voter.progress.failed(voter.progress.begin(100, 0), 0);
   voter.pass(10_000);
   assert.equal(voter.progress.isSlow, false);
 });

@@ -7,6 +7,13 @@ const lateMs = 1_000;
 const patienceMs = 3_000;
 /** It does so only if another voter is this many times as fast. Where all are slow, moving slots does not help. */
 const fasterBy = 4;
+/**
+ * A voter under load hands over only if a wait takes this many milliseconds, which is half of a caller's time. Its load
+ * would move along with its slots, and idle voters, which are timed with small writes, always seem faster.
+ */
+const lateUnderLoadMs = 4_000;
+/** A write of so many bytes is load: a sound voter can take much longer for it than for a small one. */
+const largeBytes = 64 * 1024;
 /** A wait says something about a voter for this many milliseconds after its end. */
 const recentMs = 3_000;
 /** Time without a write after which a voter writes a probe, if its speed is in question, in milliseconds. */
@@ -28,13 +35,14 @@ export interface OpenWrite {
 }
 
 /**
- * Judges whether a voter is too slow to own slots. It looks only at how long the voter waits for a majority, so the
- * cause makes no difference: its disk, its CPU or its link. Times are monotonic.
+ * Judges whether a voter is too slow to own slots. It looks at how long the voter waits for a majority, whether the
+ * cause is its disk, its CPU or its link. Times are monotonic.
  */
 export class Progress {
   #isSlow = false;
   /** In the order of the log. Their callers wait for them, which limits their number. */
   readonly #writes = new Set<OpenWrite>();
+  #largeWriteMs = Number.NEGATIVE_INFINITY;
   #lastWriteEndedMs = Number.NEGATIVE_INFINITY;
   /** The longest wait that was seen in each of the recent seconds. */
   readonly #longestBySecond = new Map<number, number>();
@@ -59,7 +67,8 @@ export class Progress {
   }
 
   /** The caller has to set the size of the result, or to call `failed`. */
-  begin(nowMs: number): OpenWrite {
+  begin(bytes: number, nowMs: number): OpenWrite {
+    if (bytes >= largeBytes) this.#largeWriteMs = nowMs;
     const write = { startedMs: nowMs, size: Number.POSITIVE_INFINITY };
     this.#writes.add(write);
     return write;
@@ -82,8 +91,9 @@ export class Progress {
   /**
    * `stalledSinceMs`: since when this node has waited for votes or entries; in the future if it does not.
    * `othersMs`: the `waitMs` of the other voters that are fit.
+   * `isBusy`: whether this node lacks spare CPU time.
    */
-  review(stalledSinceMs: number, othersMs: readonly number[], nowMs: number): void {
+  review(stalledSinceMs: number, othersMs: readonly number[], nowMs: number, isBusy: boolean): void {
     for (const second of this.#longestBySecond.keys()) {
       if (second < secondOf(nowMs - recentMs)) this.#longestBySecond.delete(second);
     }
@@ -91,7 +101,9 @@ export class Progress {
     const waitingSinceMs = Math.min(stalledSinceMs, oldest?.startedMs ?? nowMs);
     if (nowMs - waitingSinceMs >= lateMs) {
       this.#noteWait(waitingSinceMs, nowMs);
-      if (!this.#isSlow && this.#isOutpaced(othersMs, nowMs)) this.#handOver(nowMs);
+      const isUnderLoad = isBusy || this.#largeWriteMs >= waitingSinceMs - recentMs;
+      const isExcused = isUnderLoad && nowMs - waitingSinceMs < lateUnderLoadMs;
+      if (!this.#isSlow && !isExcused && this.#isOutpaced(othersMs, nowMs)) this.#handOver(nowMs);
     } else if (this.#isSlow && nowMs >= (this.#promptSinceMs ?? nowMs) + this.#probationMs) {
       this.#isSlow = false;
       this.#recoveredMs = nowMs;

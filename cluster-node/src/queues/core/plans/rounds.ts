@@ -105,7 +105,8 @@ export class Rounds {
   }
 
   serve(request: ConditionalPublish, now: Now): void {
-    if (this.#waitingBytes + bytesOf(request) > maxWaitingBytes) {
+    // A request must leave as much room as it takes, so that large ones are refused first.
+    if (this.#waitingBytes + 2 * bytesOf(request) > maxWaitingBytes) {
       this.#ports.effects.refuse(request.ticket, 'too-many');
       return;
     }

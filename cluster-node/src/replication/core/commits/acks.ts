@@ -45,11 +45,6 @@ interface Waiting {
 }
 
 /**
- * Maximum number of publishes that wait for other nodes: about as many as arrive in a second. Beyond it, publishes that
- * would have to wait are rejected. Each step checks all of them.
- */
-const maxWaiting = 4_096;
-/**
  * Longest wait, after enough nodes have the messages, for peers to report whether they have earlier messages with the
  * same idempotency keys, in milliseconds. Live nodes report within a few milliseconds. A node that has just died never
  * does; it counts as suspect after about this time, which also ends the wait.
@@ -58,7 +53,7 @@ const maxKeyWaitMs = 2_000;
 
 /**
  * Tracks publishes until their write concern is met. A peer counts only once its own vector covers the entries. Sending
- * them to it proves nothing.
+ * them to it proves nothing. The publisher limits how many publishes wait.
  */
 export class AckTracker {
   #waiting: Waiting[] = [];
@@ -66,14 +61,6 @@ export class AckTracker {
 
   add(publish: AwaitedPublish): void {
     this.#waiting.push({ publish, acknowledgedAtMs: undefined });
-  }
-
-  /**
-   * Whether new publishes that would wait for other nodes have to be rejected. A publish whose commit is already in
-   * progress is still added, so `maxWaiting` can be exceeded.
-   */
-  get isFull(): boolean {
-    return this.#waiting.length >= maxWaiting;
   }
 
   /** Ends all waits, because this node is stopping and would not receive further reports. */

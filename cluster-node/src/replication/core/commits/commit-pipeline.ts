@@ -66,6 +66,11 @@ export class CommitPipeline {
     return this.#inFlight.reduce((sum, { foreignBytes }) => sum + foreignBytes, this.#stagedBytes);
   }
 
+  /** The ticket of the oldest publish that is in a commit or waits for one. */
+  get oldestTicket(): number | undefined {
+    return this.#inFlight.find(({ placed }) => placed.length > 0)?.placed[0]?.ticket ?? this.#writer.oldestTicket;
+  }
+
   get idle(): boolean {
     return this.#staged.length === 0 && this.#inFlight.length === 0;
   }

@@ -79,9 +79,10 @@ describe('the writer', () => {
     assert.equal(writer.offer(publish(50_000)), true);
     assert.equal(writer.offer(publish(10)), false);
     writer.drain();
-    assert.equal(writer.offer(publish(4_000)), true);
-    assert.equal(writer.offer(publish(4_000)), true);
-    assert.equal(writer.offer(publish(4_000)), false);
+    assert.equal(writer.offer(publish(3_000)), true);
+    assert.equal(writer.offer(publish(3_000)), true);
+    assert.equal(writer.offer(publish(3_000)), false);
+    assert.equal(writer.offer(publish(1_000)), true, 'large publishes leave room for smaller ones');
   });
 });
 

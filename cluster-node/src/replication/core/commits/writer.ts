@@ -80,10 +80,17 @@ export class Writer {
     return this.#queueBytes;
   }
 
-  /** Queues a publish. Returns false if the queue is full. An empty queue accepts a publish of any size. */
+  get oldestTicket(): number | undefined {
+    return this.#queue[0]?.publish.ticket;
+  }
+
+  /**
+   * Queues a publish. Returns false if the queue is full. A publish must leave as much room as it takes, so that large
+   * ones are refused first. An empty queue accepts a publish of any size.
+   */
   offer(publish: Publish): boolean {
     const size = publish.drafts.reduce((sum, draft) => sum + estimatedBytes(draft), 0);
-    if (this.#queueBytes > 0 && this.#queueBytes + size > this.#maxQueueBytes) return false;
+    if (this.#queueBytes > 0 && this.#queueBytes + 2 * size > this.#maxQueueBytes) return false;
     this.#queue.push({ publish, size });
     this.#queueBytes += size;
     return true;

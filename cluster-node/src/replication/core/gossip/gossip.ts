@@ -19,6 +19,7 @@ import type { MembershipNotice } from '../events.ts';
 import { MemberComparison } from '../members/member-comparison.ts';
 import { Membership, type MembershipOptions } from '../members/membership.ts';
 import { SeedContacts } from '../members/seed-contacts.ts';
+import { Lag } from './lag.ts';
 import { MessageSender, type MessageSenderOptions, type MessageSenderPorts, type Recipient } from './message-sender.ts';
 import { acknowledgesByNudge, NudgeFanout, nudgesAll } from './nudge-fanout.ts';
 import { NudgeQueue } from './nudge-queue.ts';
@@ -74,8 +75,10 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly isBesideStream: (origin: string) => boolean;
   /** Returns the slots whose owner is the node with this origin, for `Nudge.recognizedSlots`. */
   readonly recognizedSlots: (origin: string) => bigint;
-  /** Whether a stream is open, or this node does not keep up for another reason. */
-  readonly catchingUp: () => boolean;
+  /** Whether a stream of missing segments is open. */
+  readonly isStreaming: () => boolean;
+  /** Whether this node is too slow as a voter. */
+  readonly isSlow: () => boolean;
   readonly hasDiskTrouble: () => boolean;
   /** Reports that a peer has as many entries as this node, but different ones. */
   readonly contradicted: (peer: string) => void;
@@ -115,6 +118,7 @@ export class Gossip {
   readonly #nudgeFanout: NudgeFanout;
   readonly #pusher = new Pusher();
   readonly #rounds: Rounds;
+  readonly #lag = new Lag();
   readonly #standstill: Standstill;
   readonly #guard: AmnesiaGuard;
   readonly #comparison: MemberComparison;
@@ -364,7 +368,9 @@ export class Gossip {
     if (lateMs > suspectAfterMs / 2) this.membership.forgive(nowMs);
     if (restedMs + lateMs > suspectAfterMs) this.#wakeUp();
     const standsStill = this.#standstill.review(this.membership.reachable(), nowMs);
-    this.membership.beat(standsStill || this.#ports.catchingUp());
+    const hasPeers = this.membership.reachable().length > 0;
+    const isFarBehind = this.#lag.review({ isStreaming: this.#ports.isStreaming(), hasPeers }, nowMs);
+    this.membership.beat(standsStill || isFarBehind || this.#ports.isSlow());
     this.#notify(this.membership.sweep(nowMs), nowMs);
     this.#forgetNonMembers();
     const reachable = this.membership.reachable();
@@ -426,8 +432,8 @@ export class Gossip {
 
   /** A stream can take minutes. What other peers write meanwhile must not wait, because their callers do. */
   #pullBesideStream(nowMs: number): void {
-    const { catchingUp, isBesideStream, tips, flushed } = this.#ports;
-    if (this.#puller.busy || !catchingUp()) return;
+    const { isStreaming, isBesideStream, tips, flushed } = this.#ports;
+    if (this.#puller.busy || !isStreaming()) return;
     const writtenBy = (peer: string): number => this.knowledge.aheadSizes(peer).get(peer) ?? 0;
     const hasNews = (peer: string): boolean =>
       tips.size(peer) === flushed.size(peer) && writtenBy(peer) > tips.size(peer);

@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { NodeBusy } from '@grapevine/shared/node-calls/node-failure.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { CallWindow } from './call-window.ts';
+
+const [places, sparePlaces] = [64, 16];
+
+/** `send` returns what has become of a request so far. `atNode` has the requests that the node has got. */
+function start() {
+  const clock = new ManualClock();
+  const atNode = [];
+  const request = (sent, onWaiting) =>
+    new Promise((resolve, reject) => atNode.push({ ...sent, onWaiting, resolve, reject }));
+  const window = new CallWindow({ url: 'node', request }, clock);
+  const send = (principal, options = {}) => {
+    const state = { error: undefined };
+    window.request({ principal, timeoutMs: 10_000, ...options }, { principal, operation: '' }).catch((error) => {
+      state.error = error;
+    });
+    return state;
+  };
+  const sendMany = (count, principal) => Array.from({ length: count }, () => send(principal));
+  /** Takes all places, and the spare ones, for callers that have one each. */
+  const fill = () => Array.from({ length: places + sparePlaces }, (_, i) => send(`user ${i}`));
+  return { clock, atNode, send, sendMany, fill };
+}
+
+test('a place is passed on once: when its request waits, succeeds or fails', async () => {
+  const { atNode, sendMany } = start();
+  sendMany(2 * places, 'eve');
+  assert.equal(atNode.length, places);
+  for (let i = 0; i < 2; i++) atNode[0].onWaiting();
+  atNode[0].resolve();
+  atNode[1].resolve();
+  atNode[2].reject(new Error('broken'));
+  await nextTurn();
+  assert.equal(atNode.length, places + 3);
+});
+
+test('a few calls of another principal need no place that a greedy one holds', () => {
+  const { atNode, sendMany } = start();
+  sendMany(2 * places, 'eve');
+  sendMany(5, 'ada');
+  assert.deepEqual(principalsOf(atNode.slice(places)), Array(4).fill('ada'));
+});
+
+test('a modest caller passes the backlog of a greedy one, which alone is refused', async () => {
+  const { clock, atNode, send, sendMany } = start();
+  const greedy = sendMany(10 * places, 'eve');
+  const modest = sendMany(4, 'ada');
+  for (let i = 0; i < 24; i++) {
+    if (i % 4 === 0) modest.push(send('ada'));
+    greedy.push(...sendMany(10, 'eve'));
+    for (const { resolve } of atNode.filter(({ principal }) => principal === 'eve').slice(2 * i, 2 * i + 2)) resolve();
+    await nextTurn();
+    clock.advance(50);
+  }
+  await nextTurn();
+  assert.equal(atNode.filter(({ principal }) => principal === 'ada').length, modest.length);
+  assert.ok(greedy[5 * places].error instanceof NodeBusy);
+});
+
+test('a pause of the node refuses no request that has time left, and the wait shortens its timeout', async () => {
+  const { clock, atNode, send, fill } = start();
+  fill();
+  const [hurried, patient] = [send('bob', { timeoutMs: 4_000 }), send('ada')];
+  clock.advance(2_000);
+  for (const { resolve } of atNode) resolve();
+  await nextTurn();
+  assert.ok(hurried.error instanceof NodeBusy);
+  const { principal, timeoutMs } = atNode.at(-1);
+  assert.deepEqual([patient.error, principal, timeoutMs], [undefined, 'ada', 8_000]);
+});
+
+test('a request whose caller has left is never sent, and takes no place', async () => {
+  const { atNode, send, sendMany } = start();
+  sendMany(places, 'eve');
+  const leaving = new AbortController();
+  const left = send('eve', { signal: leaving.signal, path: 'left' });
+  leaving.abort();
+  atNode[0].resolve();
+  await nextTurn();
+  send('eve', { path: 'next' });
+  assert.deepEqual([left.error.name, atNode.slice(places).map(({ path }) => path)], ['AbortError', ['next']]);
+});
+
+test('a response says for how long its request has only waited', async () => {
+  const clock = new ManualClock();
+  const request = async (_request, onWaiting) => {
+    for (const ms of [100, 1_000, 1_000]) {
+      clock.advance(ms);
+      onWaiting();
+    }
+    return { status: 201 };
+  };
+  const window = new CallWindow({ url: 'node', request }, clock);
+  assert.deepEqual(await window.request({}, { principal: 'ada', operation: '' }), { status: 201, waitedMs: 2_000 });
+});
+
+function principalsOf(requests) {
+  return requests.map(({ principal }) => principal);
+}

@@ -1,0 +1,128 @@
+import { FairQueue } from '@grapevine/shared/http/fair-queue.ts';
+import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
+import { NodeBusy } from '@grapevine/shared/node-calls/node-failure.ts';
+import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
+import type { NodeChannel } from './node-channel.ts';
+
+/** Requests that a node works on at the same time. Further ones would only wait inside the node. */
+const places = 64;
+/** Further places, for principals that have hardly any. They then need not wait until a greedy one's request ends. */
+const sparePlaces = 16;
+/** A principal may take a spare place while it has fewer places than this. */
+const fewPlaces = 4;
+/** Milliseconds for which a caller's requests may wait while the node serves others. A refusal then comes quickly. */
+const maxWaitMs = 500;
+/** Time between two checks for requests that have waited too long, in milliseconds. */
+const checkEveryMs = 100;
+/**
+ * The part of its timeout for which a request may wait while the node serves nothing. If it could wait longer, it would
+ * be sent just before its timeout, and have an unknown outcome.
+ */
+const waitingShare = 0.25;
+
+/** Principals take turns, and so do the operations of each principal. */
+interface Turn {
+  readonly principal: string;
+  readonly operation: string;
+}
+
+/** A request that waits for a place. Only the first call of these functions counts. */
+interface Waiting {
+  admit(): void;
+  refuse(): void;
+}
+
+/**
+ * Limits the requests that one node works on, and so pushes back when the node is busy. Callers take turns for the free
+ * places, so the caller who sends the most is refused with `NodeBusy`.
+ *
+ * A request gives up its place as soon as the node reports that it only waits, for example for copies on other nodes.
+ * A long wait therefore holds nothing but a connection of its own.
+ */
+export class CallWindow {
+  readonly #channel: Pick<NodeChannel, 'url' | 'request'>;
+  readonly #clock: Clock;
+  readonly #waiting = new FairQueue<Waiting>();
+  /** The places of each principal that has any. */
+  readonly #held = new Map<string, number>();
+  #taken = 0;
+  /** The time in which the node has freed places. A pause of the node is no reason to refuse a modest caller. */
+  #servingMs = 0;
+  #hasServed = false;
+  #checks: Pick<Timer, 'close'> | undefined;
+
+  constructor(channel: Pick<NodeChannel, 'url' | 'request'>, clock: Clock) {
+    this.#channel = channel;
+    this.#clock = clock;
+  }
+
+  /** Sends a request in its turn, which is usually now. Throws `NodeBusy`, or like `NodeChannel.request`. */
+  async request(request: ChannelRequest, turn: Turn): Promise<ChannelResponse> {
+    const { principal } = turn;
+    let { timeoutMs } = request;
+    const isModest = (this.#held.get(principal) ?? 0) < fewPlaces;
+    if (this.#taken < (isModest ? places + sparePlaces : places)) this.#count(principal, 1);
+    else timeoutMs -= await this.#awaitPlace(request, turn);
+    let waitingSinceMs: number | undefined;
+    const onWaiting = (): void => {
+      if (waitingSinceMs === undefined) this.#leavePlace(principal);
+      waitingSinceMs ??= this.#clock.monotonicMs();
+    };
+    try {
+      const response = await this.#channel.request({ ...request, timeoutMs }, onWaiting);
+      if (waitingSinceMs === undefined) return response;
+      return { ...response, waitedMs: this.#clock.monotonicMs() - waitingSinceMs };
+    } finally {
+      if (waitingSinceMs === undefined) this.#leavePlace(principal);
+    }
+  }
+
+  /** Resolves with the milliseconds for which the request has waited. */
+  #awaitPlace({ timeoutMs, signal }: ChannelRequest, { principal, operation }: Turn): Promise<number> {
+    signal?.throwIfAborted();
+    const startedMs = this.#clock.monotonicMs();
+    const { promise, resolve, reject } = Promise.withResolvers<number>();
+    let isWaiting = true;
+    const end = (settle: () => void): void => {
+      if (!isWaiting) return;
+      isWaiting = false;
+      timer.close();
+      signal?.removeEventListener('abort', abort);
+      settle();
+    };
+    const admit = (): void =>
+      end(() => {
+        this.#count(principal, 1);
+        resolve(this.#clock.monotonicMs() - startedMs);
+      });
+    const refuse = (): void => end(() => reject(new NodeBusy(this.#channel.url)));
+    const abort = (): void => end(() => reject(signal?.reason));
+    const timer = this.#clock.setTimer(refuse, timeoutMs * waitingShare).unref();
+    signal?.addEventListener('abort', abort);
+    this.#waiting.add({ admit, refuse }, { group: principal, caller: operation }, this.#servingMs);
+    this.#checks ??= repeat(this.#clock, () => this.#refuseOverdue(), checkEveryMs);
+    return promise;
+  }
+
+  #leavePlace(principal: string): void {
+    this.#count(principal, -1);
+    this.#hasServed = true;
+    while (this.#taken < places && this.#waiting.size > 0) this.#waiting.take()?.admit();
+    if (this.#waiting.size > 0) return;
+    this.#checks?.close();
+    this.#checks = undefined;
+  }
+
+  #count(principal: string, change: number): void {
+    const held = (this.#held.get(principal) ?? 0) + change;
+    if (held > 0) this.#held.set(principal, held);
+    else this.#held.delete(principal);
+    this.#taken += change;
+  }
+
+  #refuseOverdue(): void {
+    if (this.#hasServed) this.#servingMs += checkEveryMs;
+    this.#hasServed = false;
+    for (const waiting of this.#waiting.expire(this.#servingMs, maxWaitMs)) waiting.refuse();
+  }
+}
