@@ -2,8 +2,10 @@ import type { ExchangeOutcome } from './exchange.ts';
 
 /** A pause or a long latency makes the backlog grow in one or two parts of a step, and overload in all of them. */
 const parts = 4;
-/** Chance alone makes the responses of a part differ a little from its requests. */
-const keptShare = 0.95;
+/** A smaller share of the requests of a part is within the precision of a ramp. */
+const toleratedShare = 0.05;
+/** Among few requests, a short delay on a busy machine keeps this many waiting. */
+const toleratedRequests = 5;
 
 /**
  * Tells whether a target serves requests at a lower rate than they are due. A generous latency goal does not show that,
@@ -25,13 +27,18 @@ export class Backlog {
     this.#count('ended', endedMs);
   }
 
-  /** Whether the target has responded in each part of the step, but to fewer requests than were due. */
+  /** Whether the target has responded in each part of the step, but to clearly fewer requests than were due. */
   get hasKeptGrowing(): boolean {
-    return this.#counts.every(({ due, ended }) => ended > 0 && ended < keptShare * due);
+    return this.#counts.every(({ due, ended }) => ended > 0 && due - ended > toleranceFor(due));
   }
 
   #count(event: 'due' | 'ended', atMs: number): void {
     const counts = this.#counts[Math.floor((atMs - this.#startedMs) / this.#partMs)];
     if (counts !== undefined) counts[event]++;
   }
+}
+
+/** Requests arrive at random, so their number in a part varies by its square root. */
+function toleranceFor(due: number): number {
+  return Math.max(toleratedRequests, Math.sqrt(due), toleratedShare * due);
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Backlog } from './backlog.ts';
 import { judgeStep } from './generate.ts';
 import { findCapacity, mostSteps } from './ramp.ts';
@@ -63,7 +64,25 @@ test('a long latency, a pause and one very late response are no backlog', () => 
   const distant = (dueMs) => dueMs + 2_000;
   const paused = (dueMs) => (dueMs < 9_000 ? dueMs + 10 : 10_500);
   const straggling = (dueMs) => (dueMs === 5_000 ? 35_000 : dueMs + 10);
-  assert.deepEqual(stepWith(distant), [32, null]);
+  assert.deepEqual(stepWith(distant), [40, null]);
   assert.deepEqual(stepWith(paused), [36, null]);
   assert.deepEqual(stepWith(straggling), [40, null]);
+});
+
+test('random arrivals at a target that keeps up are no backlog, even in a step with few requests', () => {
+  const random = new SeededRandom(1);
+  const around = (mean: number) => -Math.log(1 - random.float()) * mean;
+  for (let step = 0; step < 500; step++) {
+    const backlog = new Backlog(0, 1);
+    for (let dueMs = 0; dueMs < 1_000; dueMs += around(1_000 / 30)) {
+      const latencyMs = around(300);
+      backlog.add({ name: 'job', latencyMs, endedMs: dueMs + latencyMs, failure: undefined });
+    }
+    assert.equal(backlog.hasKeptGrowing, false, `step ${step}`);
+  }
+});
+
+test('a target whose responses take longer than the step has served the offered rate', () => {
+  const distant = (dueMs) => dueMs + 15_000;
+  assert.deepEqual(stepWith(distant), [40, null]);
 });

@@ -2,7 +2,7 @@
 export interface Step {
   /** Requests per second that were offered. */
   readonly rate: number;
-  /** Successful responses per second while the step's requests were sent. */
+  /** Successful responses per second; see `Recorder.perSecond`. */
   readonly perSecond: number;
   /** Null when no request succeeded. */
   readonly p99Ms: number | null;

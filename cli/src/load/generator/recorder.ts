@@ -78,6 +78,7 @@ export class Recorder {
   readonly #refusals = new Map<string, Refusal>();
   #loadSeconds: number;
   #succeededLate = 0;
+  #shortestLatencyMs = Number.POSITIVE_INFINITY;
 
   /** `startedMs` is a time of the monotonic clock. `seconds` is the planned duration of the load. */
   constructor(startedMs: number, seconds: number) {
@@ -91,7 +92,10 @@ export class Recorder {
     const kind = this.#kinds.getOrInsertComputed(outcome.name, () => new Tally(3));
     kind.add(outcome);
     const at = (outcome.endedMs - this.#startedMs) / 1_000;
-    if (outcome.failure === undefined && at > this.#loadSeconds) this.#succeededLate++;
+    if (outcome.failure === undefined) {
+      this.#shortestLatencyMs = Math.min(this.#shortestLatencyMs, outcome.latencyMs);
+      if (at - this.#shortestLatencyMs / 1_000 > this.#loadSeconds) this.#succeededLate++;
+    }
     const number = Math.max(0, Math.floor(at / this.sliceSeconds));
     while (this.#slices.length <= number) this.#slices.push(new Tally(2));
     this.#slices[number]?.add(outcome);
@@ -113,8 +117,9 @@ export class Recorder {
   }
 
   /**
-   * Successful responses per second while requests were sent. Later responses do not count: beyond its capacity, a
-   * target serves them in further time. Nor does that time count, which a single slow response could multiply.
+   * Successful responses per second of load. A response counts if it arrives by the end of the load plus the shortest
+   * latency, which even an idle target needs. Later responses have waited in a backlog, so they would make an
+   * overloaded target look as fast as the offered rate.
    */
   get perSecond(): number {
     return (this.succeeded - this.#succeededLate) / Math.max(this.#loadSeconds, 0.001);

@@ -39,7 +39,7 @@ export interface LoadReport {
   readonly succeeded: number;
   readonly failed: number;
   readonly errorRate: number;
-  /** Successful responses per second during `seconds`. `succeeded` also counts the later ones. */
+  /** Successful responses per second, without those from a backlog after the load. `succeeded` counts them too. */
   readonly perSecond: number;
   /** Null when no request succeeded; the same holds for each interval and each kind. */
   readonly latencyMs: Latencies | null;
