@@ -7,6 +7,8 @@ export const maxBodyBytes = 1024 * 1024;
 export interface Bodies {
   readonly texts: readonly string[];
   readonly contentType: string;
+  /** Set if the name of the file promises a table, whose rows and cells are not parsed. */
+  readonly isTable?: true;
 }
 
 /** A body, and where the file has it. */
@@ -42,18 +44,17 @@ export function bodiesIn(text: string, file: string): Bodies {
     const mistake = mistakeIn(body.text, isJson);
     if (mistake !== undefined) throw new CommandError(`${file}, ${body.place}: ${mistake}.`);
   }
-  const tableMistake = /\.[ct]sv$/i.test(file) ? mistakeInTable(texts) : undefined;
-  if (tableMistake !== undefined) {
-    throw new CommandError(`${file}: ${tableMistake}. To send every line as it is, name the file .txt.`);
-  }
-  return { texts, contentType: isJson ? 'application/json' : 'text/plain' };
+  const contentType = isJson ? 'application/json' : 'text/plain';
+  return /\.[ct]sv$/i.test(file) ? { texts, contentType, isTable: true } : { texts, contentType };
 }
 
 /** Says how the file was read, because no rule can tell every other format from lines of text. */
-export function describeBodies({ texts }: Bodies): string {
+export function describeBodies({ texts, isTable }: Bodies): string {
   const [first = ''] = texts;
   const shown = first.length > shownCharacters ? `${first.slice(0, shownCharacters)}…` : first;
-  return texts.length === 1 ? `sending one body: ${shown}` : `sending ${texts.length} bodies; the first is: ${shown}`;
+  const count = texts.length === 1 ? 'one body' : `${texts.length} bodies; the first is`;
+  const warning = isTable ? 'each line of the table is a body, even a header or a part of a quoted cell; ' : '';
+  return `${warning}sending ${count}: ${shown}`;
 }
 
 /** Returns undefined unless the whole text is meant as one array. */
@@ -86,16 +87,4 @@ function jsonMistakeIn(text: string): string | undefined {
   } catch (error) {
     return (error as SyntaxError).message;
   }
-}
-
-/** Each row of a table is sent as it is. That goes wrong with a header, and with a row of several lines. */
-function mistakeInTable(rows: readonly string[]): string | undefined {
-  const unfinished = rows.find((row) => /(^|[,;\t])"([^"]|"")*$/.test(row) && row.split('"').length % 2 === 0);
-  if (unfinished !== undefined) {
-    return `a quoted cell continues on the next line, expected one body on each line: ${unfinished.slice(0, shownCharacters)}`;
-  }
-  const hasOnlyNames = (row: string) =>
-    row.split(/[,;\t]/).every((cell) => /^ *"?[\p{L}_][\p{L}\p{N}_ -]*"?$/u.test(cell));
-  const hasHeader = rows.length > 1 && rows.findLastIndex(hasOnlyNames) === 0;
-  return hasHeader ? 'the first line names columns, and would be sent as a body; remove it' : undefined;
 }

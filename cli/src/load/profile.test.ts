@@ -82,6 +82,9 @@ test('files with one body on each line are read by lines, whatever their names',
     ['a.jsonl', ['[1, 2]']],
     ['a.csv', ['1,"Why, then?"', '2,a 5" disk']],
     ['a.csv', ['Ada,London', 'Grace,New York']],
+    ['a.csv', ['Ada,London', 'Grace,St. Louis']],
+    ['a.csv', ['Hello', 'How are you?']],
+    ['a.tsv', ['1\t"Come in, she said.', '2\tSit down."']],
     ['a.txt', ['id,question', '1,"Why']],
   ]) {
     assert.deepEqual(bodiesIn(`${lines.join('\n')}\n`, file).texts, lines);
@@ -95,10 +98,13 @@ test('a file whose lines are not its bodies gets an error that names the cause',
     ['a.json', JSON.stringify(['a', 'é'.repeat(600_000)]), /item 2: found 1200002 bytes/],
     ['a.json', '{\n  "items": []\n}', /found one JSON value on 3 lines/],
     ['a.txt', '[\n  1\n]', /an array in a file whose name ends in \.json/],
-    ['a.csv', 'id,question\r\n1,Why?\r\n', /the first line names columns/],
-    ['a.tsv', '"User name"\tage\nAda\t36', /the first line names columns/],
-    ['a.csv', '1,"Dear Ada,\nwhy?"', /a quoted cell continues on the next line/],
   ]) {
     assert.throws(() => bodiesIn(text, file), message);
   }
+});
+
+test('a run says that the lines of a table are sent as they are', () => {
+  const describe = (file: string) => describeBodies(bodiesIn('id,question\r\n1,Why?\r\n', file));
+  assert.equal(describe('a.txt'), 'sending 2 bodies; the first is: id,question');
+  for (const file of ['a.csv', 'a.TSV']) assert.match(describe(file), /^each line .* even a header.*: id,question$/);
 });
