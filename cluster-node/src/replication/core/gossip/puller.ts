@@ -23,9 +23,9 @@ const maxEarlySegments = 256;
  */
 const recentRequests = 8;
 /**
- * Number of older requests that are remembered because they had no response. Only their late responses can tell a long
- * round trip from a loss. A longer timeout after each failure would make a lossy network several times as slow. Even
- * with the shortest timeout they cover 10 s, about as long as a silent peer counts as a member.
+ * Number of older requests that are remembered because they had no response. Even with the shortest timeout, this many
+ * requests cover 10 s, about as long as a silent peer counts as a member. Only a late response can tell a long round
+ * trip from a loss. Raising the timeout after each failure instead would make a lossy network several times as slow.
  */
 const failedRequests = 256;
 
