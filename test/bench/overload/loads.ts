@@ -19,7 +19,7 @@ export interface Load extends AsyncDisposable {
 
 const principals = 100;
 const pageSize = 20;
-const jobsAtOnce = 256;
+const jobsAtOnce = 100;
 const workOffMs = 120_000;
 
 const pageSchema = z.object({ items: z.array(z.object({ body: z.string() })), next: z.string().nullable() });
