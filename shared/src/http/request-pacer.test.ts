@@ -91,9 +91,9 @@ test('requests yield to new connections, but not for ever', async () => {
       await nextTurn();
     }
   };
-  await accept(30);
+  await accept(200);
   assert.equal(begun.length, 0);
-  await accept(30);
+  await accept(100);
   assert.notEqual(begun.length, 0);
   await settle();
 });

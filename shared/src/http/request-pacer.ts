@@ -7,8 +7,11 @@ import { FairQueue, type Share } from './fair-queue.ts';
 const budgetMs = 10;
 /** Requests that may begin in one turn. Those of one HTTP/2 connection do their work only after all have begun. */
 const maxPerTurn = 128;
-/** Longest time for which waiting requests yield to new connections, so that a flood does not stop all work. */
-const acceptingMs = 40;
+/**
+ * Waiting requests yield to at most so many new connections in a row, and at most for this time, so that a flood of
+ * connections does not stop all work. The first turns still finish earlier requests, so a short time would accept few.
+ */
+const accepting = { connections: 256, ms: 250 };
 /**
  * A wait has to last this many turns to be too long. A single pause, such as a garbage collection, is over before
  * refusing requests could help.
@@ -42,6 +45,7 @@ export class RequestPacer {
   #begun = 0;
   #budgetEndsMs = 0;
   #hasAccepted = false;
+  #acceptedInARow = 0;
   /** Since when each turn has accepted a connection, and no request has begun. */
   #acceptingSinceMs: number | undefined;
   /** The sum of the pauses that do not count as waits. */
@@ -80,6 +84,7 @@ export class RequestPacer {
   /** Call it for each connection of the server. Requests then wait until a turn finds no further one. */
   connectionAccepted(): void {
     this.#hasAccepted = true;
+    this.#acceptedInARow++;
     this.#acceptingSinceMs ??= this.#clock.monotonicMs();
     this.#openTurn();
   }
@@ -114,10 +119,15 @@ export class RequestPacer {
   #keepsAccepting(): boolean {
     const sinceMs = this.#acceptingSinceMs;
     if (sinceMs === undefined) return false;
-    const keeps = this.#hasAccepted && this.#clock.monotonicMs() - sinceMs < acceptingMs;
+    const keeps =
+      this.#hasAccepted &&
+      this.#acceptedInARow < accepting.connections &&
+      this.#clock.monotonicMs() - sinceMs < accepting.ms;
     this.#hasAccepted = false;
-    if (!keeps) this.#acceptingSinceMs = undefined;
-    return keeps;
+    if (keeps) return true;
+    this.#acceptingSinceMs = undefined;
+    this.#acceptedInARow = 0;
+    return false;
   }
 
   readonly #beginNext = (): void => {
