@@ -60,13 +60,15 @@ export async function measureCurve(load: Load, target: Target, others: readonly 
     return median(outcomes.map((outcome) => (outcome.result === 'ok' ? durationOf(outcome) : Infinity)));
   };
 
+  // Warms up the compilers.
+  await run(plan.stepMs, () => generator.closedLoop(Math.min(...concurrencies), plan.stepMs));
   let peak = 0;
-  // The first pass also warms up the compilers.
-  for (const concurrency of [...concurrencies, ...concurrencies]) {
+  for (const concurrency of concurrencies) {
+    await load.workOff?.(acknowledged);
     const ms = plan.stepMs / 3;
     peak = Math.max(peak, (await run(ms, () => generator.closedLoop(concurrency, ms))).successful);
-    await load.workOff?.(acknowledged);
   }
+  await load.workOff?.(acknowledged);
   const beforeMs = await latency();
   const steps: Step[] = [];
   let quietSinceMs = 0;
