@@ -45,6 +45,17 @@ test('the old nodes have gaps', () => untilNextEventIsPruned(upgrade.cluster));
 
 test('the old cluster serves conditional publishes and jobs of both libraries', () => ownedWork.untilNextRound());
 
+test('two nodes, the BFFs and the gateway are upgraded, and go back', async () => {
+  for (const checkout of [root, released]) {
+    for (const process of ['node-1', 'node-2', ...bffs, 'gateway']) {
+      await upgrade.cluster.run(process, checkout, pruningEvents);
+    }
+    await untilBffsRespond(upgrade.target);
+    await ownedWork.untilNextRound();
+    await untilNextEventIsPruned(upgrade.cluster);
+  }
+});
+
 for (const [index, [name, processes]] of steps.entries()) {
   test(name, async (t) => {
     for (const process of processes) await upgrade.cluster.run(process, root, pruningEvents);
