@@ -35,8 +35,20 @@ export class Neighbourhood implements AsyncDisposable {
     this.#openCalls = openCalls;
   }
 
+  async run(one: Case): Promise<Result> {
+    const result = await this.#attempt(one);
+    if (result.verdict !== 'UNTESTED') return result;
+    // On a busy machine, a refusal can come so late that its trial has counted as accepted.
+    this.#plans.delete(one.load);
+    return this.#attempt(one);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#resources.disposeAsync();
+  }
+
   /** The next case gets the same cluster, unless it needs another state or this case has done harm. */
-  async run({ load, state }: Case): Promise<Result> {
+  async #attempt({ load, state }: Case): Promise<Result> {
     const { site, neighbour } = await this.#runningIn(state);
     using greedy = new GreedyCaller(site, load);
     const plan = this.#plans.has(load) ? this.#plans.get(load) : await greedy.plan(this.#bounds, this.#openCalls);
@@ -49,10 +61,6 @@ export class Neighbourhood implements AsyncDisposable {
     if (problems.length > 0) this.#running = undefined;
     const verdict = problems.length > 0 ? 'HARMFUL' : verdictOn([...outcomes.keys()]);
     return { verdict, details: [describe(plan, outcomes), ...problems.slice(0, 4)].join('\n    ') };
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#resources.disposeAsync();
   }
 
   async #runningIn(state: State): Promise<Running> {
@@ -73,10 +81,11 @@ function verdictOn(codes: readonly string[]): Result['verdict'] {
   const isAccepted = (code: string): boolean => code === 'ok' || code === waiting;
   if (codes.some((code) => !isAccepted(code) && (!isErrorCode(code) || code === 'INTERNAL'))) return 'UNCLEAR';
   const statuses = codes.filter(isErrorCode).map((code) => catalogue[code].status);
-  // The last calls of a burst can be on their way to the same refusal as all others.
   const isExecuted = codes.includes('ok') || statuses.includes(409);
-  const isHeld = codes.includes(waiting) && statuses.every((status) => status === 429 || status >= 500);
-  return isExecuted || isHeld ? 'harmless' : 'UNTESTED';
+  const isLoad = codes.includes(waiting) || codes.includes('OVERLOADED');
+  // The last calls of a burst can be on their way to the same refusal as all others.
+  const isValid = statuses.every((status) => status === 429 || status >= 500);
+  return isExecuted || (isLoad && isValid) ? 'harmless' : 'UNTESTED';
 }
 
 function describe({ sizes, leftOut }: Plan, outcomes: ReadonlyMap<string, number>): string {
