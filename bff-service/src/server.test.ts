@@ -3,9 +3,10 @@ import { Readable } from 'node:stream';
 import { after, before, test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import { createClient } from '@connectrpc/connect';
+import { Code, createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { Cluster } from './generated/grapevine/v1/cluster_pb.ts';
+import { ErrorDetailSchema } from './generated/grapevine/v1/error_pb.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
 import { Queues } from './generated/grapevine/v1/queues_pb.ts';
 import { Health, HealthCheckResponse_ServingStatus as Status } from './generated/grpc/health/v1/health_pb.ts';
@@ -97,4 +98,18 @@ test('texts that would not fit into the URL of a request to a node are rejected'
     if (!message?.startsWith('[invalid_argument]')) others.push(`${name}: ${message}`);
   }
   assert.deepEqual(others, []);
+});
+
+test('calls for which it has no time get OVERLOADED as an error of gRPC, and health checks pass', async (t) => {
+  const messages = service.messages('gRPC');
+  const health = createClient(Health, createGrpcTransport({ baseUrl: service.url }));
+  // Everything seems to take so long that each turn of the event loop has time for one call.
+  let nowMs = performance.now();
+  t.mock.method(performance, 'now', () => (nowMs += 10));
+  const calls = Array.from({ length: 100 }, () => messages.publish({}).catch((error) => error));
+  assert.equal((await health.check({})).status, Status.SERVING);
+  const refused = (await Promise.all(calls)).filter(({ code }) => code === Code.Unavailable);
+  assert.notEqual(refused.length, 0);
+  assert.equal(refused[0].findDetails(ErrorDetailSchema)[0].code, 'OVERLOADED');
+  assert.equal(refused[0].metadata.get('grapevine-partial-failure'), 'shed');
 });
