@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { shareOf } from '@grapevine/shared/identity/request-share.ts';
 import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -141,4 +143,15 @@ test('an erasure whose outcome is unknown is not reported as merely refused', as
   ];
   const { client } = clientInMemory(t, 3, () => outcomes.shift());
   await assert.rejects(client.erase(ada, { ids: [unknownId] }), /An earlier attempt may have succeeded/);
+});
+
+test('a batch of several principals counts for none of them', async (t) => {
+  const { client, sent } = clientInMemory(t, 1, () => new GrapevineError('FORBIDDEN', 'This ends the calls.'));
+  const bob = { identity: { ...ada.identity, subject: 'bob' } };
+  await Promise.allSettled([ada, bob].map((caller) => client.publish(caller, publish)));
+  await Promise.allSettled([ada, ada].map((caller) => client.publish(caller, withKey)));
+  assert.deepEqual(
+    sent.map(({ headers }) => shareOf(headers[identityHeader]).caller),
+    ['test', 'ada'],
+  );
 });

@@ -136,12 +136,12 @@ test('publishes stay at a node that is slow because it is busy, and leave it if 
 });
 
 for (const isBusy of [true, false]) {
-  test(`a publish that times out ${isBusy ? 'is repeated at a busy node' : 'leaves an idle node'}`, async (t) => {
+  test(`a publish that times out ${isBusy ? 'does not leave a busy node' : 'leaves an idle node'}`, async (t) => {
     const { client, clock, busy, frozen, publish } = await start(t);
     const preferred = await publish();
     clock.advance(1_000);
     frozen.node = preferred;
-    const late = publish();
+    const late = publish().catch(({ code }) => code);
     await until(() => frozen.responses.length === 1);
     frozen.node = -1;
     busy.node = isBusy ? preferred : -1;
@@ -151,7 +151,8 @@ for (const isBusy of [true, false]) {
     await nextTurn();
     // Ends the lingering at a node that has a batch in progress.
     clock.advance(defaultLingerMs);
-    assert.equal((await late) === preferred, isBusy);
+    if (isBusy) assert.deepEqual([await late, await publish({})], ['UPSTREAM_TIMEOUT', preferred]);
+    else assert.ok([0, 1, 2].filter((node) => node !== preferred).includes(await late));
     frozen.responses[0].destroy();
   });
 }

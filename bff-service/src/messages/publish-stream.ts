@@ -30,8 +30,8 @@ const retryMs = 250;
 /**
  * Stores messages of one client as they arrive, and returns one response for each, in the same order. While a request
  * to a node is in progress, the next messages are collected, so that a fast client shares each flush of the disk among
- * many. There is one request at a time, and all go to the same node while it is available and not busy, so the
- * messages keep their order.
+ * many. There is one request at a time, and all go to the same node while it is available, so the messages keep
+ * their order.
  */
 export async function* publishStream(
   ports: StreamPorts,

@@ -21,7 +21,7 @@ export interface ChannelRequest {
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
-  /** The subject of the caller. Absent if it is this process, or if the request is a batch of several callers. */
+  /** The subject of the caller. Absent for a batch of several principals, and for a health check. */
   readonly principal?: string | undefined;
   /**
    * Absent for an ordinary call. A `long poll` waits for something that may not happen. A `check` asks whether the node

@@ -8,12 +8,12 @@ import { CallWindow } from './call-window.ts';
 const [places, sparePlaces] = [64, 16];
 
 /** `send` returns what has become of a request so far. `atNode` has the requests that the node has got. */
-function start() {
+function start({ isBusy = false } = {}) {
   const clock = new ManualClock();
   const atNode = [];
   const request = (sent, onWaiting) =>
     new Promise((resolve, reject) => atNode.push({ ...sent, onWaiting, resolve, reject }));
-  const window = new CallWindow({ url: 'node', request }, clock);
+  const window = new CallWindow({ url: 'node', request }, { wasUnderLoad: () => isBusy }, clock);
   const send = (principal, options = {}) => {
     const state = { error: undefined };
     window.request({ principal, timeoutMs: 10_000, ...options }, { principal, operation: '' }).catch((error) => {
@@ -74,6 +74,23 @@ test('a pause of the node refuses no request that has time left, and the wait sh
   assert.deepEqual([patient.error, principal, timeoutMs], [undefined, 'ada', 8_000]);
 });
 
+for (const [isBusy, expected] of [
+  [true, 8],
+  [false, places],
+]) {
+  test(`a slow node that is ${isBusy ? 'busy' : 'idle'} gets ${expected} places, and all when it is quick`, async () => {
+    const { clock, atNode, sendMany } = start({ isBusy });
+    const serveRound = async (ms) => {
+      sendMany(places, 'eve');
+      const sent = atNode.length;
+      clock.advance(ms);
+      for (; atNode.length > 0; await nextTurn()) for (const { resolve } of atNode.splice(0)) resolve();
+      return sent;
+    };
+    assert.deepEqual([await serveRound(1_500), await serveRound(10), await serveRound(10)], [places, expected, places]);
+  });
+}
+
 test('a request whose caller has left is never sent, and takes no place', async () => {
   const { atNode, send, sendMany } = start();
   sendMany(places, 'eve');
@@ -95,7 +112,7 @@ test('a response says for how long its request has only waited', async () => {
     }
     return { status: 201 };
   };
-  const window = new CallWindow({ url: 'node', request }, clock);
+  const window = new CallWindow({ url: 'node', request }, { wasUnderLoad: () => false }, clock);
   assert.deepEqual(await window.request({}, { principal: 'ada', operation: '' }), { status: 201, waitedMs: 2_000 });
 });
 

@@ -3,9 +3,17 @@ import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-cal
 import { NodeBusy } from '@grapevine/shared/node-calls/node-failure.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { NodeChannel } from './node-channel.ts';
+import type { NodeHealth } from './node-health.ts';
 
 /** Requests that a node works on at the same time. Further ones would only wait inside the node. */
-const places = 64;
+const maxPlaces = 64;
+/** Enough to keep a node at work, however slow it is. */
+const minPlaces = 8;
+/**
+ * A request that a busy node works on for longer takes one place away, and a quicker one adds one. So the queue inside a
+ * weak node stays far shorter than the timeouts.
+ */
+const longMs = 1_000;
 /** Further places, for principals that have hardly any. They then need not wait until a greedy one's request ends. */
 const sparePlaces = 16;
 /** A principal may take a spare place while it has fewer places than this. */
@@ -41,17 +49,20 @@ interface Waiting {
  */
 export class CallWindow {
   readonly #channel: Pick<NodeChannel, 'url' | 'request'>;
+  readonly #health: Pick<NodeHealth, 'wasUnderLoad'>;
   readonly #clock: Clock;
   readonly #waiting = new FairQueue<Waiting>();
   /** The places of each principal that has any. */
   readonly #held = new Map<string, number>();
+  #places = maxPlaces;
   #taken = 0;
   /** The time in which the node has freed places. A pause of the node is no reason to refuse a modest caller. */
   #servingMs = 0;
   #hasServed = false;
   #checks: Pick<Timer, 'close'> | undefined;
 
-  constructor(channel: Pick<NodeChannel, 'url' | 'request'>, clock: Clock) {
+  constructor(channel: Pick<NodeChannel, 'url' | 'request'>, health: Pick<NodeHealth, 'wasUnderLoad'>, clock: Clock) {
+    this.#health = health;
     this.#channel = channel;
     this.#clock = clock;
   }
@@ -61,11 +72,12 @@ export class CallWindow {
     const { principal } = turn;
     let { timeoutMs } = request;
     const isModest = (this.#held.get(principal) ?? 0) < fewPlaces;
-    if (this.#taken < (isModest ? places + sparePlaces : places)) this.#count(principal, 1);
+    if (this.#taken < (isModest ? this.#places + sparePlaces : this.#places)) this.#count(principal, 1);
     else timeoutMs -= await this.#awaitPlace(request, turn);
+    const sentMs = this.#clock.monotonicMs();
     let waitingSinceMs: number | undefined;
     const onWaiting = (): void => {
-      if (waitingSinceMs === undefined) this.#leavePlace(principal);
+      if (waitingSinceMs === undefined) this.#leavePlace(principal, sentMs);
       waitingSinceMs ??= this.#clock.monotonicMs();
     };
     try {
@@ -73,7 +85,7 @@ export class CallWindow {
       if (waitingSinceMs === undefined) return response;
       return { ...response, waitedMs: this.#clock.monotonicMs() - waitingSinceMs };
     } finally {
-      if (waitingSinceMs === undefined) this.#leavePlace(principal);
+      if (waitingSinceMs === undefined) this.#leavePlace(principal, sentMs);
     }
   }
 
@@ -104,10 +116,13 @@ export class CallWindow {
     return promise;
   }
 
-  #leavePlace(principal: string): void {
+  #leavePlace(principal: string, sentMs: number): void {
+    const tookMs = this.#clock.monotonicMs() - sentMs;
+    const isQueueLong = tookMs > longMs && this.#health.wasUnderLoad(tookMs);
+    this.#places = isQueueLong ? Math.max(minPlaces, this.#places - 1) : Math.min(maxPlaces, this.#places + 1);
     this.#count(principal, -1);
     this.#hasServed = true;
-    while (this.#taken < places && this.#waiting.size > 0) this.#waiting.take()?.admit();
+    while (this.#taken < this.#places && this.#waiting.size > 0) this.#waiting.take()?.admit();
     if (this.#waiting.size > 0) return;
     this.#checks?.close();
     this.#checks = undefined;

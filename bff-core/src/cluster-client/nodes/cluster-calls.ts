@@ -37,7 +37,7 @@ export type CallObserver = (attempt: {
   readonly ms: number;
 }) => void;
 
-export interface CallsOptions extends Omit<DirectoryOptions, 'fetchMembers'> {
+export interface CallsOptions extends Omit<DirectoryOptions, 'fetchMembers' | 'signBatch'> {
   /** Name of the service; also the subject with which it fetches the membership. */
   readonly name: string;
   /** Signs identity headers for the audience `node`. */
@@ -69,7 +69,9 @@ export class ClusterCalls {
     this.random = options.random;
     this.requestTimeoutMs = options.requestTimeoutMs;
     this.self = { identity: { subject: options.name, scopes: ['cluster:read'] } };
-    this.nodes = new NodeDirectory({ ...options, fetchMembers: (node) => this.#members(node) });
+    const ofBatches = { subject: options.name, scopes: [] };
+    const signBatch = (): string => options.signer.sign(ofBatches);
+    this.nodes = new NodeDirectory({ ...options, signBatch, fetchMembers: (node) => this.#members(node) });
   }
 
   /**
@@ -176,7 +178,10 @@ export class ClusterCalls {
 
   /** Records an attempt that has failed after `ms` milliseconds, and returns whether the node caused the failure. */
   #judge({ node, call, isHurried }: Attempt, error: unknown, ms: number, isOwnCheck: boolean): boolean {
+    // Only the node can tell whether its places are taken because it is busy, or because it hangs.
+    if (error instanceof NodeBusy && !node.health.wasUnderLoad(0)) void this.nodes.check(node);
     const kind = error instanceof NodeFailure ? error.kind : undefined;
+    if (kind === 'timeout' && call.method === 'GET' && !isHurried) node.health.measured(ms);
     if (kind === 'timeout' && (isHurried || node.health.wasUnderLoad(ms))) return false;
     if (kind === 'timeout' && call.operation === 'publish') node.health.published(ms);
     if (!this.#blame(node, error, call.operation, isOwnCheck)) return false;

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
-import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
+import { busyHeader, identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Operation } from '@grapevine/shared/contracts/operation.ts';
 import { type OperationName, operations } from '@grapevine/shared/contracts/operations.ts';
 import { Quota } from '@grapevine/shared/end-users/quota.ts';
@@ -33,6 +33,8 @@ export interface NodeOptions {
   readonly connect?: (url: string) => NodeChannel;
   /** Certificates of this service; required for https URLs. */
   readonly tls?: MutualTls | undefined;
+  /** Returns the identity header for a batch of several principals. Default: that of its first request. */
+  readonly signBatch?: (() => string) | undefined;
   /** Longest time for which a publish waits for others, in milliseconds. */
   readonly lingerMs?: number | undefined;
 }
@@ -50,19 +52,21 @@ export class KnownNode {
   /** So reads continue while the disk holds up writes, and writes continue while no majority confirms decisions. */
   readonly #windows: Readonly<Record<'reads' | 'writes' | 'decisions', CallWindow>>;
   readonly #longPolls = new Quota('long polls at one node', Number.POSITIVE_INFINITY, maxLongPolls);
+  readonly #signBatch: NodeOptions['signBatch'];
   readonly #works: RequestCombiner;
   readonly #publishes: LRUCache<string, RequestCombiner>;
 
-  constructor(url: string, { clock, cpu, connect, tls, lingerMs = defaultLingerMs }: NodeOptions) {
+  constructor(url: string, { clock, cpu, connect, tls, signBatch, lingerMs = defaultLingerMs }: NodeOptions) {
     this.url = url;
     this.channel = connect?.(url) ?? new HttpChannel(url, tls);
     this.health = new NodeHealth(clock, this.channel.host, cpu);
     this.hangs = new HungNodeWatch(this.channel, clock);
-    const window = (): CallWindow => new CallWindow(this.channel, clock);
+    const window = (): CallWindow => new CallWindow(this.channel, this.health, clock);
     this.#windows = { reads: window(), writes: window(), decisions: window() };
-    this.#works = new RequestCombiner((batch) => this.#send(batch, 'workBatch'), clock, works);
+    this.#signBatch = signBatch;
+    this.#works = new RequestCombiner((batch) => this.#sendBatch(batch, 'workBatch'), clock, works);
     const memoMethod = (): RequestCombiner =>
-      new RequestCombiner((batch) => this.#send(batch, 'publishBatch'), clock, publishes(lingerMs));
+      new RequestCombiner((batch) => this.#sendBatch(batch, 'publishBatch'), clock, publishes(lingerMs));
     this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod });
   }
 
@@ -70,6 +74,12 @@ export class KnownNode {
   request({ operation, group, workGroup }: Call, request: ChannelRequest): Promise<ChannelResponse> {
     if (group !== undefined) return this.#publishes.memo(group).request(request);
     return workGroup === undefined ? this.#send(request, operation) : this.#works.request(request);
+  }
+
+  /** A node counts a request for the principal in its header. One that is over its share must not take others along. */
+  #sendBatch(batch: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
+    if (batch.principal !== undefined || this.#signBatch === undefined) return this.#send(batch, operation);
+    return this.#send({ ...batch, headers: { ...batch.headers, [identityHeader]: this.#signBatch() } }, operation);
   }
 
   async #send(request: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
@@ -88,7 +98,7 @@ export class KnownNode {
 
   #windowOf(name: OperationName): CallWindow {
     const operation: Operation = operations[name];
-    if (operation.node === 'owner' || name === 'workBatch') return this.#windows.decisions;
-    return operation.method === 'GET' || operation.onlyReads === true ? this.#windows.reads : this.#windows.writes;
+    if (operation.method === 'GET' || operation.onlyReads === true) return this.#windows.reads;
+    return operation.node === 'owner' || name === 'workBatch' ? this.#windows.decisions : this.#windows.writes;
   }
 }

@@ -154,6 +154,11 @@ export class NodeHealth {
       this.#connected = true;
       return;
     }
+    this.measured(latencyMs);
+  }
+
+  /** Records the duration of a read, also of one that has timed out. */
+  measured(latencyMs: number): void {
     const old = this.#currentLatency();
     this.#latencyMs = old === 0 ? latencyMs : old + latencyWeight * (latencyMs - old);
     this.#measuredAtMs = this.#clock.monotonicMs();

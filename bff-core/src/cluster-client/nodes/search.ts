@@ -159,9 +159,8 @@ export class Search<Name extends OperationName> {
     round.failed.push(node);
     // At another node, a publish could overtake earlier ones or be stored twice. So load alone does not move it.
     if (round.call.operation === 'publish' && isCausedByLoad(failure, attempt)) {
-      round.tried.delete(node.url);
-      const isStillBest = this.#parts.nodes.choose(this.#spent, round.call) === node;
-      return isStillBest && isPushback(failure) ? this.#endRound(round.failure) : { next: 'another node' };
+      const otherSpent = this.#spent.difference(new Set([node.url]));
+      if (this.#parts.nodes.choose(otherSpent, round.call) === node) return this.#endRound(round.failure);
     }
     // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
     const isBroken = failure instanceof NodeFailure && failure.kind === 'broken';
