@@ -9,8 +9,8 @@ interface Work {
 }
 
 /**
- * The one thread of a process. Work takes time by its size, and all events wait meanwhile. Requests begin only when no
- * other event waits, and their callers take turns, as they do behind a node's pacer. Unlike that, it refuses nothing.
+ * The one thread of a process. Work takes time by its size, and everything else waits meanwhile. Each turn handles the
+ * events that have arrived, and begins one request. Callers take turns, as they do behind a node's pacer.
  */
 export class SimCpu implements Cpu {
   readonly #time: Time;
@@ -18,6 +18,7 @@ export class SimCpu implements Cpu {
   readonly #meter: BusyMeter;
   readonly #events: Work[] = [];
   readonly #requests = new FairQueue<Work>();
+  #turn: Work[] = [];
   #isWorking = false;
   #activeMs = 0;
 
@@ -58,7 +59,8 @@ export class SimCpu implements Cpu {
   }
 
   #workOnNext(): void {
-    const work = this.#events.shift() ?? this.#requests.take();
+    if (this.#turn.length === 0) this.#turn = this.#events.splice(0).concat(this.#requests.take() ?? []);
+    const work = this.#turn.shift();
     this.#isWorking = work !== undefined;
     if (work === undefined) return;
     this.#time.after(work.ms, () => {
