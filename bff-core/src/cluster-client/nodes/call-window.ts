@@ -28,6 +28,8 @@ const checkEveryMs = 100;
  */
 const waitingShare = 0.25;
 
+type NodeLoad = Pick<NodeHealth, 'noteLoad' | 'wasUnderLoad'>;
+
 /** Principals take turns, and so do the operations of each principal. */
 interface Turn {
   readonly principal: string;
@@ -49,7 +51,7 @@ interface Waiting {
  */
 export class CallWindow {
   readonly #channel: Pick<NodeChannel, 'url' | 'request'>;
-  readonly #health: Pick<NodeHealth, 'wasUnderLoad'>;
+  readonly #health: NodeLoad;
   readonly #clock: Clock;
   readonly #waiting = new FairQueue<Waiting>();
   /** The places of each principal that has any. */
@@ -61,7 +63,7 @@ export class CallWindow {
   #hasServed = false;
   #checks: Pick<Timer, 'close'> | undefined;
 
-  constructor(channel: Pick<NodeChannel, 'url' | 'request'>, health: Pick<NodeHealth, 'wasUnderLoad'>, clock: Clock) {
+  constructor(channel: Pick<NodeChannel, 'url' | 'request'>, health: NodeLoad, clock: Clock) {
     this.#health = health;
     this.#channel = channel;
     this.#clock = clock;
@@ -82,6 +84,7 @@ export class CallWindow {
     };
     try {
       const response = await this.#channel.request({ ...request, timeoutMs }, onWaiting);
+      this.#health.noteLoad(response);
       if (waitingSinceMs === undefined) return response;
       return { ...response, waitedMs: this.#clock.monotonicMs() - waitingSinceMs };
     } finally {

@@ -85,7 +85,8 @@ export class ClusterCalls {
     options?: CallOptions,
   ): Promise<CallResponse<ResponseOf<Name> | GrapevineError>> {
     const search = new Search(this, caller, name, request, options);
-    await this.nodes.ready();
+    const firstRefresh = this.nodes.ready();
+    if (firstRefresh !== undefined) await firstRefresh;
     for (;;) {
       if (search.needsUnknownNode) await this.nodes.refresh();
       const attempt = search.attempt();

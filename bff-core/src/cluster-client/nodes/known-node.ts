@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
-import { busyHeader, identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Operation } from '@grapevine/shared/contracts/operation.ts';
 import { type OperationName, operations } from '@grapevine/shared/contracts/operations.ts';
 import { Quota } from '@grapevine/shared/end-users/quota.ts';
@@ -82,14 +82,17 @@ export class KnownNode {
     return this.#send({ ...batch, headers: { ...batch.headers, [identityHeader]: this.#signBatch() } }, operation);
   }
 
-  async #send(request: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
+  #send(request: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
     const { kind, principal = '' } = request;
-    const endPoll = kind === 'long poll' ? this.#longPolls.take(principal) : undefined;
+    if (kind === undefined) return this.#windowOf(operation).request(request, { principal, operation });
+    return this.#sendWithoutPlace(request, principal);
+  }
+
+  async #sendWithoutPlace(request: ChannelRequest, principal: string): Promise<ChannelResponse> {
+    const endPoll = request.kind === 'long poll' ? this.#longPolls.take(principal) : undefined;
     try {
-      const response = await (kind === undefined
-        ? this.#windowOf(operation).request(request, { principal, operation })
-        : this.channel.request(request));
-      if (response.headers[busyHeader] !== undefined) this.health.reportedBusy();
+      const response = await this.channel.request(request);
+      this.health.noteLoad(response);
       return response;
     } finally {
       endPoll?.();

@@ -74,10 +74,11 @@ export class NodeDirectory {
     for (const url of this.#seeds) this.#open(url);
   }
 
-  /** Waits until the membership is known. Refreshes it in the background if it is old. */
-  async ready(): Promise<void> {
-    if (!this.#known) await this.refresh();
-    else if (this.#ageMs() > refreshAfterMs) void this.refresh();
+  /** Returns what to wait for until the membership is known, if it is not. Refreshes an old one in the background. */
+  ready(): Promise<unknown> | undefined {
+    if (!this.#known) return this.refresh();
+    if (this.#ageMs() > refreshAfterMs) void this.refresh();
+    return undefined;
   }
 
   /**

@@ -1,4 +1,6 @@
+import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { MemberState } from '@grapevine/shared/contracts/node-api.ts';
+import type { ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import { type Backoff, backoffMs } from '@grapevine/shared/resilience/backoff.ts';
@@ -164,9 +166,9 @@ export class NodeHealth {
     this.#measuredAtMs = this.#clock.monotonicMs();
   }
 
-  /** Records that the node has said that it lacks spare CPU time. */
-  reportedBusy(): void {
-    this.#busyUntilMs = this.#clock.monotonicMs() + busyMs;
+  /** Records whether a response says that the node lacks spare CPU time. */
+  noteLoad({ headers }: Pick<ChannelResponse, 'headers'>): void {
+    if (headers[busyHeader] !== undefined) this.#busyUntilMs = this.#clock.monotonicMs() + busyMs;
   }
 
   /** Records a failure that no caller can cause. Further ones during the pause count as the same. */
