@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -79,4 +80,25 @@ for (const [what, callers, request] of [
 test('a request is dropped if its caller gives up while it waits', async (t) => {
   const { begun } = await overload(t, oneCaller(20), (socket) => socket.end(requestFor('/abandoned', 'ada')));
   assert.deepEqual(new Set(begun), new Set(['/slow']));
+});
+
+test('a HEAD request by HTTP/2 gets its response after it has waited', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => nowMs);
+  const app = new PacedRequests(new Registry()).before((_request, response) => {
+    nowMs += 20;
+    response.end();
+  });
+  const server = createHttp2Server(app).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const session = connectHttp2(`http://127.0.0.1:${server.address().port}`);
+  t.after(() => {
+    session.destroy();
+    server.close();
+  });
+  const signal = AbortSignal.timeout(30_000);
+  const responses = ['GET', 'HEAD'].map((method) =>
+    once(session.request({ ':method': method }), 'response', { signal }),
+  );
+  for (const [headers] of await Promise.all(responses)) assert.equal(headers[':status'], 200);
 });

@@ -42,7 +42,8 @@ export class PacedRequests {
 
   #defer(request: IncomingMessage, response: ServerResponse, app: RequestListener, refuse: Refuse): void {
     // The caller may have given up meanwhile, and a handler would then wait in vain for the connection to close.
-    const isWanted = (): boolean => request.socket.writable;
+    // With HTTP/2, `socket` stands for the stream, which is never writable for a HEAD request.
+    const isWanted = (): boolean => (request.method === 'HEAD' ? !request.socket.destroyed : request.socket.writable);
     this.#pacer.defer({
       ...shareOf(request.headers[identityHeader]),
       begin: () => isWanted() && app(request, response),
