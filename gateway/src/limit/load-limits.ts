@@ -95,7 +95,11 @@ export class LoadLimits {
       this.#shed[reason]++;
       return reason;
     }
-    if (requestLimits.some((limit) => this.#isReserved(limit, context))) return tooManyOpen;
+    const scarceLimit = requestLimits.find((limit) => this.#isReserved(limit, context));
+    if (scarceLimit !== undefined) {
+      this.#shed[scarceLimit]++;
+      return tooManyOpen;
+    }
     this.#countInFlight(context, 1);
     this.#countOnRoute(context, 1);
     return undefined;
@@ -159,7 +163,10 @@ export class LoadLimits {
 
   #isReserved(limit: RequestLimit, context: RequestContext): boolean {
     const size = this.#sizeOf(limit, context);
-    return size !== Infinity && this.reserved.areKeptFrom(context, this.#takenOf(limit, context), size);
+    // Operators are not exempt: any service with a scope such as `cluster:read` counts as one.
+    const isExempt = limit !== 'route' && context.route?.config.priority === 'high';
+    if (size === Infinity || isExempt) return false;
+    return this.reserved.areKeptFrom(context, this.#takenOf(limit, context), size);
   }
 
   #makeRoom(limit: RequestLimit, context: RequestContext): boolean {

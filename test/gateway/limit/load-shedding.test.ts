@@ -115,14 +115,16 @@ test('an overloaded route does not affect the others', async () => {
 });
 
 const slowRoute = { name: 'web', path: '/web/**', upstream: 'web', scopes: 'authenticated' };
-for (const [limit, settings] of [
-  ['the process', { load: { maxInFlight: 100, maxLoopDelayMs: 60_000 } }],
-  ['an instance', { upstreamMaxInFlight: 100 }],
-  ['a route', { routes: [{ ...slowRoute, maxInFlight: 100 }] }],
+const rate = { perSecond: 1_000, burst: 1_000 };
+const highRates = { rateLimit: { principal: rate, address: rate } };
+const hundredPlaces = { load: { maxInFlight: 100, maxLoopDelayMs: 60_000 } };
+for (const [limit, settings, shedReasons] of [
+  ['the process', hundredPlaces, ['in-flight']],
+  ['an instance', { upstreamMaxInFlight: 100 }, []],
+  ['a route', { routes: [{ ...slowRoute, maxInFlight: 100 }] }, ['route']],
 ] as const) {
   test(`one caller whose requests wait leaves a tenth of the places of ${limit} to others`, async () => {
-    const rate = { perSecond: 1_000, burst: 1_000 };
-    gateway = await startRunningGateway({ ...settings, rateLimit: { principal: rate, address: rate } });
+    gateway = await startRunningGateway({ ...settings, ...highRates });
     const release = holdAnswers();
     const waiting = Array.from({ length: 90 }, () => gateway.fetch('/web/x'));
     await until('all are open', () => gateway.web.started() === 90, patientMs);
@@ -133,8 +135,20 @@ for (const [limit, settings] of [
     await until('the other caller is served', () => gateway.web.started() > 90, patientMs);
     release();
     for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
+    const counted = Object.entries((await load()).shed).flatMap(([reason, count]) => (count > 0 ? reason : []));
+    assert.deepEqual(counted, shedReasons);
   });
 }
+
+test('a caller with many open requests may still exceed the limit on a route with high priority', async () => {
+  gateway = await startRunningGateway({ ...hundredPlaces, ...highRates, routes: [{ ...slowRoute, priority: 'high' }] });
+  const release = holdAnswers();
+  let ended = 0;
+  const waiting = Array.from({ length: 105 }, () => gateway.fetch('/web/x').finally(() => ended++));
+  await until('each is open or refused', () => gateway.web.started() + ended === 105, patientMs);
+  release();
+  for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
+});
 
 test('without time for all requests, only the caller who sends the most is rejected', async (t) => {
   gateway = await startRunningGateway({ load: { maxLoopDelayMs: 1_000 } });
