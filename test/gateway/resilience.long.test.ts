@@ -121,7 +121,9 @@ test('an instance that sheds load is not suspected, and the other one gets its r
   upstreams[0]?.respondWith((_request, response) => response.writeHead(503, headers).end());
   for (let count = 0; count < 30; count++) assert.equal((await gateway.fetch('/web/x')).status, 200);
   assert.notEqual(upstreams[0]?.started(), 0);
-  for (const { window, ejections } of (await state()).instances) assert.deepEqual([window.failures, ejections], [0, 0]);
+  const { instances } = await state();
+  for (const { window, ejections } of instances) assert.deepEqual([window.failures, ejections], [0, 0]);
+  assert.equal(instances[0]?.window.requests, 0, 'a refusal is no success either');
 });
 
 describe('requests that are not idempotent are sent once', () => {

@@ -86,6 +86,19 @@ test('under load, agreement is proven up to a moment ago, and the verdict keeps 
   assert.partialDeepStrictEqual(json, { verdict: 'behind', proof: { kind: 'proven' } });
 });
 
+test('an overloaded node is named, and a bff-web of 0.7.0 is asked again without that field', async () => {
+  const busy = report('equal', []);
+  Object.assign(busy.data.cluster, { overloaded: ['node-2'] });
+  assert.match((await status(busy)).stdout, /node-2 +alive, overloaded/);
+
+  const message = 'Cannot query field "overloaded" on type "Cluster".';
+  const refusal = { errors: [{ message, extensions: { code: 'GRAPHQL_VALIDATION_FAILED', retryable: false } }] };
+  const respond = ({ body }, response) =>
+    body.query.includes('overloaded') ? sendJson(response, 400, refusal) : sendJson(response, 200, report('equal', []));
+  await using gateway = await gatewayOf(respond, signers());
+  assert.equal((await runCommand(['status', ...gateway.target])).code, 0);
+});
+
 test('a gateway that reports equal roots is not believed', async () => {
   const forked = Object.assign(signers(), { forked: ['node-2'] });
   const changed = { statement: async (request) => ({ ...(await signers().statement(request, true)), heads: [] }) };
