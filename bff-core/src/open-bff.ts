@@ -16,7 +16,7 @@ import type { Logger } from 'pino';
 import { openBffKeys } from './bff-keys.ts';
 import type { ClusterClient } from './cluster-client/cluster-client.ts';
 import { exposeFeeds } from './cluster-client/feeds/feed-metrics.ts';
-import { timeCalls } from './cluster-client/nodes/call-metrics.ts';
+import { exposeOverloadedNodes, timeCalls } from './cluster-client/nodes/call-metrics.ts';
 import { Presence } from './presence/presence.ts';
 import { FairClusterClient } from './quotas/fair-cluster-client.ts';
 import { Quotas } from './quotas/quotas.ts';
@@ -78,6 +78,7 @@ export async function openBff(
   });
   opened.defer(() => cluster.stop());
   exposeFeeds(registry, cluster.feeds);
+  exposeOverloadedNodes(registry, () => cluster.overloadedNodes());
   const { relays } = cluster;
   const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence, quotas });
   opened.defer(() => presence.stop());

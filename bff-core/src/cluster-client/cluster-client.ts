@@ -405,6 +405,11 @@ export class ClusterClient implements Stoppable {
     return this.#calls.nodes.names();
   }
 
+  /** Returns the names of the nodes for which this process has lately refused calls, because they are busy. */
+  overloadedNodes(): readonly string[] {
+    return this.nodeNames().filter((name) => this.#calls.nodes.byName(name)?.health.isOverloaded);
+  }
+
   /** Reports the messages of a topic as soon as each node shows them; see `sightings`. */
   async sightings(caller: Caller, topic: string): Promise<AsyncIterableIterator<Sighting, undefined>> {
     const { members } = await this.call(caller, 'members', {});

@@ -4,11 +4,11 @@ import { Exposition } from './exposition.ts';
 import { type GatewayMetrics, scrapeMs } from './gateway-metrics.ts';
 
 /**
- * Returns the names of the nodes, and the URLs of the services, whose metrics say that they are overloaded. Requests
- * for metrics wait for no others, so such a process responds to them.
+ * Returns the names of the nodes, and the URLs of the services, that are overloaded by their own metrics or by those
+ * of a BFF. Requests for metrics wait for no others, so such a process responds to them.
  */
 export async function overloadedProcesses(
-  cluster: Pick<ClusterClient, 'metrics' | 'nodeNames'>,
+  cluster: Pick<ClusterClient, 'metrics' | 'nodeNames' | 'overloadedNodes'>,
   gateways: GatewayMetrics,
 ): Promise<string[]> {
   const scrapeNode = (process: string) =>
@@ -20,5 +20,11 @@ export async function overloadedProcesses(
     gateways.scrapeServices(),
     ...cluster.nodeNames().slice(0, limits.acks).map(scrapeNode),
   ]);
-  return scrapes.flat().flatMap(({ process, exposed }) => (exposed.sum('grapevine_overloaded') > 0 ? process : []));
+  const overloaded = scrapes
+    .flat()
+    .flatMap(({ process, exposed }) => [
+      ...(exposed.sum('grapevine_overloaded') > 0 ? [process] : []),
+      ...exposed.series('grapevine_node_overloaded').flatMap(({ labels }) => labels['node'] ?? []),
+    ]);
+  return [...new Set([...overloaded, ...cluster.overloadedNodes()])];
 }

@@ -1,3 +1,4 @@
+import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { Histogram, type Registry } from '@prometheus-io/client';
 import type { CallObserver } from './cluster-calls.ts';
 
@@ -14,4 +15,14 @@ export function timeCalls(registry: Registry): CallObserver {
     registers: [registry],
   });
   return ({ node, outcome, ms }) => calls.observe({ node, outcome }, ms / 1_000);
+}
+
+/** A node never sees the calls that a BFF refuses for it, so its own metric `grapevine_overloaded` can stay 0. */
+export function exposeOverloadedNodes(registry: Registry, names: () => readonly string[]): void {
+  exposeGauge(registry, {
+    name: 'grapevine_node_overloaded',
+    help: '1 for each node that had no CPU time for a call of this BFF in the last 10 s.',
+    labelNames: ['node'],
+    samples: () => names().map((node) => [{ node }, 1]),
+  });
 }

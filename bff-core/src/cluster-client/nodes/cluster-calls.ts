@@ -179,8 +179,11 @@ export class ClusterCalls {
 
   /** Records an attempt that has failed after `ms` milliseconds, and returns whether the node caused the failure. */
   #judge({ node, call, isHurried }: Attempt, error: unknown, ms: number, isOwnCheck: boolean): boolean {
-    // Only the node can tell whether its places are taken because it is busy, or because it hangs.
-    if (error instanceof NodeBusy && !node.health.wasUnderLoad(0)) void this.nodes.check(node);
+    if (error instanceof NodeBusy) {
+      node.health.hadNoPlace();
+      // Only the node can tell whether its places are taken because it is busy, or because it hangs.
+      if (!node.health.wasUnderLoad(0)) void this.nodes.check(node);
+    }
     const kind = error instanceof NodeFailure ? error.kind : undefined;
     if (kind === 'timeout' && call.method === 'GET' && !isHurried) node.health.measured(ms);
     if (kind === 'timeout' && (isHurried || node.health.wasUnderLoad(ms))) return false;

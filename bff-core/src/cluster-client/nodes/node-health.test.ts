@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { NodeHealth } from './node-health.ts';
@@ -122,4 +123,17 @@ test('slow publishes do not count against a node while this process is busy', (t
   const health = new NodeHealth(clock, host, { isBusy: true });
   causes.slow(health, { clock });
   assert.equal(health.rankFor({ operation: 'publish', affinity: 'keys' }, false), 0);
+});
+
+test('a node without a free place is overloaded only if it says that it is busy', () => {
+  const clock = new ManualClock();
+  const health = new NodeHealth(clock, host);
+  health.hadNoPlace();
+  assert.equal(health.isOverloaded, false);
+  health.noteLoad({ headers: { [busyHeader]: 'true' } });
+  assert.equal(health.isOverloaded, false);
+  health.hadNoPlace();
+  assert.equal(health.isOverloaded, true);
+  clock.advance(10_000);
+  assert.equal(health.isOverloaded, false);
 });

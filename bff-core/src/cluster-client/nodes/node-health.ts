@@ -46,6 +46,8 @@ const slowMs = 500;
 const lastingMs = 2_000;
 /** Milliseconds for which a node counts as busy after it has said so. */
 const busyMs = 1_000;
+/** Milliseconds for which a node counts as overloaded after a refusal, as in its own metric. */
+const overloadedMs = 10_000;
 /** Failures, beyond what another node would have had, after which a node is suspect until they are forgotten. */
 const maxSuspicion = 3;
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
@@ -74,6 +76,7 @@ export class NodeHealth {
   readonly #record = new TrackRecord();
   #inFlight = 0;
   readonly #inFlightByOperation = new Map<string, number>();
+  #overloadedUntilMs = Number.NEGATIVE_INFINITY;
   #busyUntilMs = Number.NEGATIVE_INFINITY;
   /** When the first of the current consecutive slow publishes ended. */
   #slowSinceMs: number | undefined;
@@ -105,6 +108,11 @@ export class NodeHealth {
    */
   wasUnderLoad(tookMs: number): boolean {
     return this.#ownCpu.isBusy || this.#clock.monotonicMs() - tookMs < this.#busyUntilMs;
+  }
+
+  /** Whether a call has lately found no place at the node while that lacked spare CPU time. */
+  get isOverloaded(): boolean {
+    return this.#clock.monotonicMs() < this.#overloadedUntilMs;
   }
 
   /** False during the pause after a failure of the whole node. It then gets one call at a time until one succeeds. */
@@ -169,6 +177,12 @@ export class NodeHealth {
   /** Records whether a response says that the node lacks spare CPU time. */
   noteLoad({ headers }: Pick<ChannelResponse, 'headers'>): void {
     if (headers[busyHeader] !== undefined) this.#busyUntilMs = this.#clock.monotonicMs() + busyMs;
+  }
+
+  /** Records that a call has found no place at the node. */
+  hadNoPlace(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#busyUntilMs) this.#overloadedUntilMs = nowMs + overloadedMs;
   }
 
   /** Records a failure that no caller can cause. Further ones during the pause count as the same. */
