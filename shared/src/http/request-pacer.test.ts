@@ -86,7 +86,7 @@ test('requests yield to new connections, but not for ever', async () => {
   const accept = async (turns) => {
     for (let turn = 0; turn < turns; turn++) {
       pacer.connectionAccepted();
-      if (turn === 0) send('ada', 4);
+      if (turn === 1) send('ada', 4);
       clock.advance(1);
       await nextTurn();
     }
@@ -96,4 +96,14 @@ test('requests yield to new connections, but not for ever', async () => {
   await accept(100);
   assert.notEqual(begun.length, 0);
   await settle();
+});
+
+test('single connections at an idle server delay no request', async () => {
+  const pacer = new RequestPacer(new ManualClock());
+  for (let i = 0; i < 3; i++) {
+    pacer.connectionAccepted();
+    await nextTurn();
+    assert.equal(pacer.mayBegin(), true);
+    await nextTurn();
+  }
 });

@@ -81,11 +81,13 @@ export class RequestPacer {
     this.#openTurn();
   }
 
-  /** Call it for each connection of the server. Requests then wait until a turn finds no further one. */
+  /**
+   * Call it for each connection of the server. If further ones may be queued, requests then wait until a turn finds no
+   * new connection. A single connection at an idle server delays nothing.
+   */
   connectionAccepted(): void {
     this.#hasAccepted = true;
-    this.#acceptedInARow++;
-    this.#acceptingSinceMs ??= this.#clock.monotonicMs();
+    if (++this.#acceptedInARow > 1 || this.#waiting.size > 0) this.#acceptingSinceMs ??= this.#clock.monotonicMs();
     this.#openTurn();
   }
 
@@ -118,16 +120,15 @@ export class RequestPacer {
 
   #keepsAccepting(): boolean {
     const sinceMs = this.#acceptingSinceMs;
-    if (sinceMs === undefined) return false;
-    const keeps =
-      this.#hasAccepted &&
-      this.#acceptedInARow < accepting.connections &&
-      this.#clock.monotonicMs() - sinceMs < accepting.ms;
+    const isTooLong =
+      sinceMs !== undefined &&
+      (this.#acceptedInARow >= accepting.connections || this.#clock.monotonicMs() - sinceMs >= accepting.ms);
+    if (!this.#hasAccepted || isTooLong) {
+      this.#acceptingSinceMs = undefined;
+      this.#acceptedInARow = 0;
+    }
     this.#hasAccepted = false;
-    if (keeps) return true;
-    this.#acceptingSinceMs = undefined;
-    this.#acceptedInARow = 0;
-    return false;
+    return this.#acceptingSinceMs !== undefined;
   }
 
   readonly #beginNext = (): void => {
