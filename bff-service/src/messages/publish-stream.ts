@@ -3,7 +3,8 @@ import type { Caller } from '@grapevine/bff-core/cluster-client/caller.ts';
 import { afterStoring } from '@grapevine/bff-core/cluster-client/nodes/responses.ts';
 import { refusedMessages } from '@grapevine/bff-core/cluster-client/refused-messages.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
+import { catalogue } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { PublishStreamRequest, PublishStreamResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
@@ -22,8 +23,6 @@ const maxWaitingLength = 512 * 1024;
 /** Such characters in one request. Each takes up to three bytes, and every node accepts requests of 1 MiB. */
 const maxRequestLength = 256 * 1024;
 
-/** Errors whose cause usually passes soon. After them, a message without an idempotency key is certainly not stored. */
-const passing: ReadonlySet<ErrorCode> = new Set(['OVERLOADED', 'UNAVAILABLE']);
 /** Mean milliseconds between two attempts while no node accepts messages. */
 const retryMs = 250;
 
@@ -129,7 +128,7 @@ async function store(
     } catch (thrown) {
       if (caller.signal?.aborted === true) throw thrown;
       const error = toGrapevineError(thrown);
-      if (passing.has(error.code) && !closing.aborted && clock.monotonicMs() < deadlineMs) {
+      if (isPassing(error, caller) && !closing.aborted && clock.monotonicMs() < deadlineMs) {
         await pause(retryMs * (0.5 + random.float()), caller.signal);
         continue;
       }
@@ -149,6 +148,14 @@ async function store(
       return messages.map(() => failed(error));
     }
   }
+}
+
+/**
+ * Whether the cause of an error usually passes soon. A message without an idempotency key is then certainly not stored.
+ * A service gets `RATE_LIMITED` only for its share of a node, while the quotas of an end user can last for hours.
+ */
+function isPassing({ code }: GrapevineError, { identity }: Caller): boolean {
+  return code === 'OVERLOADED' || code === 'UNAVAILABLE' || (code === 'RATE_LIMITED' && !isEndUser(identity));
 }
 
 function failed(reason: unknown): PublishStreamResult {
