@@ -4,7 +4,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { busyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
-import { type OperationName, type Operations, operations, scopesOf } from '@grapevine/shared/contracts/operations.ts';
+import {
+  bottleneckOf,
+  type OperationName,
+  type Operations,
+  operations,
+  scopesOf,
+} from '@grapevine/shared/contracts/operations.ts';
 import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';
@@ -90,6 +96,9 @@ export function routeOperations(
   const serve = (name: OperationName, handle: AnyHandler): RequestHandler => {
     const operation: Operation = operations[name];
     const scopes = scopesOf(name);
+    // A call to an owner waits for the decisions before it, which are this node's own work.
+    const isReported = bottleneckOf(name) !== 'majority';
+    const writer = bottleneckOf(name) === 'disk' ? service : undefined;
     return async (request, response) => {
       const identity = verifyCaller(verifier, request);
       if (scopes.length > 0) requireScope(identity, ...scopes);
@@ -100,8 +109,7 @@ export function routeOperations(
         Object.assign(decoded, decodeBody(operation, sent));
         if (operation.node === 'owner') json = sent;
       }
-      // A call to an owner waits for the decisions before it, which are this node's own work.
-      using _report = operation.node === 'owner' ? undefined : reportWaiting(response, service, clock);
+      using _report = isReported ? reportWaiting(response, clock, writer) : undefined;
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
       const requireCaller = (): void => {

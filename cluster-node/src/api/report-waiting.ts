@@ -9,21 +9,21 @@ const waitingAfterMs = 100;
  * Sends `102 Processing` once a request only waits: for copies, a consistency token or the archive. A BFF has a limited
  * number of places for the requests that a node works on, and gives this request's place to the next one.
  *
- * A command keeps its place until the node has flushed the writes before it. So the disk sets the pace of an import.
- * Dispose of the result when the wait has ended.
+ * With `writer`, the request keeps its place until that node has flushed the writes before it. So the disk sets the
+ * pace of an import. Dispose of the result when the wait has ended.
  */
 export function reportWaiting(
   response: ServerResponse,
-  node: Pick<ClusterNode, 'watchWrites'>,
   clock: Clock,
+  writer?: Pick<ClusterNode, 'watchWrites'>,
 ): Disposable {
   let areWritesFlushed: (() => boolean) | undefined;
   const check = (): void => {
     // HTTP/1.0 has no interim responses.
     if (response.headersSent || response.req.httpVersion === '1.0') return;
-    areWritesFlushed ??= node.watchWrites();
-    if (response.req.method === 'GET' || areWritesFlushed()) response.writeProcessing();
-    else timer = clock.setTimer(check, waitingAfterMs).unref();
+    areWritesFlushed ??= writer?.watchWrites();
+    if (areWritesFlushed?.() === false) timer = clock.setTimer(check, waitingAfterMs).unref();
+    else response.writeProcessing();
   };
   let timer: Timer = clock.setTimer(check, waitingAfterMs).unref();
   return { [Symbol.dispose]: () => timer.close() };

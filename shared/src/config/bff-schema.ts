@@ -26,7 +26,9 @@ const bff = (defaultPort: number) => ({
     ),
   maxSubscriptions: intBetween(1, 10_000_000)
     .default(250_000)
-    .describe('Maximum subscriptions and long polls; further ones get OVERLOADED. Higher: each takes a few KB.'),
+    .describe(
+      'Maximum subscriptions and long polls; further ones get OVERLOADED. One principal gets nine tenths. Higher: each takes a few KB.',
+    ),
   maxRequestBytes: intBetween(1_024, 64 * 1024 * 1024)
     .default(largestRequestBytes)
     .describe('Largest request body in bytes; larger ones get 413.'),

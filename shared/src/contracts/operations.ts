@@ -679,3 +679,14 @@ export function scopesOf(name: OperationName): readonly Scope[] {
   if (typeof scope !== 'string') return scope;
   return scope === 'perItem' ? [] : [scope];
 }
+
+/**
+ * Returns what a node's pace for an operation depends on: only its `cpu`, also its `disk`, or also a `majority` of the
+ * voters. BFFs keep the three kinds apart, so that trouble with one kind does not hold up the others.
+ */
+export function bottleneckOf(name: OperationName): 'cpu' | 'disk' | 'majority' {
+  const operation: Operation = operations[name];
+  // Nodes keep signals and presence only in memory.
+  if (operation.method === 'GET' || operation.onlyReads === true || name === 'relay') return 'cpu';
+  return operation.node === 'owner' || name === 'workBatch' ? 'majority' : 'disk';
+}

@@ -14,9 +14,9 @@ function start({ isBusy = false } = {}) {
   const request = (sent, onWaiting) =>
     new Promise((resolve, reject) => atNode.push({ ...sent, onWaiting, resolve, reject }));
   const window = new CallWindow({ url: 'node', request }, { noteLoad() {}, wasUnderLoad: () => isBusy }, clock);
-  const send = (principal, options = {}) => {
+  const send = (principal, { operation = 'publish', ...options } = {}) => {
     const state = { error: undefined };
-    window.request({ principal, timeoutMs: 10_000, ...options }, { principal, operation: '' }).catch((error) => {
+    window.request({ principal, timeoutMs: 10_000, ...options }, { principal, operation }).catch((error) => {
       state.error = error;
     });
     return state;
@@ -60,6 +60,17 @@ test('a modest caller passes the backlog of a greedy one, which alone is refused
   await nextTurn();
   assert.equal(atNode.filter(({ principal }) => principal === 'ada').length, modest.length);
   assert.ok(greedy[5 * places].error instanceof NodeBusy);
+});
+
+test('the settlements of workers wait for most of their time', async () => {
+  const { clock, atNode, send } = start();
+  const settlements = Array.from({ length: 3 * places }, () => send('worker', { operation: 'settle' }));
+  for (let i = 0; i < 2 * places; i++) {
+    clock.advance(50);
+    atNode[i].resolve();
+    await nextTurn();
+  }
+  assert.deepEqual([atNode.length, settlements.filter(({ error }) => error)], [3 * places, []]);
 });
 
 test('a pause of the node refuses no request that has time left, and the wait shortens its timeout', async () => {
@@ -113,7 +124,10 @@ test('a response says for how long its request has only waited', async () => {
     return { status: 201 };
   };
   const window = new CallWindow({ url: 'node', request }, { noteLoad() {}, wasUnderLoad: () => false }, clock);
-  assert.deepEqual(await window.request({}, { principal: 'ada', operation: '' }), { status: 201, waitedMs: 2_000 });
+  assert.deepEqual(await window.request({}, { principal: 'ada', operation: 'publish' }), {
+    status: 201,
+    waitedMs: 2_000,
+  });
 });
 
 function principalsOf(requests) {

@@ -1,3 +1,4 @@
+import { type OperationName, operations } from '@grapevine/shared/contracts/operations.ts';
 import { FairQueue } from '@grapevine/shared/http/fair-queue.ts';
 import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
 import { NodeBusy } from '@grapevine/shared/node-calls/node-failure.ts';
@@ -10,8 +11,8 @@ const maxPlaces = 64;
 /** Enough to keep a node at work, however slow it is. */
 const minPlaces = 8;
 /**
- * A request that a busy node works on for longer takes one place away, and a quicker one adds one. So the queue inside a
- * weak node stays far shorter than the timeouts.
+ * A request that a busy node works on for longer takes one place away, and a quicker one adds one. So the queue inside
+ * a weak node stays far shorter than the timeouts.
  */
 const longMs = 1_000;
 /** Further places, for principals that have hardly any. They then need not wait until a greedy one's request ends. */
@@ -27,13 +28,15 @@ const checkEveryMs = 100;
  * be sent just before its timeout, and have an unknown outcome.
  */
 const waitingShare = 0.25;
+/** The same for a worker's request. It is not refused earlier, because a finished job would then run again. */
+const waitingShareOfWorkers = 0.75;
 
 type NodeLoad = Pick<NodeHealth, 'noteLoad' | 'wasUnderLoad'>;
 
 /** Principals take turns, and so do the operations of each principal. */
 interface Turn {
   readonly principal: string;
-  readonly operation: string;
+  readonly operation: OperationName;
 }
 
 /** A request that waits for a place. Only the first call of these functions counts. */
@@ -112,9 +115,12 @@ export class CallWindow {
       });
     const refuse = (): void => end(() => reject(new NodeBusy(this.#channel.url)));
     const abort = (): void => end(() => reject(signal?.reason));
-    const timer = this.#clock.setTimer(refuse, timeoutMs * waitingShare).unref();
+    const isOfWorker = operation === 'workBatch' || operations[operation].scope === 'queues:work';
+    const timer = this.#clock.setTimer(refuse, timeoutMs * (isOfWorker ? waitingShareOfWorkers : waitingShare)).unref();
     signal?.addEventListener('abort', abort);
-    this.#waiting.add({ admit, refuse }, { group: principal, caller: operation }, this.#servingMs);
+    // The queue never finds a request overdue whose wait begins in the infinite future.
+    const sinceMs = isOfWorker ? Number.POSITIVE_INFINITY : this.#servingMs;
+    this.#waiting.add({ admit, refuse }, { group: principal, caller: operation }, sinceMs);
     this.#checks ??= repeat(this.#clock, () => this.#refuseOverdue(), checkEveryMs);
     return promise;
   }

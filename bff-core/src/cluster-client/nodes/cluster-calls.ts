@@ -130,12 +130,13 @@ export class ClusterCalls {
     this.#options.logger?.warn({ problem: error.message }, 'A node sent an invalid event; reconnecting');
   }
 
-  /** Returns the node's response or failure. Throws if the caller has aborted. */
+  /** Returns the node's response or failure. Throws if the caller has aborted, or has too many long polls. */
   async #send(caller: Caller, attempt: Attempt): Promise<CallResponse<unknown> | Failure> {
     const { node, call, timeoutMs } = attempt;
     const { operation, method, body, workGroup, isLongPoll } = call;
     const path = withShorterWait(call.path, timeoutMs);
     const startedMs = this.clock.monotonicMs();
+    using _poll = isLongPoll ? { [Symbol.dispose]: node.longPolls.take(caller.identity.subject) } : undefined;
     // Detecting a hung node helps only if the call can be retried.
     const canWait = call.waitsMs > 0 && call.repeatable;
     const endsIfHung = canWait || (call.endsIfHung && this.nodes.hasOthers(new Set([node.url])));
@@ -182,7 +183,7 @@ export class ClusterCalls {
     if (error instanceof NodeBusy) {
       node.health.hadNoPlace();
       // Only the node can tell whether its places are taken because it is busy, or because it hangs.
-      if (!node.health.wasUnderLoad(0)) void this.nodes.check(node);
+      if (!node.health.isOverloaded) void this.nodes.check(node);
     }
     const kind = error instanceof NodeFailure ? error.kind : undefined;
     if (kind === 'timeout' && call.method === 'GET' && !isHurried) node.health.measured(ms);

@@ -1,8 +1,7 @@
 import type { Readable } from 'node:stream';
 import { defaultLingerMs } from '@grapevine/shared/config/bff-schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import type { Operation } from '@grapevine/shared/contracts/operation.ts';
-import { type OperationName, operations } from '@grapevine/shared/contracts/operations.ts';
+import { bottleneckOf, type OperationName } from '@grapevine/shared/contracts/operations.ts';
 import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
@@ -49,9 +48,8 @@ export class KnownNode {
   readonly movableStreams = new Set<Readable>();
   /** `undefined` for a seed until a membership contains it. */
   name: string | undefined;
-  /** So reads continue while the disk holds up writes, and writes continue while no majority confirms decisions. */
-  readonly #windows: Readonly<Record<'reads' | 'writes' | 'decisions', CallWindow>>;
-  readonly #longPolls = new Quota('long polls at one node', Number.POSITIVE_INFINITY, maxLongPolls);
+  readonly #windows: Readonly<Record<ReturnType<typeof bottleneckOf>, CallWindow>>;
+  readonly longPolls = new Quota('long polls at one node', Number.POSITIVE_INFINITY, maxLongPolls);
   readonly #signBatch: NodeOptions['signBatch'];
   readonly #works: RequestCombiner;
   readonly #publishes: LRUCache<string, RequestCombiner>;
@@ -62,7 +60,7 @@ export class KnownNode {
     this.health = new NodeHealth(clock, this.channel.host, cpu);
     this.hangs = new HungNodeWatch(this.channel, clock);
     const window = (): CallWindow => new CallWindow(this.channel, this.health, clock);
-    this.#windows = { reads: window(), writes: window(), decisions: window() };
+    this.#windows = { cpu: window(), disk: window(), majority: window() };
     this.#signBatch = signBatch;
     this.#works = new RequestCombiner((batch) => this.#sendBatch(batch, 'workBatch'), clock, works);
     const memoMethod = (): RequestCombiner =>
@@ -76,7 +74,10 @@ export class KnownNode {
     return workGroup === undefined ? this.#send(request, operation) : this.#works.request(request);
   }
 
-  /** A node counts a request for the principal in its header. One that is over its share must not take others along. */
+  /**
+   * A node counts a request for the principal in its header, and can refuse it for that principal's sake. So a batch of
+   * several principals is sent in the name of this process.
+   */
   #sendBatch(batch: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
     if (batch.principal !== undefined || this.#signBatch === undefined) return this.#send(batch, operation);
     return this.#send({ ...batch, headers: { ...batch.headers, [identityHeader]: this.#signBatch() } }, operation);
@@ -84,24 +85,13 @@ export class KnownNode {
 
   #send(request: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
     const { kind, principal = '' } = request;
-    if (kind === undefined) return this.#windowOf(operation).request(request, { principal, operation });
-    return this.#sendWithoutPlace(request, principal);
+    if (kind !== undefined) return this.#sendWithoutPlace(request);
+    return this.#windows[bottleneckOf(operation)].request(request, { principal, operation });
   }
 
-  async #sendWithoutPlace(request: ChannelRequest, principal: string): Promise<ChannelResponse> {
-    const endPoll = request.kind === 'long poll' ? this.#longPolls.take(principal) : undefined;
-    try {
-      const response = await this.channel.request(request);
-      this.health.noteLoad(response);
-      return response;
-    } finally {
-      endPoll?.();
-    }
-  }
-
-  #windowOf(name: OperationName): CallWindow {
-    const operation: Operation = operations[name];
-    if (operation.method === 'GET' || operation.onlyReads === true) return this.#windows.reads;
-    return operation.node === 'owner' || name === 'workBatch' ? this.#windows.decisions : this.#windows.writes;
+  async #sendWithoutPlace(request: ChannelRequest): Promise<ChannelResponse> {
+    const response = await this.channel.request(request);
+    this.health.noteLoad(response);
+    return response;
   }
 }

@@ -117,12 +117,13 @@ test('a call that needs a certain node does not leave it on a suspicion', (t) =>
   assert.ok(health.rankFor({ operation: 'readPage' }, false) > 0);
 });
 
-test('slow publishes do not count against a node while this process is busy', (t) => {
+test('a busy process explains slow publishes, but no timeouts', (t) => {
   const clock = new ManualClock();
   timeBreakersBy(new ManualClock(), t);
   const health = new NodeHealth(clock, host, { isBusy: true });
   causes.slow(health, { clock });
   assert.equal(health.rankFor({ operation: 'publish', affinity: 'keys' }, false), 0);
+  assert.equal(health.wasUnderLoad(2_000), false);
 });
 
 test('a node without a free place is overloaded only if it says that it is busy', () => {

@@ -48,6 +48,8 @@ const lastingMs = 2_000;
 const busyMs = 1_000;
 /** Milliseconds for which a node counts as overloaded after a refusal, as in its own metric. */
 const overloadedMs = 10_000;
+/** A busy BFF keeps its turns short, so it delays a call by less than this many milliseconds, and causes no timeout. */
+const maxOwnDelayMs = 1_500;
 /** Failures, beyond what another node would have had, after which a node is suspect until they are forgotten. */
 const maxSuspicion = 3;
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
@@ -104,10 +106,10 @@ export class NodeHealth {
 
   /**
    * Whether the node has lacked spare CPU time during a request that has taken `tookMs` until now, or this process
-   * lacks it. A late response is then no sign of a failure.
+   * lacks it and may have caused the delay. A late response is then no sign of a failure.
    */
   wasUnderLoad(tookMs: number): boolean {
-    return this.#ownCpu.isBusy || this.#clock.monotonicMs() - tookMs < this.#busyUntilMs;
+    return (this.#ownCpu.isBusy && tookMs < maxOwnDelayMs) || this.#clock.monotonicMs() - tookMs < this.#busyUntilMs;
   }
 
   /** Whether a call has lately found no place at the node while that lacked spare CPU time. */

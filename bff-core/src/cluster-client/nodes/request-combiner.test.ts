@@ -55,11 +55,11 @@ test('publishes of one moment share a request, and each gets its own response', 
     requestId: 'of-bob',
     request: { by: 'bob' },
   });
-  respond(respondTo(request, 'bob'));
+  respond({ ...respondTo(request, 'bob'), waitedMs: 7 });
   assert.deepEqual(await Promise.all(responses), [
-    { status: 201, body: 'ann', headers: { 'retry-after': undefined } },
-    { status: 503, body: 'full', headers: { 'retry-after': '1' } },
-    { status: 201, body: 'cy', headers: { 'retry-after': undefined } },
+    { status: 201, body: 'ann', headers: { 'retry-after': undefined }, waitedMs: 7 },
+    { status: 503, body: 'full', headers: { 'retry-after': '1' }, waitedMs: 7 },
+    { status: 201, body: 'cy', headers: { 'retry-after': undefined }, waitedMs: 7 },
   ]);
   assert.equal(sent.length, 1);
 });
@@ -319,4 +319,20 @@ test('a request in a sampled trace is sent by itself, so that the trace contains
   alone.respond(respondTo(alone.request));
   batch.respond(respondTo(batch.request));
   await Promise.all(responses);
+});
+
+test('at a node with a backlog, the busiest principal shares no batch with the others', async () => {
+  const { queue, sent, clock } = openQueue();
+  const principals = ['eve', 'ann', 'eve', 'eve', 'bob', 'eve', 'eve', 'eve'];
+  for (let round = 0; round <= 16; round++) {
+    for (const principal of principals) void queue.request(publishOf(principal, { principal }));
+    clock.advance(5);
+    await eventLoopRound();
+  }
+  const described = sent.map(({ request }) => [request.principal, JSON.parse(request.body).publishes.length]);
+  assert.deepEqual(described.slice(15), [
+    [undefined, 8],
+    ['eve', 6],
+    [undefined, 2],
+  ]);
 });

@@ -16,6 +16,11 @@ import { parseTraceparent, sampledFlag, traceparentHeader } from '@grapevine/sha
  */
 const maxLength = 256 * 1024;
 
+/** With so many batches in progress, a node is busy or its callers wait long, and further batches may be refused. */
+const backlogBatches = 16;
+/** A principal with this part of the waiting text then gets batches of its own, so that it is refused by itself. */
+const busiestShare = 0.25;
+
 /** How requests of one kind are combined. */
 export interface Combination {
   readonly path: string;
@@ -125,7 +130,11 @@ export class RequestCombiner {
     this.#timer = undefined;
     clearImmediate(this.#immediate);
     this.#immediate = undefined;
-    while (this.#waiting.length > 0) void this.#sendBatch(this.#take());
+    const all = this.#waiting;
+    this.#waiting = [];
+    for (const part of this.#batchesInProgress < backlogBatches ? [all] : apartFromBusiest(all)) {
+      while (part.length > 0) void this.#sendBatch(this.#take(part));
+    }
   }
 
   async #sendBatch(batch: readonly Waiting[]): Promise<void> {
@@ -139,14 +148,14 @@ export class RequestCombiner {
     if (this.#waiting.length > 0) this.#sendSoon();
   }
 
-  /** Removes and returns the requests that are sent next. */
-  #take(): Waiting[] {
+  /** Removes and returns the requests of the next batch. */
+  #take(waiting: Waiting[]): Waiting[] {
     let length = 0;
-    const tooMany = this.#waiting.findIndex(({ request }, i) => {
+    const tooMany = waiting.findIndex(({ request }, i) => {
       length += lengthInBatch(request);
       return i > 0 && (i === this.#combination.maxItems || length > maxLength);
     });
-    return this.#waiting.splice(0, tooMany === -1 ? this.#waiting.length : tooMany);
+    return waiting.splice(0, tooMany === -1 ? waiting.length : tooMany);
   }
 
   /** Never rejects. */
@@ -171,6 +180,17 @@ export class RequestCombiner {
       for (const { reject } of waiting) reject(error);
     }
   }
+}
+
+/** Returns the requests of each of the busiest principals, and then those of all others together. */
+function apartFromBusiest(all: readonly Waiting[]): Waiting[][] {
+  const lengthOf = (some: readonly Waiting[]): number => some.reduce((sum, one) => sum + lengthInBatch(one.request), 0);
+  const leastLength = busiestShare * lengthOf(all);
+  const byPrincipal = [...Map.groupBy(all, ({ request }) => request.principal).values()];
+  const { busiest = [], others = [] } = Object.groupBy(byPrincipal, (own) =>
+    lengthOf(own) >= leastLength ? 'busiest' : 'others',
+  );
+  return [...busiest, others.flat()];
 }
 
 function isTraced({ headers }: ChannelRequest): boolean {

@@ -68,7 +68,7 @@ export function publishIfHandler(
       const message = { ...content, key, idempotencyKey };
       const consistency = request.headers[consistencyHeader]?.toString();
       if (consistency !== undefined) {
-        using _report = reportWaiting(response, service, clock);
+        using _report = reportWaiting(response, clock);
         await awaitConsistency(service, { consistency, waitMs: defaultWaitMs });
       }
       const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);

@@ -30,6 +30,7 @@ async function startDriver(t, voters, others = {}) {
   for (let i = 0; i < 10; i++) await log.commit([origin.segment(Array(200).fill(settlement(`group-${i}`)))]);
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
   const driver = new QueueDriver({
+    cpu: { isBusy: false },
     options: { name: 'node-1', origin: origin.id, boot: 1, voters, leaseMs: 30_000, hasLostVotes: false },
     node: {
       hasJoined: () => true,

@@ -186,7 +186,7 @@ const options = z
         maxInFlight: intBetween(1, 1_000_000)
           .default(8_192)
           .describe(
-            'Maximum concurrent requests in each process, without streams; further ones get 503. Operators may exceed it by 10 %. Higher: more memory, longer waits for all.',
+            'Maximum concurrent requests in each process, without streams; further ones get 503, and a busy caller gets 429 from 90 % on. Operators may exceed it by 10 %. Higher: more memory, longer waits for all.',
           ),
         maxStreams: intBetween(1, 1_000_000)
           .default(16_000)
@@ -232,7 +232,7 @@ const options = z
     upstreamMaxInFlight: intBetween(1, 60_000)
       .default(4_096)
       .describe(
-        'Maximum concurrent requests at one upstream instance, without streams; further ones get 503. Each takes two sockets.',
+        'Maximum concurrent requests at one upstream instance, without streams; further ones get 503, and a busy caller gets 429 from 90 % on. Each takes two sockets.',
       ),
     drainMs: intBetween(0, 60_000).default(5_000).describe('Time for open requests to finish after SIGTERM.'),
   })

@@ -1,6 +1,11 @@
+import type { Caller } from '@grapevine/bff-core/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { several } from '../callers/activity.ts';
 import { service, type World } from '../world.ts';
+
+/** Further modest principals, whose publishes could share batches with those of the greedy caller. */
+const crowd = 6;
 
 export const orderedGroup = 'jobs/ordered';
 export const modestKeys = 'keys/a';
@@ -24,7 +29,8 @@ export class ModestCaller {
       bff.call(service, 'defineGroup', { group: orderedGroup, isOrdered: true }),
     );
     this.#work().catch((error) => world.story.crashed('the worker', error));
-    await Promise.all([this.#repeat(() => this.#addJob()), this.#repeat(() => this.#takeKey())]);
+    const chatting = several(crowd, (user) => this.#repeat(() => this.#chat(user)));
+    await Promise.all([this.#repeat(() => this.#addJob()), this.#repeat(() => this.#takeKey()), chatting]);
   }
 
   async #repeat(act: () => Promise<void>): Promise<void> {
@@ -45,6 +51,12 @@ export class ModestCaller {
     this.added++;
     if (world.random.float() < 0.8) return;
     await this.#call(`read job ${body}`, (bff) => bff.messages(service, orderedGroup, { consistency: outcome.token }));
+  }
+
+  async #chat(user: number): Promise<void> {
+    const caller: Caller = { identity: { subject: `user-${user}`, scopes: ['messages:write'] } };
+    const messages = [{ topic: 'chat', body: 'x', idempotencyKey: `${this.#world.time.nowMs}` }];
+    await this.#call(`chat as user-${user}`, (bff) => bff.publish(caller, { messages }));
   }
 
   async #takeKey(): Promise<void> {

@@ -56,7 +56,9 @@ async function play(world: World, greedy: GreedyName, callsPerSecond: number): P
   const isInOrder = delivered.length === added && delivered.every((number, i) => number === i);
   story.expect(isInOrder, 'ordered jobs run once, and in order', `${added} were added: ${delivered.join(' ')}`);
   for (const topic of [orderedGroup, ...greedyTopics]) await expectOneOrigin(world, topic);
-  for (const group of [orderedGroup, modestKeys, ...greedyTopics]) expectFirstOwner(world, group);
+  for (const group of [orderedGroup, modestKeys, ...(greedy === 'takesKeys' ? [greedyTopics[0]] : [])]) {
+    expectFirstOwner(world, group);
+  }
 }
 
 /** Resolves when all calls have ended. */
@@ -79,6 +81,6 @@ async function expectOneOrigin(world: World, topic: string): Promise<void> {
 }
 
 function expectFirstOwner({ nodes: [node], story }: World, group: string): void {
-  const epoch = node?.running?.queues?.driver.queues.known.board.highest(slotOf(group))?.epoch ?? 0;
-  story.expect(epoch <= 1, 'no slot is handed over', `${group} has had ${epoch} owners`);
+  const epoch = node?.running?.queues?.driver.queues.known.board.highest(slotOf(group))?.epoch;
+  story.expect(epoch === 1, 'no slot is handed over', `${group} has had ${epoch} owners`);
 }

@@ -263,12 +263,13 @@ test('refusals cannot fill the reserve of the disk', () => {
   assert.deepEqual(node.take(), []);
 });
 
-test('only a few plans of requests wait', () => {
+test('only a few plans of requests wait, and large requests leave room for small ones', () => {
   const node = owner();
   for (let i = 0; i < 6; i++) node.serve(`${i}`, null, 1_000_000);
+  node.serve('small', null, 500_000);
   assert.deepEqual(
     node.take().map(({ type, why, ticket }) => (why ? `${ticket} ${why}` : type)),
-    ['append', '6 too-many'],
+    ['append', '5 too-many', '6 too-many'],
   );
 });
 

@@ -105,7 +105,7 @@ export class Rounds {
   }
 
   serve(request: ConditionalPublish, now: Now): void {
-    // A request must leave as much room as it takes, so that large ones are refused first.
+    // A request needs twice its size to be free. Large requests are then refused while small ones still fit.
     if (this.#waitingBytes + 2 * bytesOf(request) > maxWaitingBytes) {
       this.#ports.effects.refuse(request.ticket, 'too-many');
       return;

@@ -42,6 +42,7 @@ async function ownerOfRetriedJob(t) {
   };
   const recent = new RecentMessages(() => false);
   const driver = new QueueDriver({
+    cpu: { isBusy: false },
     options: { name: 'node-1', origin: own.id, boot: 1, voters: ['node-1'], leaseMs: 30_000, hasLostVotes: false },
     node,
     views,

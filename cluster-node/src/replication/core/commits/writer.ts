@@ -85,8 +85,8 @@ export class Writer {
   }
 
   /**
-   * Queues a publish. Returns false if the queue is full. A publish must leave as much room as it takes, so that large
-   * ones are refused first. An empty queue accepts a publish of any size.
+   * Queues a publish. Returns false if the queue is full. A publish needs twice its size to be free, so large ones are
+   * refused while small ones still fit. An empty queue accepts a publish of any size.
    */
   offer(publish: Publish): boolean {
     const size = publish.drafts.reduce((sum, draft) => sum + estimatedBytes(draft), 0);
