@@ -222,7 +222,7 @@ describe('a node', () => {
 
   it('limits the writes of each author that wait for other nodes', async () => {
     const { node, publish } = sole(await startNodes(1));
-    const message = { topic: 'a', body: 'x' };
+    const message = { topic: 'a', body: 'x', contentType: 'text/plain', headers: {} };
     const concern = { acks: 2, timeoutMs: 30_000 };
     const waiting = Array.from({ length: 3_687 }, () => node.publish('eve', { messages: [message], ...concern }));
     const [{ id }] = (await publish({ messages: [message] })).results;
