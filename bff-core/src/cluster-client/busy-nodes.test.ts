@@ -9,6 +9,8 @@ import { NodeBusy, NodeFailure } from '@grapevine/shared/node-calls/node-failure
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ada, clientFor, clientInMemory, startScriptedNode } from './cluster-client.fixture.ts';
+import { NodeDirectory } from './nodes/node-directory.ts';
+import { NodeHealth } from './nodes/node-health.ts';
 
 const places = 64;
 const unknownId = 'a'.repeat(64);
@@ -154,4 +156,17 @@ test('a batch of several principals counts for none of them', async (t) => {
     sent.map(({ headers }) => shareOf(headers[identityHeader]).caller),
     ['test', 'ada'],
   );
+});
+
+test('a node without a free place is checked, unless it has just said that it is busy', async (t) => {
+  const { client, clock } = clientInMemory(t, 1, ({ node }) => new NodeBusy(node));
+  const check = t.mock.method(NodeDirectory.prototype, 'check');
+  t.mock.getter(NodeHealth.prototype, 'isBusy', () => clock.monotonicMs() === 0);
+  const checksAfterCall = async () => {
+    await assert.rejects(client.messages(ada, 'news', {}), { code: 'OVERLOADED' });
+    return check.mock.callCount();
+  };
+  assert.equal(await checksAfterCall(), 0);
+  clock.advance(100);
+  assert.equal(await checksAfterCall(), 1);
 });

@@ -100,10 +100,10 @@ test('requests yield to new connections, but not for ever', async () => {
 
 test('single connections at an idle server delay no request', async () => {
   const pacer = new RequestPacer(new ManualClock());
-  for (let i = 0; i < 3; i++) {
+  for (const sendsRequest of [true, false, true]) {
     pacer.connectionAccepted();
     await nextTurn();
-    assert.equal(pacer.mayBegin(), true);
+    if (sendsRequest) assert.equal(pacer.mayBegin(), true);
     await nextTurn();
   }
 });

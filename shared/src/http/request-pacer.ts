@@ -111,7 +111,8 @@ export class RequestPacer {
     this.#begun = 0;
     if (hasServed && this.#waiting.size > 0) this.#refuseOverdue();
     if (!this.#keepsAccepting()) {
-      if (this.#waiting.size === 0) return;
+      // After a single connection, one more turn shows whether another follows.
+      if (this.#waiting.size === 0 && this.#acceptedInARow === 0) return;
       // Each gets a callback of its own. The promises of one request then run, and count, before the next one begins.
       for (let i = Math.min(this.#waiting.size, maxPerTurn); i > 0; i--) setImmediate(this.#beginNext);
     }

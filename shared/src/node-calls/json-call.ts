@@ -21,8 +21,10 @@ export interface ChannelRequest {
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
-  /** The subject of the caller. Absent for a batch of several principals, and for a health check. */
+  /** Whose turn it takes: the subject of its caller, or of the first caller in a batch. Absent for a health check. */
   readonly principal?: string | undefined;
+  /** Whether it is a batch of several principals. */
+  readonly isMixed?: boolean | undefined;
   /**
    * Absent for an ordinary call. A `long poll` waits for something that may not happen. A `check` asks whether the node
    * responds at all, so it waits for no other request.

@@ -1,4 +1,4 @@
-import { type OperationName, operations } from '@grapevine/shared/contracts/operations.ts';
+import type { OperationName } from '@grapevine/shared/contracts/operations.ts';
 import { FairQueue } from '@grapevine/shared/http/fair-queue.ts';
 import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
 import { NodeBusy } from '@grapevine/shared/node-calls/node-failure.ts';
@@ -28,8 +28,9 @@ const checkEveryMs = 100;
  * be sent just before its timeout, and have an unknown outcome.
  */
 const waitingShare = 0.25;
-/** The same for a worker's request. It is not refused earlier, because a finished job would then run again. */
-const waitingShareOfWorkers = 0.75;
+/** The same for reports about leased jobs. If they were refused earlier, finished jobs would run again. */
+const waitingShareOfReports = 0.75;
+const reports: ReadonlySet<OperationName> = new Set(['settle', 'extend', 'work', 'workBatch']);
 
 type NodeLoad = Pick<NodeHealth, 'noteLoad' | 'wasUnderLoad'>;
 
@@ -115,11 +116,11 @@ export class CallWindow {
       });
     const refuse = (): void => end(() => reject(new NodeBusy(this.#channel.url)));
     const abort = (): void => end(() => reject(signal?.reason));
-    const isOfWorker = operation === 'workBatch' || operations[operation].scope === 'queues:work';
-    const timer = this.#clock.setTimer(refuse, timeoutMs * (isOfWorker ? waitingShareOfWorkers : waitingShare)).unref();
+    const isReport = reports.has(operation);
+    const timer = this.#clock.setTimer(refuse, timeoutMs * (isReport ? waitingShareOfReports : waitingShare)).unref();
     signal?.addEventListener('abort', abort);
     // The queue never finds a request overdue whose wait begins in the infinite future.
-    const sinceMs = isOfWorker ? Number.POSITIVE_INFINITY : this.#servingMs;
+    const sinceMs = isReport ? Number.POSITIVE_INFINITY : this.#servingMs;
     this.#waiting.add({ admit, refuse }, { group: principal, caller: operation }, sinceMs);
     this.#checks ??= repeat(this.#clock, () => this.#refuseOverdue(), checkEveryMs);
     return promise;

@@ -183,7 +183,7 @@ export class ClusterCalls {
     if (error instanceof NodeBusy) {
       node.health.hadNoPlace();
       // Only the node can tell whether its places are taken because it is busy, or because it hangs.
-      if (!node.health.isOverloaded) void this.nodes.check(node);
+      if (!node.health.isBusy) void this.nodes.check(node);
     }
     const kind = error instanceof NodeFailure ? error.kind : undefined;
     if (kind === 'timeout' && call.method === 'GET' && !isHurried) node.health.measured(ms);

@@ -79,7 +79,7 @@ export class KnownNode {
    * several principals is sent in the name of this process.
    */
   #sendBatch(batch: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
-    if (batch.principal !== undefined || this.#signBatch === undefined) return this.#send(batch, operation);
+    if (batch.isMixed !== true || this.#signBatch === undefined) return this.#send(batch, operation);
     return this.#send({ ...batch, headers: { ...batch.headers, [identityHeader]: this.#signBatch() } }, operation);
   }
 

@@ -48,8 +48,8 @@ const lastingMs = 2_000;
 const busyMs = 1_000;
 /** Milliseconds for which a node counts as overloaded after a refusal, as in its own metric. */
 const overloadedMs = 10_000;
-/** A busy BFF keeps its turns short, so it delays a call by less than this many milliseconds, and causes no timeout. */
-const maxOwnDelayMs = 1_500;
+/** A busy BFF keeps its turns short, so it delays a call by less than this many milliseconds. */
+const maxOwnDelayMs = 1_000;
 /** Failures, beyond what another node would have had, after which a node is suspect until they are forgotten. */
 const maxSuspicion = 3;
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
@@ -110,6 +110,11 @@ export class NodeHealth {
    */
   wasUnderLoad(tookMs: number): boolean {
     return (this.#ownCpu.isBusy && tookMs < maxOwnDelayMs) || this.#clock.monotonicMs() - tookMs < this.#busyUntilMs;
+  }
+
+  /** Whether the node has just said that it lacks spare CPU time. */
+  get isBusy(): boolean {
+    return this.#clock.monotonicMs() < this.#busyUntilMs;
   }
 
   /** Whether a call has lately found no place at the node while that lacked spare CPU time. */
@@ -183,8 +188,7 @@ export class NodeHealth {
 
   /** Records that a call has found no place at the node. */
   hadNoPlace(): void {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs < this.#busyUntilMs) this.#overloadedUntilMs = nowMs + overloadedMs;
+    if (this.isBusy) this.#overloadedUntilMs = this.#clock.monotonicMs() + overloadedMs;
   }
 
   /** Records a failure that no caller can cause. Further ones during the pause count as the same. */

@@ -329,10 +329,14 @@ test('at a node with a backlog, the busiest principal shares no batch with the o
     clock.advance(5);
     await eventLoopRound();
   }
-  const described = sent.map(({ request }) => [request.principal, JSON.parse(request.body).publishes.length]);
+  const described = sent.map(({ request }) => [
+    request.principal,
+    request.isMixed,
+    JSON.parse(request.body).publishes.length,
+  ]);
   assert.deepEqual(described.slice(15), [
-    [undefined, 8],
-    ['eve', 6],
-    [undefined, 2],
+    ['eve', true, 8],
+    ['eve', false, 6],
+    ['ann', true, 2],
   ]);
 });

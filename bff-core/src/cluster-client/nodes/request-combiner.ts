@@ -167,7 +167,7 @@ export class RequestCombiner {
         ...first.request,
         path: this.#combination.path,
         headers: headersOf(first.request, waiting),
-        principal: principalOf(first.request, waiting),
+        isMixed: waiting.some(({ request }) => request.principal !== first.request.principal),
         body: batchOf(waiting, this.#combination),
         timeoutMs: Math.max(...waiting.map(({ request }) => request.timeoutMs)),
         // One caller must not end the requests of others.
@@ -201,11 +201,6 @@ function isTraced({ headers }: ChannelRequest): boolean {
 /** Returns the length of a request in a batch, or slightly more. */
 function lengthInBatch({ headers, body = '' }: ChannelRequest): number {
   return body.length + (headers[identityHeader]?.length ?? 0) + 256;
-}
-
-/** A batch takes the turn of a principal only if all its requests are from that principal. */
-function principalOf({ principal }: ChannelRequest, waiting: readonly Waiting[]): string | undefined {
-  return waiting.every(({ request }) => request.principal === principal) ? principal : undefined;
 }
 
 /** A batch has the headers of its first request, and the ids by which each worker can abandon its own job. */
