@@ -76,6 +76,77 @@ test('an encoded .. does not lead where no route does', () => {
   );
 });
 
+test('a path also needs what its beginning needs, up to a character at which a server may end it', () => {
+  expectOutcomes(
+    [needs('admin', '/app/export'), needs('keys', '/app/{user}/keys'), open('/app/**', { rawPaths: true })],
+    [
+      ...['%3F', '%23', '%3fa/b', '/%23', '%20%3F', '/a/..%3F', '%C2%85', '%E2%80%A8', '%EE%80%80'].map((end) => [
+        `/app/export${end}`,
+        'admin',
+      ]),
+      ['/app/a%23/keys%3F', 'keys'],
+      ['/app/a%C2%85/keys%23', 'keys'],
+      ['/app/..%3F', 'BAD_REQUEST'],
+      ['/app/why%3F.txt', 'open'],
+      ['/app/c%23/%231.txt', 'open'],
+    ],
+  );
+});
+
+test('the characters of ordinary names end no path', () => {
+  const characters = [...' !"$%&\'()*+,-.:<=>@[]^_`{|}~éß東？€😀\u0301\u00a0\u200d'];
+  expectOutcomes(
+    [needs('admin', '/export'), open('/**')],
+    characters.map((character) => [`/export${encodeURIComponent(character)}x`, 'open']),
+  );
+});
+
+test('an encoded ? in a parameter drops the segments after it, also those of a rewrite', () => {
+  const avatar = open('/users/{id}/avatar');
+  const cart = open('/carts/{id}', { rewrite: '/users/{id}/cart' });
+  expectOutcomes([avatar], [['/users/ada%3F/avatar', 'open']]);
+  expectOutcomes(
+    [avatar, cart, needs('admin', '/users/{id}'), open('/files/{name}')],
+    [
+      ['/users/ada%3F/avatar', 'admin'],
+      ['/carts/ada%23', 'admin'],
+      ['/files/a%3F%2F..%2F..%2Fusers%2Fada%3F', 'admin'],
+    ],
+  );
+});
+
+test('a block holds where an encoded ? drops the segments after a parameter', () => {
+  const hidden = (path) => block(path, { respond: { status: 404 } });
+  for (const more of [{}, { rewrite: '/people' }]) {
+    expectOutcomes(
+      [
+        ...['/users', '/users/boss', '/users/{id}/keys'].map(hidden),
+        open('/users/{id}/avatar', more),
+        open('/all/**', { rewrite: '/' }),
+      ],
+      [
+        ['/users/%3F/avatar', 'blocked'],
+        ['/users/boss%3F/avatar', 'blocked'],
+        ['/users/ada%2Fkeys%23/avatar', 'blocked'],
+        ['/users/ada%3F/avatar', 'open'],
+        ['/users/boss/avatar', 'open'],
+        ['/all/users/boss', 'open'],
+      ],
+    );
+  }
+});
+
+test('a destination can have ? and # in its name, and also needs what its beginning needs', () => {
+  expectOutcomes(
+    [needs('admin', '/dav/private/**'), open('/dav/**', { methods: dav })],
+    [
+      ['MOVE /dav/a', 'open', { destination: '/dav/c%23/why%3F.txt' }],
+      ['MOVE /dav/a', 'admin', { destination: '/dav/private%3F' }],
+      ['MOVE /dav/a', 'BAD_REQUEST', { destination: '/dav/..%3F' }],
+    ],
+  );
+});
+
 test('a route opens what lies within a broader one, but not what a narrower one protects', () => {
   expectOutcomes(
     [open('/assets/**'), open('/login'), needs('maps', '/{any}/maps/**'), needs('user', '/**')],

@@ -21,7 +21,7 @@ import { type Reach, siteOf } from '@grapevine/shared/config/gateway/reach/reach
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
-import { type PathReader, type Reading, readingsOf, withoutPrefixes } from './readings.ts';
+import { destinationReadingsOf, type PathReader, type Reading, readingsOf, withoutPrefixes } from './readings.ts';
 import type { Route } from './route.ts';
 import { type Check, ownVerdict, Verdict } from './verdict.ts';
 import { type Destination, destinationMethods, destinationOf, methodsOnTarget, reachesBelow } from './web-dav.ts';
@@ -134,9 +134,11 @@ export class Judge {
 
   /** COPY and MOVE replace their destination, with everything below it. */
   #checksOfDestination(destination: Destination, { method, headers }: RequestHead): Check[] {
-    const asSent = this.#readDestination(destination);
-    const meant = this.#withoutPrefix(asSent);
-    const touched = [asSent, meant].map((path) => coverBelow(path, this.#entry));
+    const paths = this.#readDestination(destination);
+    const meant = this.#withoutPrefix(paths[0] ?? everyPath);
+    const touched = paths
+      .flatMap((path) => [path, this.#withoutPrefix(path)])
+      .map((path) => coverBelow(path, this.#entry));
     // Some servers ignore the host in its URL.
     return [...new Set([headers.host, destination.host ?? headers.host])].flatMap((host) => {
       const applies: Applies = (reach) => this.#applies(reach, headers, host);
@@ -150,14 +152,13 @@ export class Judge {
     });
   }
 
-  /** A destination that servers can read in several ways counts as one that leads anywhere. */
-  #readDestination({ path }: Destination): PathPattern {
-    if (path === undefined) return everyPath;
+  /** A destination without a plain path, such as `b` or `/a/../b`, counts as one that leads anywhere. */
+  #readDestination({ path }: Destination): readonly PathPattern[] {
+    if (path === undefined) return [everyPath];
     try {
-      const [reading, ...others] = readingsOf(path, this.#reader);
-      return reading === undefined || others.length > 0 ? everyPath : reading.path;
+      return destinationReadingsOf(path, this.#reader);
     } catch {
-      return everyPath;
+      return [everyPath];
     }
   }
 

@@ -19,6 +19,20 @@ export type PathReader = 'exact' | 'unknown' | 'raw';
 /** What servers do with a path before they look it up. Each may take or skip any step. */
 const steps = [splitAtSlashes, trimDotSegments, resolveDots, mergeSlashes, resolveDots];
 
+/**
+ * The characters that are known not to end a path, as in `/café [1].pdf`: the ASCII that keeps its meaning if a path is
+ * decoded and parsed again, and what the rest of Unicode has for writing text. The line separator U+2028 is not one.
+ */
+const harmlessAscii = /[\w !"$%&'()*+,\-./:<=>@[\]^`{|}~]/;
+const textBeyondAscii = /(?!\p{ASCII})[\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}\p{Cf}]/u;
+
+/**
+ * Where a second server may end a path that the first has decoded and forwarded. nginx can forward `/export%3Fa` as
+ * `/export?a`, which is `/export` with a query. Any character that is not listed above counts as an end too. Each end
+ * counts by itself, because some servers read `/a#/b?c` as `/a#/b`.
+ */
+const pathEnds = [/\?/, /#/, new RegExp(`(?!${harmlessAscii.source}|${textBeyondAscii.source})[^?#]`, 'u')];
+
 /** Each step can double the work. A longer path that needs them is refused. */
 const maxSegments = 128;
 
@@ -41,8 +55,19 @@ export function readingsOf(target: string, reader: PathReader): readonly Reading
     if (reader !== 'raw') throw refusal;
     return [rawReading(target)];
   }
-  if (reader !== 'exact' && sent.some(isUncertain)) return allReadings(sent);
-  return [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }];
+  const isPlain = reader === 'exact' || !target.includes('%') || !sent.some((one) => isUncertain(one) || mayEnd(one));
+  return isPlain ? [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }] : allReadings(sent);
+}
+
+/**
+ * Returns the paths that the `Destination` of WebDAV may name, beginning with the path as it was sent: `/a%3Fb` names
+ * `/a?b` and `/a`. If servers may also split it or climb in it, as in `/a%2Fb`, it names every path.
+ */
+export function destinationReadingsOf(target: string, reader: PathReader): readonly PathPattern[] {
+  const readings = readingsOf(target, reader);
+  const isUnclear = ({ path, hasClimbed }: Reading): boolean =>
+    hasClimbed || path.segments.some((segment) => segment !== undefined && isUncertain(segment));
+  return readings.length > 1 && readings.some(isUnclear) ? [everyPath] : readings.map(({ path }) => path);
 }
 
 /**
@@ -72,22 +97,43 @@ function isUncertain(segment: string): boolean {
   return segment.includes('/') || paddedDots.test(segment);
 }
 
+function mayEnd(segment: string): boolean {
+  return pathEnds.some((end) => end.test(segment));
+}
+
+/** Both servers can take the steps: the first leaves `/a/b/..?` alone, and the second reads it as `/a/`. */
 function allReadings(sent: Segments): readonly Reading[] {
-  const pieces = trimDotSegments(splitAtSlashes(sent));
-  if (pieces.length > maxSegments) throw ambiguousPath(`encoded slashes, and more than ${maxSegments} segments`);
-  const found = [sent];
-  for (const step of steps) {
-    for (const next of found.map(step)) if (!found.some((known) => isSamePath(known, next))) found.push(next);
+  if (splitAtSlashes(sent).length > maxSegments) {
+    throw ambiguousPath(`encoded delimiters, and more than ${maxSegments} segments`);
   }
-  const climbs = pieces.includes('..');
+  const whole = afterSteps([sent]);
+  const shortened = whole.flatMap((segments) => pathEnds.map((end) => cutAt(end, segments)));
+  const found = distinct([...whole, ...afterSteps(shortened.filter((segments) => segments !== undefined))]);
+  const climbs = found.some((segments) => segments.includes('..'));
   return found.map((segments) => ({
     path: { segments, isPrefix: false },
     hasClimbed: climbs && !trimDotSegments(segments).includes('..'),
   }));
 }
 
-function isSamePath(first: Segments, second: Segments): boolean {
-  return first.length === second.length && first.every((segment, position) => segment === second[position]);
+function afterSteps(paths: readonly Segments[]): readonly Segments[] {
+  let found = paths;
+  for (const step of steps) found = distinct([...found, ...found.map(step)]);
+  return found;
+}
+
+function distinct(paths: readonly Segments[]): readonly Segments[] {
+  // No segment has a line break, because `pathSegments` refuses control characters.
+  return [...new Map(paths.map((segments) => [segments.join('\n'), segments])).values()];
+}
+
+/** Returns what precedes the first `end`, such as `/a/b` for `/a/b?c/d`; undefined if the path has no such end. */
+function cutAt(end: RegExp, segments: Segments): Segments | undefined {
+  for (const [position, segment] of segments.entries()) {
+    const length = segment.search(end);
+    if (length !== -1) return [...segments.slice(0, position), segment.slice(0, length)];
+  }
+  return undefined;
 }
 
 /** nginx and WSGI decode `%2F` first. */

@@ -56,13 +56,36 @@ export function blockedAround({ route, position }: Block, entry: Reach): Reach |
   return new Reach(route, position, entry.upstream, everyPath);
 }
 
+/**
+ * An encoded `?` in a parameter drops the rest of a path, so `/users/boss%3F/avatar` may mean `/users/boss`. Returns
+ * what the block closes among the paths that the requests of `entry` reach only in that way.
+ */
+export function blockedBeside({ route, position }: Block, entry: Reach): Reach | undefined {
+  if (!hasParameter(entry) || !keepsSegments(entry)) return undefined;
+  const path = parsePattern(route.path);
+  const folded = fold(path);
+  const beginning = belowFixedBeginning(entry);
+  if (!overlaps(beginning, folded) || overlaps(reachedBy(entry, folded.segments.length), folded)) return undefined;
+  const blocked = upstreamPattern(entry.route, formatPattern(commonPart(path, beginning)));
+  return new Reach(route, position, entry.upstream, blocked);
+}
+
 /** Returns the paths with `length` segments or more that a route's requests can mean, as clients write them. */
 function reachedBy(reach: Reach, length: number): PathPattern {
-  const { clientPath, route } = reach;
+  const { clientPath } = reach;
   if (!hasParameter(reach)) return clientPath;
   // Encoded slashes in a parameter lead below the route's path, and move the segments after it.
-  const keepsSegments = route.rewrite?.includes('{') !== true;
-  if (!keepsSegments || length <= clientPath.segments.length) return withAllBelow(clientPath);
+  if (!keepsSegments(reach) || length <= clientPath.segments.length) return withAllBelow(clientPath);
+  return belowFixedBeginning(reach);
+}
+
+/** Whether the upstream gets the segments from the first parameter on as they are. `rewrite: /a/{id}` replaces them. */
+function keepsSegments({ route }: Reach): boolean {
+  return route.rewrite?.includes('{') !== true;
+}
+
+/** Returns `/users/**` for a route with the path `/users/{id}/avatar`. */
+function belowFixedBeginning({ clientPath }: Reach): PathPattern {
   return { segments: clientPath.segments.slice(0, clientPath.segments.indexOf(undefined)), isPrefix: true };
 }
 

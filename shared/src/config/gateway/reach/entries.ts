@@ -2,7 +2,7 @@ import { type RouteLists, refuses } from '../all-routes.ts';
 import type { UpstreamLists } from '../all-upstreams.ts';
 import { leadsToBffApi } from '../bff-routes.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
-import { blockedAround, blockedBy } from './blocks.ts';
+import { blockedAround, blockedBeside, blockedBy } from './blocks.ts';
 import { type Entry, rivalsOf } from './guards.ts';
 import { Reach } from './reach.ts';
 import { upstreamPattern } from './rewrite.ts';
@@ -22,10 +22,10 @@ export function entriesOf(
   const isExtra = ({ route }: Reach): boolean => gateway.extraRoutes.includes(route);
   return forwarding.map((reach) => {
     const isBffApi = leadsToApi(reach);
-    const around = blocks.flatMap((block) => blockedAround(block, reach) ?? []);
+    const nearby = blocks.flatMap((block) => blockedAround(block, reach) ?? blockedBeside(block, reach) ?? []);
     // Extra routes hide no API, and their blocks close none.
     const counts = (other: Reach): boolean => !(isBffApi && !isExtra(reach) && isExtra(other) && refuses(other.route));
-    const all = [...(byUpstream.get(reach.upstream) ?? []), ...around].filter(counts);
+    const all = [...(byUpstream.get(reach.upstream) ?? []), ...nearby].filter(counts);
     return { reach, isBffApi, all, rivals: rivalsOf(reach, all) };
   });
 }
