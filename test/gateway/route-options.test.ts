@@ -251,6 +251,24 @@ test('a blocked spelling keeps no place on the route that it has matched', async
   assert.deepEqual(statuses, [403, 403, 403, 200]);
 });
 
+test('a route that responds beside its upstream forwards nothing, not even a part or a preflight request', async (t) => {
+  const paused = { upstream: 'web', respond: { status: 503, body: 'Back soon' } };
+  const gateway = await start(t, [
+    { path: '/git/**', transparent: true, ...paused },
+    { path: '/page', upstream: undefined, compose: { log: { path: '/git/log' } } },
+    { path: '/shop/**', rewrite: '/' },
+  ]);
+  for (const path of ['/git/log', '/shop/git/log']) {
+    const { status, body } = await ask(gateway.url + path);
+    assert.deepEqual([status, body], [503, 'Back soon']);
+  }
+  const headers = { origin: 'https://a.test', 'access-control-request-method': 'PUT' };
+  const preflight = await ask(`${gateway.url}/git/log`, { method: 'OPTIONS', headers });
+  assert.deepEqual([preflight.status, preflight.body], [503, '']);
+  assert.match((await ask(`${gateway.url}/page`)).body, /UNAVAILABLE/);
+  assert.equal(gateway.web.started(), 0);
+});
+
 test('a fixed response has no body for HEAD or with status 204', async (t) => {
   const gateway = await start(t, [
     { path: '/long', compress: true, respond: { body: 'a'.repeat(5_000) } },

@@ -284,10 +284,80 @@ test('a block around a rewritten route keeps its requests within its path', () =
   }
 });
 
-test('403 for a path that no route would forward protects that path of every upstream, and 410 does not', () => {
-  const gone = block('/admin/**', { respond: { status: 410 } });
-  expectOutcomes([gone, open('/shop/**', { rewrite: '/' })], [['/shop/admin', 'open']]);
-  expectOutcomes([block('/admin/**'), open('/shop/**', { rewrite: '/' })], [['/shop/admin', 'blocked']]);
+test('a block for a path that no route would forward closes it on every upstream, unless it says 404 or 410', () => {
+  for (const status of [400, 401, 403, 404, 410, 418, 451, 500, 503]) {
+    expectOutcomes(
+      [block('/admin/**', { respond: { status } }), open('/shop/**', { rewrite: '/' })],
+      [['/shop/admin', status === 404 || status === 410 ? 'open' : 'blocked']],
+    );
+  }
+});
+
+/** Tables whose first route protects the request that follows them. */
+const guardedTables = [
+  [[needs('admin', '/admin/**'), open('/shop/**', { rewrite: '/' })], '/shop/admin/users'],
+  [
+    [needs('admin', '/admin/**'), open('/shop/**', { rewrite: '/' }), open('/**', { upstream: 'other' })],
+    '/shop/admin/users',
+  ],
+  [[needs('admin', '/staff/**', { rewrite: '/admin' }), open('/**')], '/admin/users'],
+  [[needs('admin', '/admin/**', { hosts: ['admin.test'] }), open('/**')], '/admin/users'],
+  [[needs('admin', '/u/{id}', { rewrite: '/users/{id}/orders' }), open('/users/{id}')], '/users/ada%2Forders'],
+];
+
+test('a protected route keeps what it covers while it responds by itself, with or without its upstream', () => {
+  for (const [[first, ...others], request] of guardedTables) {
+    expectOutcomes([first, ...others], [[request, 'admin']]);
+    for (const upstream of [undefined, 'app']) {
+      for (const status of [200, 404, 503]) {
+        const routes = [{ ...first, upstream, respond: { status } }, ...others];
+        expectOutcomes(routes, [[request, status === 200 ? 'admin' : 'blocked']]);
+      }
+    }
+  }
+});
+
+test('a route that responds beside its upstream covers nothing new', () => {
+  expectOutcomes(
+    [
+      open('/admin/login'),
+      needs('admin', '/admin/**', { respond: { status: 503 } }),
+      open('/shop/**', { rewrite: '/' }),
+      open('/blog/**', { rewrite: '/', upstream: 'other' }),
+    ],
+    [
+      ['/admin/users', 'blocked'],
+      ['/admin/login', 'open'],
+      ['/shop/admin/login', 'open'],
+      ['/blog/admin/users', 'open'],
+    ],
+  );
+});
+
+test('a fixed response without an upstream opens nothing, and closes no other host if it is public', () => {
+  const shop = open('/shop/**', { rewrite: '/' });
+  const page = { path: '/admin/help', scopes: 'user', respond: {} };
+  expectOutcomes([page, needs('admin', '/admin/**'), shop], [['/shop/admin/help', 'admin user']]);
+  const paused = block('/api/**', { hosts: ['api.test'], respond: { status: 503 } });
+  expectOutcomes([paused, open('/**')], [['/api/a', 'open']]);
+});
+
+test('a block keeps what it covers while the route that leads there is in maintenance', () => {
+  const hidden = block('/site/metrics', { respond: { status: 404 } });
+  for (const upstream of [undefined, 'app']) {
+    const site = open('/site/**', { rewrite: '/store', upstream, respond: { status: 503 } });
+    expectOutcomes([hidden, site, open('/all/**', { rewrite: '/' })], [['/all/store/metrics', 'blocked']]);
+  }
+});
+
+test('an extra route without an upstream guards a built-in API only if its rewrite leads there', () => {
+  const outcomeBeside = (route) => {
+    const extraRoutes = [{ name: 'paused', scopes: 'rooms', respond: { status: 503 }, ...route }];
+    const { gateway } = loadConfig({ text: JSON.stringify({ gateway: { extraRoutes } }), environment: {} });
+    return outcomeOf(new RouteTable(gateway, { development: false }), '/mobile/v1/topics/secret/messages');
+  };
+  assert.equal(outcomeBeside({ path: '/secret/**', rewrite: '/mobile/v1/topics/secret' }), 'blocked');
+  assert.equal(outcomeBeside({ path: '/{tenant}/v1/topics/secret/**' }), 'messages:read');
 });
 
 test('a final block closes no route, but what an encoded slash reaches beside them', () => {

@@ -118,7 +118,7 @@ export class Judge {
     const route = this.#routeOf(reach.route);
     if (!route.matchesHeaders(headers)) return false;
     // A block knows no upstream, so its hosts are those that clients name.
-    if (refuses(route.config)) return route.matchesHost(hostNameOf(host));
+    if (reach.isBlock) return route.matchesHost(hostNameOf(host));
     return reach.guardsAllSitesOf(this.#entry.reach) || reach.hasSite(siteOf(this.#route.config, host));
   }
 

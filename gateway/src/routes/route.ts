@@ -42,6 +42,7 @@ export class Route {
   readonly config: GatewayRouteConfig;
   readonly name: string;
   readonly engine: GatewayRouteConfig['engine'];
+  /** Where it forwards requests. With `{upstream: shop, respond: {status: 503}}`, that is nowhere. */
   readonly upstream: string | undefined;
   /** Whether it ignores credentials, and whether it requires them. With `optionalToken`, it does neither. */
   readonly isPublic: boolean;
@@ -66,7 +67,7 @@ export class Route {
     this.isExtra = isExtra;
     this.name = config.name;
     this.engine = config.engine;
-    this.upstream = config.upstream;
+    this.upstream = config.respond === undefined ? config.upstream : undefined;
     this.isPublic = config.scopes === 'public' && !config.optionalToken;
     this.needsCaller = config.scopes !== 'public';
     this.addresses = config.ipAccess && new AddressRules(config.ipAccess);

@@ -43,6 +43,9 @@ export function confinePart(): Step {
     if (!(request instanceof PartRequest)) throw new Error('the request is no part');
     const { route } = request.context;
     if (route?.upstream !== undefined && coversPath(route.config.path, pathOf(request.template))) return next();
+    if (route?.config.upstream !== undefined && route.config.respond !== undefined) {
+      throw new GrapevineError('UNAVAILABLE', 'The route of this part forwards no requests at present.');
+    }
     throw new GrapevineError('BAD_REQUEST', 'The parameters lead to another route than that of this part.');
   };
 }

@@ -40,7 +40,7 @@ export function isConfidential({ scopes, ipAccess, forwardAuth }: GatewayRouteCo
   return scopes !== 'public' || ipAccess !== undefined || forwardAuth !== undefined;
 }
 
-/** Whether a route is there to block its path. */
+/** Whether a route responds with an error, such as 403 or 503. The requests that it guards get that response too. */
 export function refuses({ respond }: GatewayRouteConfig): boolean {
   return respond !== undefined && respond.status >= 400;
 }

@@ -140,7 +140,9 @@ const routeSchema = z
         body: z.string().max(65_536).default('').describe('Its body: plain text, unless `answerHeaders` sets a type.'),
       })
       .optional()
-      .describe('A fixed response; use instead of `upstream`.'),
+      .describe(
+        'A fixed response. Beside `upstream`, as for maintenance, the route forwards nothing but still guards its paths there.',
+      ),
     compose,
     transparent: z
       .boolean()
@@ -278,8 +280,8 @@ const routeSchema = z
       .optional()
       .describe('Marks the route as deprecated.'),
   })
-  .refine((route) => [route.upstream, route.redirect, route.compose, route.respond].filter(Boolean).length === 1, {
-    error: 'expected either upstream or redirect or compose or respond',
+  .refine((route) => [route.upstream ?? route.respond, route.redirect, route.compose].filter(Boolean).length === 1, {
+    error: 'expected either upstream or redirect or compose or respond; only upstream and respond can be combined',
   })
   // A composed route only reads.
   .overwrite((route) =>

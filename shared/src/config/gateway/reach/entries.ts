@@ -1,10 +1,10 @@
-import { type RouteLists, refuses } from '../all-routes.ts';
+import { isConfidential, type RouteLists, refuses } from '../all-routes.ts';
 import type { UpstreamLists } from '../all-upstreams.ts';
 import { leadsToBffApi } from '../bff-routes.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import { blockedAround, blockedBeside, blockedBy } from './blocks.ts';
 import { type Entry, rivalsOf } from './guards.ts';
-import { Reach } from './reach.ts';
+import { type PlacedRoute, Reach } from './reach.ts';
 import { upstreamPattern } from './rewrite.ts';
 
 /** Translates routes, in the order in which they are matched, into an entry for each one that has an upstream. */
@@ -12,20 +12,45 @@ export function entriesOf(
   routes: readonly GatewayRouteConfig[],
   gateway: RouteLists & UpstreamLists,
 ): readonly Entry[] {
-  const forwarding = routes.flatMap((route, position) =>
-    route.upstream === undefined ? [] : new Reach(route, position, route.upstream, upstreamPattern(route, route.path)),
+  const placed = routes.map((route, position) => ({ route, position }));
+  const forwarding = placed.flatMap((one) =>
+    one.route.upstream === undefined ? [] : reachOf(one, one.route.upstream),
   );
-  const blocks = routes.flatMap((route, position) => (refuses(route) ? { route, position } : []));
-  const blocked = blocks.flatMap((block) => blockedBy(block, forwarding));
-  const byUpstream = Map.groupBy([...forwarding, ...blocked], ({ upstream }) => upstream);
+  const upstreams = [...new Set(forwarding.map(({ upstream }) => upstream))];
+  const assumed = placed
+    .filter(({ route }) => mayReplaceUpstream(route))
+    .flatMap((one) => upstreams.map((upstream) => reachOf(one, upstream)));
+  const blocks = placed.filter(({ route }) => route.upstream === undefined && refuses(route));
+  const ways = [...forwarding, ...assumed];
+  const blocked = blocks.flatMap((block) => blockedBy(block, ways));
+  const guarding = [...forwarding, ...assumed.filter(({ route }) => isConfidential(route)), ...blocked];
+  const byUpstream = Map.groupBy(guarding, ({ upstream }) => upstream);
   const leadsToApi = leadsToBffApi(gateway);
   const isExtra = ({ route }: Reach): boolean => gateway.extraRoutes.includes(route);
   return forwarding.map((reach) => {
     const isBffApi = leadsToApi(reach);
     const nearby = blocks.flatMap((block) => blockedAround(block, reach) ?? blockedBeside(block, reach) ?? []);
-    // Extra routes hide no API, and their blocks close none.
-    const counts = (other: Reach): boolean => !(isBffApi && !isExtra(reach) && isExtra(other) && refuses(other.route));
+    // Extra routes hide no API, so a block for `/{tenant}/graphql` among them does not close `/web/graphql`.
+    const counts = (other: Reach): boolean => !(isBffApi && !isExtra(reach) && isExtra(other) && isAimless(other));
     const all = [...(byUpstream.get(reach.upstream) ?? []), ...nearby].filter(counts);
     return { reach, isBffApi, all, rivals: rivalsOf(reach, all) };
   });
+}
+
+function reachOf(placed: PlacedRoute, upstream: string): Reach {
+  return new Reach(placed, upstream, upstreamPattern(placed.route, placed.route.path));
+}
+
+/**
+ * Whether a fixed response may have replaced the route's upstream, as in `{scopes: admin, respond: {status: 503}}`. Its
+ * rules or a server error suggest that. The route no longer says which upstream it had, so all of them are assumed.
+ */
+function mayReplaceUpstream(route: GatewayRouteConfig): boolean {
+  const { upstream, respond } = route;
+  return upstream === undefined && respond !== undefined && (isConfidential(route) || respond.status >= 500);
+}
+
+/** Whether nothing in its route points to the upstream, as `upstream: web` or `rewrite: /web/graphql` would. */
+function isAimless({ isBlock, route }: Reach): boolean {
+  return isBlock || (route.upstream === undefined && route.rewrite === undefined);
 }

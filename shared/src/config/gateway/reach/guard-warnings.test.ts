@@ -24,6 +24,14 @@ test('a warning names the route, its guard, and the requests as clients write th
   for (const [routes, expected] of cases) assert.match(warningsOf(...routes), expected);
 });
 
+test('a warning names a route in maintenance once', () => {
+  for (const upstream of [undefined, 'app']) {
+    const admin = route('admin', '/admin/**', 'admin', { upstream, respond: { status: 503 } });
+    const shop = route('shop', '/shop/**', 'public', { rewrite: '/' });
+    assert.match(warningsOf(admin, shop), /too: admin guards \/shop\/admin\/\*\*\. /);
+  }
+});
+
 test('routes that get their own requests, and those that add no rule, cause no warning', () => {
   const keep = { keepHeaders: ['host'] };
   const cases = [

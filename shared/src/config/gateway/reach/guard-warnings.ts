@@ -67,7 +67,7 @@ function warnOfDeepDelete(entry: Entry): string | undefined {
     ? entry.rivals.filter(({ folded }) => folded.segments.length > Math.max(1, path.segments.length))
     : coverBelow(path, entry).covering;
   const guards = below.filter((other) => other.protectedMethods.has('DELETE') && isStricter(other.route, route));
-  const named = firstFew(new Set(guards.map((guard) => guard.route.name)).values());
+  const named = firstFew(guards.map((guard) => guard.route.name));
   if (named === '') return undefined;
   return `The route ${route.name} is transparent, so it forwards WebDAV, which deletes whole folders. A DELETE above the paths of these routes must therefore pass their rules too: ${named}. To say whether the service has WebDAV, give ${route.name} the methods that it needs.`;
 }
@@ -80,16 +80,17 @@ function hasAllHostsOf(guard: GatewayRouteConfig, route: GatewayRouteConfig): bo
   return coversConditions({ ...guard, headers: {} }, route);
 }
 
-function firstFew(guards: IteratorObject<string>): string {
-  const first = guards.take(maxNamedGuards + 1).toArray();
-  return first.slice(0, maxNamedGuards).join('; ') + (first.length > maxNamedGuards ? '; and more' : '');
+function firstFew(guards: Iterable<string>): string {
+  const first = new Set<string>();
+  for (const guard of guards) if (first.add(guard).size > maxNamedGuards) break;
+  return [...first].slice(0, maxNamedGuards).join('; ') + (first.size > maxNamedGuards ? '; and more' : '');
 }
 
 /** Returns undefined if the `earlier` routes get all requests that `rival` would guard. */
 function describeGuard(entry: Reach, rival: Reach, earlier: readonly GatewayRouteConfig[]): string | undefined {
   const atUpstream = formatPattern(commonPart(entry.path, rival.path));
   const path = rewriteOf(entry.route)?.sourceOf(atUpstream) ?? atUpstream;
-  const isBoundToHosts = refuses(rival.route) || !rival.guardsAllSitesOf(entry);
+  const isBoundToHosts = rival.isBlock || !rival.guardsAllSitesOf(entry);
   const affected = {
     ...entry.route,
     hosts: (isBoundToHosts ? rival.route.hosts : undefined) ?? entry.route.hosts,

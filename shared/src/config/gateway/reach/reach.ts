@@ -1,16 +1,24 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hostNameOf, isSameHost } from '../../../http/host-name.ts';
-import { acceptedMethods, refuses } from '../all-routes.ts';
+import { acceptedMethods } from '../all-routes.ts';
 import { allMethods, usualMethods, webDavMethods } from '../methods.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import { covers, fold, overlaps, type PathPattern, parsePattern } from './path-pattern.ts';
 import { rewriteOf } from './rewrite.ts';
+
+/** A route with its place in the list of routes. */
+export interface PlacedRoute {
+  readonly route: GatewayRouteConfig;
+  readonly position: number;
+}
 
 /** The resources of one upstream that a route leads to or blocks: sites, methods, and paths after `rewrite`. */
 export class Reach {
   readonly route: GatewayRouteConfig;
   /** The place of its route in the list. */
   readonly position: number;
+  /** Whether a block closes it. Its hosts are then those that clients name, such as `www.test`, and no sites. */
+  readonly isBlock: boolean;
   /** The path of its route as clients write it, in all its spellings. */
   readonly clientPath: PathPattern;
   readonly upstream: string;
@@ -30,8 +38,9 @@ export class Reach {
   /** The values of `Host` that the upstream gets; undefined if it can get any, or is not told the client's. */
   readonly #sites: readonly string[] | undefined;
 
-  constructor(route: GatewayRouteConfig, position: number, upstream: string, path: PathPattern) {
+  constructor({ route, position }: PlacedRoute, upstream: string, path: PathPattern, { isBlock = false } = {}) {
     this.route = route;
+    this.isBlock = isBlock;
     this.upstream = upstream;
     this.path = path;
     this.folded = fold(path);
@@ -39,9 +48,9 @@ export class Reach {
     this.removedPrefix = prefix === undefined ? undefined : fold(parsePattern(`${prefix}/**`));
     this.methods = acceptedMethods(route);
     this.protectedMethods = usualMethods.every((one) => this.methods.has(one)) ? new Set(allMethods) : this.methods;
-    this.isWebDav = !refuses(route) && webDavMethods.some((method) => this.methods.has(method));
+    this.isWebDav = !isBlock && webDavMethods.some((method) => this.methods.has(method));
     this.#host = hostHandlingOf(route);
-    this.#sites = sitesOf(route);
+    this.#sites = isBlock ? undefined : sitesOf(route);
     this.position = position;
     this.clientPath = fold(parsePattern(route.path));
   }
@@ -60,9 +69,9 @@ export class Reach {
     return this.#sites === undefined || (this.#host !== entry.#host && !hasSamePaths);
   }
 
-  /** Whether its route forwards requests for all of `path`, exactly as that is spelled. */
+  /** Whether its route leads to all of `path`, exactly as that is spelled: `/a/**` opens `/a/b`, but not `/A/b`. */
   opens(path: PathPattern, method: string): boolean {
-    return !refuses(this.route) && this.methods.has(method) && covers(this.path, path);
+    return this.route.upstream !== undefined && this.methods.has(method) && covers(this.path, path);
   }
 
   /** Whether `other` may guard some of its resources. */
@@ -105,7 +114,6 @@ function hostHandlingOf({ requestHeaders, keepHeaders }: GatewayRouteConfig): 'k
 }
 
 function sitesOf(route: GatewayRouteConfig): readonly string[] | undefined {
-  if (refuses(route)) return undefined;
   const fixed = siteOf(route, undefined);
   if (fixed !== undefined) return [fixed];
   return route.keepHeaders.includes('host') ? route.hosts : undefined;
