@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { gunzipSync } from 'node:zlib';
 import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 
 const text = 'a line of text\n'.repeat(200);
+const date = 'Mon, 01 Jan 2024 00:00:00 GMT';
 const encodings = ['br', 'gzip', 'deflate', 'identity'];
 
 /** Starts a service with one document, which compares tags literally. The query names further response headers. */
@@ -20,6 +25,7 @@ async function start(t: TestContext, options = {}) {
     const further = Object.fromEntries(new URLSearchParams(url.split('?')[1]));
     const head = {
       etag,
+      'last-modified': date,
       'content-type': 'text/plain',
       'accept-ranges': 'bytes',
       'cache-control': 'max-age=60',
@@ -28,7 +34,8 @@ async function start(t: TestContext, options = {}) {
     if ((headers['if-match'] ?? etag) !== etag) response.writeHead(412).end();
     else if (method === 'PUT') response.writeHead(204, { etag: `"v${++version}"` }).end();
     else if (headers['if-none-match']?.includes(etag)) response.writeHead(304, { etag }).end();
-    else if (headers.range !== undefined && (headers['if-range'] ?? etag) === etag)
+    else if (headers['if-modified-since'] === date) response.writeHead(304, { etag }).end();
+    else if (headers.range !== undefined && [etag, date].includes(headers['if-range'] ?? etag))
       response.writeHead(206, head).end('a');
     else response.writeHead(200, { ...head, 'content-length': text.length }).end(text);
   });
@@ -88,6 +95,67 @@ test('a range of plain bytes never continues a compressed response', async (t) =
   assert.equal((await send('gzip', { range, 'if-match': etag })).status, 412);
   const part = await send('gzip', { range, 'if-range': '"v1"' });
   assert.deepEqual([part.status, part['content-encoding'], part.vary], [206, undefined, 'accept-encoding']);
+});
+
+for (const options of [...engines.map((engine) => ({ engine })), { cache: true }]) {
+  test(`a date does not tell which encoding the client has: ${JSON.stringify(options)}`, async (t) => {
+    const { send } = await start(t, options);
+    const range = 'bytes=0-0';
+    for (const name of ['if-range', 'if-unmodified-since']) {
+      const whole = await send('gzip', { range, [name]: date });
+      assert.deepEqual([whole.status, whole['content-encoding']], [200, 'gzip'], name);
+      assert.equal((await send('identity', { range, [name]: date })).status, 206);
+      assert.equal((await send('gzip', { range, [name]: date }, 'GET', '/plain')).status, 206);
+    }
+    assert.equal((await send('gzip', { range })).status, 206);
+    assert.equal((await send('gzip', { range, 'if-match': '"v1"', 'if-unmodified-since': date })).status, 206);
+    const confirmed = await send('gzip', { 'if-modified-since': date });
+    assert.deepEqual([confirmed.status, confirmed.etag], [304, undefined]);
+    assert.equal((await send('identity', { 'if-modified-since': date })).etag, '"v1"');
+    assert.equal((await send('gzip', { 'if-none-match': '"v1"' })).etag, '"v1"');
+  });
+}
+
+test('no rule for headers hides that a response depends on Accept-Encoding', async (t) => {
+  for (const [answerHeaders, vary] of [
+    [{ set: { vary: 'origin' } }, 'origin, accept-encoding'],
+    [{ remove: ['vary'] }, 'accept-encoding'],
+  ]) {
+    const { send } = await start(t, { answerHeaders });
+    for (const encoding of ['br', 'identity']) {
+      const first = await send(encoding);
+      const confirmed = await send(encoding, { 'if-none-match': first.etag });
+      assert.deepEqual([first.vary, confirmed.vary], [vary, vary]);
+    }
+  }
+});
+
+test('trailers follow a compressed body, except for digests of the plain bytes', async (t) => {
+  const opened = new AsyncDisposableStack();
+  t.after(() => opened.disposeAsync());
+  const service = createServer(({ url }, response) => {
+    response.writeHead(200, {
+      'content-type': 'text/plain',
+      ...(url === '/whole' && { 'content-length': text.length }),
+    });
+    response.addTrailers({ 'x-export': 'failed', 'content-digest': 'x' });
+    response.write(text);
+    if (url === '/whole') response.end();
+    else service.once('headArrived', () => response.end());
+  });
+  await once(opened.use(service).listen(0, '127.0.0.1'), 'listening');
+  const upstreams = { app: { instances: [`http://127.0.0.1:${service.address().port}`], healthCheck: 'none' } };
+  const routes = [{ name: 'app', path: '/**', upstream: 'app', scopes: 'public', engine: 'http2', compress: true }];
+  const gateway = opened.adopt(await startRunningGateway({ standalone: true, upstreams, routes }), (one) => one.stop());
+  const client = opened.adopt(connect(gateway.url), (one) => one.destroy());
+  for (const path of ['/whole', '/stream']) {
+    const received = [];
+    const stream = client.request({ ':path': path, te: 'trailers', 'accept-encoding': 'gzip' });
+    stream.on('response', () => service.emit('headArrived'));
+    stream.on('trailers', (trailers) => received.push(...Object.entries(trailers)));
+    assert.equal(String(gunzipSync(await buffer(stream))), text);
+    assert.deepEqual(received, [['x-export', 'failed']], path);
+  }
 });
 
 test("the client's weights and its no-transform count", async (t) => {

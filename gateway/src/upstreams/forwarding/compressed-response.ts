@@ -16,7 +16,10 @@ import { confirmedTag, encodedTag } from './encoded-tags.ts';
 /** The headers of RFC 9530 and their predecessors. Compression would make them wrong. */
 const digests = ['content-digest', 'repr-digest', 'digest', 'content-md5'];
 
-/** Returns the response in the encoding that the client prefers, if it may be changed and gains from that. */
+/**
+ * Returns the response in the encoding that the client prefers, if it may be changed and gains from that. Returns the
+ * same object if no client would get it compressed.
+ */
 export function compressed(response: UpstreamResponse, request: EdgeRequest): UpstreamResponse {
   const { status, headers, body } = response;
   if (isWebSocket(body) || mustStayUnchanged(headers)) return response;
@@ -27,7 +30,7 @@ export function compressed(response: UpstreamResponse, request: EdgeRequest): Up
   return {
     status,
     headers: encodedHeaders(headers, encoding),
-    body: request.method === 'HEAD' ? body : through(createCompressor(encoding), body, request),
+    body: request.method === 'HEAD' ? body : through(createCompressor(encoding), body, response.trailers, request),
   };
 }
 
@@ -78,17 +81,30 @@ function confirmingHeaders(headers: IncomingHttpHeaders, request: EdgeRequest): 
   return { ...withVary(headers), etag: confirmedTag(headers.etag, encoding, request.context.originalIfNoneMatch) };
 }
 
-function through(compressor: Transform, body: Buffer | ResponseStream, { context }: EdgeRequest): ResponseStream {
+function withoutDigests(trailers: IncomingHttpHeaders): IncomingHttpHeaders {
+  return Object.fromEntries(Object.entries(trailers).filter(([name]) => !digests.includes(name)));
+}
+
+function through(
+  compressor: Transform,
+  body: Buffer | ResponseStream,
+  trailersOfWhole: IncomingHttpHeaders | undefined,
+  { context }: EdgeRequest,
+): ResponseStream {
+  let trailers = trailersOfWhole;
   context.onFinished.push(() => compressor.destroy());
   return {
     pipeTo(reader) {
       compressor.on('data', (chunk: Buffer) => reader.write(chunk) || compressor.pause());
-      compressor.on('end', () => reader.end()).on('error', () => reader.abort());
+      compressor.on('end', () => reader.end(trailers && withoutDigests(trailers))).on('error', () => reader.abort());
       if (Buffer.isBuffer(body)) return void compressor.end(body);
       compressor.on('drain', () => body.resume());
       body.pipeTo({
         write: (chunk) => compressor.write(chunk),
-        end: () => compressor.end(),
+        end(trailersOfStream) {
+          trailers = trailersOfStream;
+          compressor.end();
+        },
         abort: () => reader.abort(),
       });
     },

@@ -27,12 +27,14 @@ export function deliverResponse(
   const { context } = request;
   const shown = context.isPreflight ? withoutBody(original) : original;
   const received = context.route?.config.compress === true ? compressed(shown, request) : shown;
+  const dependsOnEncoding = received !== shown;
   const { status, body } = received;
   if (context.isAccepted && !isWebSocket(body)) throw refusedSocket(status);
   // A response without a body must not have a length (RFC 9110 section 8.6).
   const allowed = status === 204 ? { ...received.headers, 'content-length': undefined } : received.headers;
   const returned = returnedHeaders(allowed, context.responseHeaders, rules);
-  // This comes last, so that no rule can undo it.
+  // These come last, so that no rule can undo them.
+  if (dependsOnEncoding && rules?.dropped.has('vary') === true) returned.push('vary', 'accept-encoding');
   const mayDependOnCookie = context.hasSession || context.copiedHeaders !== undefined;
   const headers = mayDependOnCookie ? asPrivate(returned) : returned;
   if (Buffer.isBuffer(body)) deliverWhole(received, body, headers, request, response);

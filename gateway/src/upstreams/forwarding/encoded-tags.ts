@@ -22,8 +22,11 @@ export function withUpstreamTags(condition: string, encodings: readonly Encoding
 
 /**
  * Returns the tag for a 304, which must be that of the response that it confirms (section 15.4.5). Only the client's
- * `If-None-Match` tells whether that one was compressed. Release 0.6.0 marked this by making the tag weak.
+ * `If-None-Match` tells whether that one was compressed. Release 0.6.0 marked this by making the tag weak. Returns
+ * undefined if the client has named no tag, as with `If-Modified-Since`: a wrong one would label its bytes as others.
  */
-export function confirmedTag(etag: string, encoding: Encoding, ifNoneMatch = ''): string {
-  return [encodedTag(etag, encoding), `W/${etag}`].find((tag) => ifNoneMatch.includes(tag)) ?? etag;
+export function confirmedTag(etag: string, encoding: Encoding, ifNoneMatch = ''): string | undefined {
+  const encoded = encodedTag(etag, encoding);
+  const named = [encoded, `W/${etag}`, etag].find((tag) => ifNoneMatch.includes(tag));
+  return named ?? (encoded === etag ? etag : undefined);
 }
