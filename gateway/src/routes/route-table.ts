@@ -8,6 +8,7 @@ import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import { LRUCache } from 'lru-cache';
 import { plainHeaderName } from '../http/plain-header-name.ts';
 import { type CoveredReading, type Judge, judgesOf } from './judge.ts';
+import { overrideOf, verdictOnBoth } from './method-override.ts';
 import { ambiguousPath, checkTarget, pathSegments, rawSegments } from './request-target.ts';
 import { Route } from './route.ts';
 import { ownVerdict, type Verdict } from './verdict.ts';
@@ -69,9 +70,26 @@ export class RouteTable {
   /**
    * Finds the first route that matches the path, host, headers and method of a request, and all rules that apply. If a
    * block is among them, that is the verdict's route. Throws `BAD_REQUEST` for an ambiguous target, and the errors of
-   * `Judge.verdictOn`.
+   * `Judge.verdictOn`. A method override adds the rules of its method, or is refused with `BAD_REQUEST`.
    */
   find(request: RoutedRequest): Match {
+    const match = this.#findByMethod(request);
+    const { url, headers, method } = request;
+    const override = overrideOf(method, headers);
+    if (override === undefined || !('route' in match)) return match;
+    // A redirect or a fixed response runs no operation.
+    if (match.route.upstream === undefined) return match;
+    const meant = { url, headers, method: override.method };
+    return verdictOnBoth(override, url, match, {
+      byTable: () => {
+        const direct = this.#findByMethod(meant);
+        return 'route' in direct ? direct : undefined;
+      },
+      onRouteOfPost: () => this.#verdictOn(meant, match.route, this.#pathOf(url)),
+    });
+  }
+
+  #findByMethod(request: RoutedRequest): Match {
     const { url, headers, method } = request;
     const known = this.#pathOf(url);
     const { routes, unusual } = known;

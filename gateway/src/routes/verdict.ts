@@ -10,6 +10,14 @@ export interface Check {
   readonly method: string;
 }
 
+/** What a POST means instead, by headers such as `X-HTTP-Method-Override`. */
+export interface MethodOverride {
+  /** In capitals. */
+  readonly method: string;
+  /** The values of these headers, by their plain names. */
+  readonly headers: ReadonlyMap<string, string>;
+}
+
 /**
  * The rules for one request: those of the route that handles it, and of all routes that guard one of its resources.
  * Steps take rules from here, and never from a route.
@@ -17,6 +25,9 @@ export interface Check {
 export class Verdict implements Record<RuleOption, unknown> {
   /** The route that handles the request. */
   readonly route: Route;
+  readonly checks: readonly Check[];
+  /** The override that the upstream gets. `checks` include those for its method. */
+  readonly override: MethodOverride | undefined;
   /** The caller needs one scope of each list that is not empty. */
   readonly scopes: readonly (readonly string[])[];
   /** Whether credentials are required, and whether they are ignored. With `optionalToken`, neither is true. */
@@ -43,12 +54,14 @@ export class Verdict implements Record<RuleOption, unknown> {
   readonly #guardedBodyBytes: number;
 
   /** `checks` include those of `route`. */
-  constructor(route: Route, checks: readonly Check[]) {
+  constructor(route: Route, checks: readonly Check[], override?: MethodOverride) {
     const all = [...new Set([route, ...checks.map((check) => check.route)])];
     const guards = all.slice(1);
     const withCredentials = all.filter(({ isPublic }) => !isPublic);
 
     this.route = route;
+    this.checks = checks;
+    this.override = override;
     this.scopes = checks.map((check) => check.route.scopesFor(check.method));
     this.needsCaller = all.some(({ needsCaller }) => needsCaller);
     this.isPublic = route.isPublic && !this.needsCaller;

@@ -20,6 +20,7 @@ import { claimAt } from '../../identify/claims.ts';
 import { withoutOwnCookies, withoutOwnSetCookies } from '../../identify/sign-in/cookies.ts';
 import type { Caller } from '../../request/caller.ts';
 import type { RequestContext } from '../../request/request-context.ts';
+import { overrideHeaders } from '../../routes/method-override.ts';
 import type { HeaderRules } from '../../routes/route.ts';
 
 type KeptHeaders = Readonly<GatewayRouteConfig['keepHeaders']>;
@@ -56,8 +57,8 @@ const notForwarded = new Set([
   timeLeftHeader,
   // An own route may lead to the `/healthz` of a BFF, which reports on its secret files without asking for a token.
   filesHeader,
-  // Some frameworks use these instead of the request's own address or method, by which the gateway chose route, scope
-  // and cache key.
+  // Some frameworks use these instead of the request's own address, by which the gateway chose route, scope and
+  // cache key.
   'x-host',
   'x-original-host',
   'x-original-url',
@@ -65,9 +66,8 @@ const notForwarded = new Set([
   'path-info',
   'script-name',
   'x-script-name',
-  'x-http-method',
-  'x-http-method-override',
-  'x-method-override',
+  // An upstream gets only the override that the verdict has judged.
+  ...overrideHeaders,
   // CGI turns this into `HTTP_PROXY`, which tells a program where to send its own requests.
   'proxy',
 ]);
@@ -106,6 +106,8 @@ export function forwardedHeaders(headers: IncomingHttpHeaders, context: RequestC
   const rules = context.verdict?.requestHeaders;
   const forwarded = relayedHeaders(headers, context, route?.config.keepHeaders ?? [], rules?.dropped);
   if (rules !== undefined) forwarded.push(...rules.set);
+  const override = context.verdict?.override;
+  if (override !== undefined) forwarded.push(...[...override.headers].flat());
   if (route?.claimHeaders !== undefined && caller !== undefined)
     forwarded.push(...claimHeaders(route.claimHeaders, caller));
   append(forwarded, 'sec-websocket-protocol', withoutBearer(headers['sec-websocket-protocol']));

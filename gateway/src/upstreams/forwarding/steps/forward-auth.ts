@@ -16,10 +16,10 @@ import type { Forwarder } from '../forwarder.ts';
 const credentialHeaders = ['authorization', 'x-api-key', underscoreNames] as const;
 
 /** Services that were written for Traefik or Caddy read the first two, and those for nginx the others. */
-const targetHeaders: Readonly<Record<string, (request: EdgeRequest) => string>> = {
-  'x-forwarded-method': ({ method }) => method,
+const targetHeaders: Readonly<Record<string, (request: EdgeRequest, method: string) => string>> = {
+  'x-forwarded-method': (_request, method) => method,
   'x-forwarded-uri': ({ url }) => url,
-  'x-original-method': ({ method }) => method,
+  'x-original-method': (_request, method) => method,
   'x-original-uri': ({ url }) => url,
   'x-original-url': ({ context, headers, url }) => `${context.scheme}://${headers.host ?? 'unknown.invalid'}${url}`,
 };
@@ -42,8 +42,9 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
     const { context } = request;
     const copied = new Map<string, string | string[] | undefined>();
     context.copiedHeaders = copied;
-    for (const service of services) {
-      const { exchange, response } = forwarder.ask(request, service, headersFor(request, dropped));
+    const methods = [request.method].concat(context.verdict?.override?.method ?? []);
+    for (const [service, method] of services.flatMap((one) => methods.map((method) => [one, method] as const))) {
+      const { exchange, response } = forwarder.ask(request, service, headersFor(request, method, dropped));
       context.onFinished.push(() => exchange.cancel());
       // If the request ends here, the access log names this service.
       context.tried = exchange.tried;
@@ -86,10 +87,10 @@ function disputed(header: string): GrapevineError {
   );
 }
 
-function headersFor(request: EdgeRequest, dropped: ReadonlySet<string>): string[] {
+function headersFor(request: EdgeRequest, method: string, dropped: ReadonlySet<string>): string[] {
   return [
     ...relayedHeaders(subrequestHeaders(request.headers), request.context, credentialHeaders, dropped),
-    ...Object.entries(targetHeaders).flatMap(([name, read]) => [name, read(request)]),
+    ...Object.entries(targetHeaders).flatMap(([name, read]) => [name, read(request, method)]),
   ];
 }
 
