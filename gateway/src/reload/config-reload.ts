@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
-import { bffWarnings } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig, invalidConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
+import { gatewayWarnings } from '@grapevine/shared/config/warnings.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
@@ -149,7 +149,7 @@ export class ConfigReload {
   }
 
   #warn(): void {
-    for (const warning of bffWarnings(this.#current.gateway)) this.#options.logger.warn(warning);
+    for (const warning of gatewayWarnings(this.#current.gateway)) this.#options.logger.warn(warning);
   }
 
   async #apply(): Promise<ReloadReport> {

@@ -390,6 +390,31 @@ test('a raw path needs what anything below its plain beginning needs', () => {
   );
 });
 
+test('a raw path that ends in parameters needs what it needs with and without them', () => {
+  expectOutcomes(
+    [
+      block('/manager/**'),
+      open('/admin/login'),
+      needs('admin', '/admin/**'),
+      needs('keys', '/app/keys'),
+      open('/shop/**', { rewrite: '/', rawPaths: true }),
+      open('/**', { transparent: true }),
+    ],
+    [
+      ...['/login.jsp', '/', '/app', '/app/', '/caf%C3%A9'].map((path) => [`${path};jsessionid=0A1B.node-1`, 'open']),
+      ...['/manager;a=b', '/MANAGER.;a', '/manager%3F;a', '/a;b%2Fmanager', '/;/manager'].map((path) => [
+        path,
+        'blocked',
+      ]),
+      ['/app/keys;jsessionid=1', 'keys'],
+      ['/app/keys/;a;b', 'keys'],
+      ['/shop/app%2Fkeys;a', 'keys'],
+      ['/app/;%2Fkeys', 'keys'],
+      ['/shop/admin/login;a', 'admin'],
+    ],
+  );
+});
+
 test('WebDAV needs the rules of source and destination, and of everything below them', () => {
   const routes = [
     needs('admin', '/docs/private/**'),

@@ -17,11 +17,11 @@ import {
   type PathPattern,
   withAllBelow,
 } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
-import { type Reach, siteOf } from '@grapevine/shared/config/gateway/reach/reach.ts';
+import type { Reach } from '@grapevine/shared/config/gateway/reach/reach.ts';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
-import { destinationReadingsOf, type PathReader, type Reading, readingsOf, withoutPrefixes } from './readings.ts';
+import { destinationReadingsOf, type PathReader, type Reading, targetReadingsOf, withoutPrefixes } from './readings.ts';
 import type { Route } from './route.ts';
 import { type Check, ownVerdict, Verdict } from './verdict.ts';
 import { type Destination, destinationMethods, destinationOf, methodsOnTarget, reachesBelow } from './web-dav.ts';
@@ -74,7 +74,7 @@ export class Judge {
 
   /** Returns what the upstream may make of a client's path. That holds for every request with this path. */
   read(clientPath: string): readonly CoveredReading[] {
-    const whole = readingsOf(this.#route.targetFor(clientPath), this.#reader);
+    const whole = targetReadingsOf(this.#route.targetFor(clientPath), this.#reader);
     const shortened = whole.flatMap(({ path }) => withoutPrefixes(path, this.#prefixes));
     return [...whole, ...shortened].map(({ path, hasClimbed }) => ({
       path,
@@ -115,11 +115,7 @@ export class Judge {
 
   /** Whether the conditions of a reach hold for a request with these headers, which names a resource of `host`. */
   #applies(reach: Reach, headers: IncomingHttpHeaders, host: string | undefined): boolean {
-    const route = this.#routeOf(reach.route);
-    if (!route.matchesHeaders(headers)) return false;
-    // A block knows no upstream, so its hosts are those that clients name.
-    if (reach.isBlock) return route.matchesHost(hostNameOf(host));
-    return reach.guardsAllSitesOf(this.#entry.reach) || reach.hasSite(siteOf(this.#route.config, host));
+    return this.#routeOf(reach.route).matchesHeaders(headers) && reach.appliesAt(host, this.#entry.reach);
   }
 
   /** Returns the route itself and all guards, for each method. */

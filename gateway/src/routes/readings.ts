@@ -43,6 +43,12 @@ const paddedDots = /^\.\.? +$/;
 const disguisedAscii = /%(25)*(u00[0-7]|c[01]%(25)*[89ab]|(e0|f[08c])%(25)*8[01])/i;
 
 /**
+ * Parameters at the very end of a path, such as Java's `;jsessionid=0A1B.node1`. The characters are those of session
+ * ids, in which no server finds a further segment.
+ */
+const finalParameters = /^;[\w;=.:!*+-]*$/;
+
+/**
  * Returns all paths for which a server may take `target`. Case and a final slash are left to the comparison. Throws
  * `BAD_REQUEST` for an ambiguous target, unless the reader is `raw`.
  */
@@ -57,6 +63,21 @@ export function readingsOf(target: string, reader: PathReader): readonly Reading
   }
   const isPlain = reader === 'exact' || !target.includes('%') || !sent.some((one) => isUncertain(one) || mayEnd(one));
   return isPlain ? [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }] : allReadings(sent);
+}
+
+/**
+ * The same for the path of a request, which may end in parameters. Tomcat takes `/login;jsessionid=1` for `/login`, and
+ * other servers for a name with a semicolon. Neither reading leads below that name.
+ */
+export function targetReadingsOf(target: string, reader: PathReader): readonly Reading[] {
+  const start = reader === 'raw' ? target.indexOf(';') : -1;
+  if (start === -1 || !finalParameters.test(target.slice(start))) return readingsOf(target, reader);
+  const withoutParameters = readingsOf(target.slice(0, start), reader);
+  const withParameters = withoutParameters.map(({ path, hasClimbed }) => {
+    const segments = [...path.segments.slice(0, -1), (path.segments.at(-1) ?? '') + target.slice(start)];
+    return { path: path.isPrefix ? path : { ...path, segments }, hasClimbed };
+  });
+  return [...withParameters, ...withoutParameters];
 }
 
 /**

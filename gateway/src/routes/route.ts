@@ -6,9 +6,9 @@ import {
   type PathPattern,
   parsePattern,
 } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
+import { hasHost } from '@grapevine/shared/config/gateway/reach/reach.ts';
 import { type Rewrite, rewriteOf } from '@grapevine/shared/config/gateway/reach/rewrite.ts';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
-import { isSameHost } from '@grapevine/shared/http/host-name.ts';
 import { AddressRules } from '../http/address-rules.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
 
@@ -89,8 +89,7 @@ export class Route {
 
   /** `name` is the result of `hostNameOf`. */
   matchesHost(name: string | undefined): boolean {
-    const { hosts } = this.config;
-    return hosts === undefined || (name !== undefined && hosts.some((pattern) => isSameHost(pattern, name)));
+    return hasHost(this.config, name);
   }
 
   matchesHeaders(headers: IncomingHttpHeaders): boolean {

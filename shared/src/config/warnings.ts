@@ -11,10 +11,7 @@ import type { Config } from './schema.ts';
 /** Returns what is valid but probably a mistake. `options`: those that were written, without defaults. */
 export function configWarnings(config: Config, options: unknown, sources: ConfigSources): readonly string[] {
   return [
-    ...bffWarnings(config.gateway),
-    ...guardWarnings(config.gateway),
-    ...misspellings(config.gateway),
-    ...authWarnings(config.gateway),
+    ...gatewayWarnings(config.gateway),
     ...refusedEndpoints(config.webhooks),
     ...unstatedJobHeaders(config.bridge),
     ...missingFiles(options).map((file) => describeMissing(file, sources.file)),
@@ -23,6 +20,11 @@ export function configWarnings(config: Config, options: unknown, sources: Config
     ...missingPruning(config.node),
     ...ignoredVariables(config, sources.environment),
   ];
+}
+
+/** Returns the warnings about the gateway's section, which a gateway also logs. */
+export function gatewayWarnings(gateway: Config['gateway']): readonly string[] {
+  return [...bffWarnings(gateway), ...guardWarnings(gateway), ...misspellings(gateway), ...authWarnings(gateway)];
 }
 
 /** Resolves no names, because the service may run in another network. */

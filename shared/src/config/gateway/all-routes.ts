@@ -45,6 +45,11 @@ export function refuses({ respond }: GatewayRouteConfig): boolean {
   return respond !== undefined && respond.status >= 400;
 }
 
+/** Whether a route responds with 404 or 410, which say only that the gateway has no such path. */
+export function saysAbsent({ respond }: GatewayRouteConfig): boolean {
+  return respond?.status === 404 || respond?.status === 410;
+}
+
 export function replacesBuiltInRoutes({ routes }: RouteLists): boolean {
   return !isDeepStrictEqual(routes, routeList.parse(builtInRoutes));
 }

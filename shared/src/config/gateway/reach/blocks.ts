@@ -1,5 +1,10 @@
-/** A block has no upstream, and names a path as clients write it. This finds the resources that it closes. */
+/**
+ * A *block* is a route without an upstream that responds with an error, such as a 403 for `/metrics`. It names a path
+ * as clients write it, but guards compare the paths of upstreams. This file translates the one into the other.
+ */
+import { saysAbsent } from '../all-routes.ts';
 import {
+  belowFixedBeginning,
   commonPart,
   covers,
   everyPath,
@@ -13,24 +18,26 @@ import {
 import { type PlacedRoute, Reach } from './reach.ts';
 import { upstreamPattern } from './rewrite.ts';
 
-/** These statuses say only that the gateway has no such path. */
-const absentStatuses: ReadonlySet<number | undefined> = new Set([404, 410]);
-
 /**
- * Returns what the routes among `ways` would make of the block's path: through `/shop/**` with `rewrite: /`, a block
- * for `/shop/debug` closes `/debug`. If no route forwards the path, the block must be meant for the same path of every
- * upstream, unless it has one of the `absentStatuses`.
+ * Returns the paths of upstreams that a block closes. `ways` are the routes that lead to an upstream.
+ *
+ * Each way that could get a request for the block's path shows what that path is at its upstream. If `/shop/**` has
+ * `rewrite: /`, a block for `/shop/debug` closes `/debug` of the shop.
+ *
+ * If no route forwards the block's path, the operator can only have meant a path of an upstream. So a 403 for `/debug`
+ * beside the same route closes `/debug` of every upstream. A 404 or 410 does not: it may be for a path that has moved.
  */
 export function blockedBy(block: PlacedRoute, ways: readonly Reach[]): Reach[] {
   const { route, position } = block;
   const path = parsePattern(route.path);
   const folded = fold(path);
   const isForwarded = ways.some((way) => way.route.upstream !== undefined && overlaps(way.clientPath, folded));
-  const isForAllUpstreams = !isForwarded && !absentStatuses.has(route.respond?.status);
+  const isForAllUpstreams = !isForwarded && !saysAbsent(route);
   const translate = (other: Reach): PathPattern | undefined => {
     const reached = reachedBy(other, folded.segments.length);
     if (other.route === route || !overlaps(reached, folded)) return undefined;
     if (other.route.rewrite === undefined) return path;
+    // `/shop/**` above a block for `/**` is open on purpose, so the block closes nothing of what it leads to.
     const isException = other.position < position && covers(folded, other.clientPath);
     return isException ? undefined : upstreamPattern(other.route, formatPattern(commonPart(path, reached)));
   };
@@ -49,8 +56,9 @@ export function blockedBy(block: PlacedRoute, ways: readonly Reach[]): Reach[] {
 }
 
 /**
- * If a route is an exception to the block, its own requests must not leave its path. Above a block for `/**`, the route
- * `/users/{id}` serves `/users/ada`, but not `/users/ada%2Forders`.
+ * Returns a reach that closes the whole upstream of `entry`, if `entry` has a parameter and lies within the block. The
+ * entry is an exception to that reach, so only requests that leave the entry's path are refused. Above a block for
+ * `/**`, the route `/users/{id}` serves `/users/ada`, but not `/users/ada%2Forders`.
  */
 export function blockedAround(block: PlacedRoute, entry: Reach): Reach | undefined {
   const { route } = block;
@@ -59,36 +67,35 @@ export function blockedAround(block: PlacedRoute, entry: Reach): Reach | undefin
 }
 
 /**
- * An encoded `?` in a parameter drops the rest of a path, so `/users/boss%3F/avatar` may mean `/users/boss`. Returns
- * what the block closes among the paths that the requests of `entry` reach only in that way.
+ * Returns the part of a block that the requests of `entry` reach only by cutting their path short. The route
+ * `/users/{id}/avatar` does not overlap a block for `/users/boss`, but a server may end `/users/boss%3F/avatar` at the
+ * `?`.
  */
 export function blockedBeside(block: PlacedRoute, entry: Reach): Reach | undefined {
   if (!hasParameter(entry) || !keepsSegments(entry)) return undefined;
   const path = parsePattern(block.route.path);
   const folded = fold(path);
-  const beginning = belowFixedBeginning(entry);
+  const beginning = belowFixedBeginning(entry.clientPath);
   if (!overlaps(beginning, folded) || overlaps(reachedBy(entry, folded.segments.length), folded)) return undefined;
   const blocked = upstreamPattern(entry.route, formatPattern(commonPart(path, beginning)));
   return new Reach(block, entry.upstream, blocked, { isBlock: true });
 }
 
-/** Returns the paths with `length` segments or more that a route's requests can mean, as clients write them. */
+/**
+ * Returns the paths that a route's requests can mean, as clients write them, for a comparison with a block of `length`
+ * segments. An encoded slash in a parameter adds segments: `/repos/{name}/files` matches `/repos/a%2Fb/files`, which
+ * may mean `/repos/a/b/files`. So for a block with four segments, that route counts as `/repos/**`.
+ */
 function reachedBy(reach: Reach, length: number): PathPattern {
   const { clientPath } = reach;
   if (!hasParameter(reach)) return clientPath;
-  // Encoded slashes in a parameter lead below the route's path, and move the segments after it.
   if (!keepsSegments(reach) || length <= clientPath.segments.length) return withAllBelow(clientPath);
-  return belowFixedBeginning(reach);
+  return belowFixedBeginning(clientPath);
 }
 
-/** Whether the upstream gets the segments from the first parameter on as they are. `rewrite: /a/{id}` replaces them. */
+/** Whether `rewrite` changes at most the fixed beginning, as `/people` does. `/people/{id}` replaces the whole path. */
 function keepsSegments({ route }: Reach): boolean {
   return route.rewrite?.includes('{') !== true;
-}
-
-/** Returns `/users/**` for a route with the path `/users/{id}/avatar`. */
-function belowFixedBeginning({ clientPath }: Reach): PathPattern {
-  return { segments: clientPath.segments.slice(0, clientPath.segments.indexOf(undefined)), isPrefix: true };
 }
 
 function hasParameter({ path }: Reach): boolean {

@@ -7,7 +7,11 @@ import { type Entry, rivalsOf } from './guards.ts';
 import { type PlacedRoute, Reach } from './reach.ts';
 import { upstreamPattern } from './rewrite.ts';
 
-/** Translates routes, in the order in which they are matched, into an entry for each one that has an upstream. */
+/**
+ * Returns an entry for each route that has an upstream, with the reaches that may guard its requests. These come from
+ * the routes to the same upstream, from protected routes that have lost their upstream, and from blocks. `routes` are
+ * in the order in which they are matched.
+ */
 export function entriesOf(
   routes: readonly GatewayRouteConfig[],
   gateway: RouteLists & UpstreamLists,
@@ -30,9 +34,10 @@ export function entriesOf(
   return forwarding.map((reach) => {
     const isBffApi = leadsToApi(reach);
     const nearby = blocks.flatMap((block) => blockedAround(block, reach) ?? blockedBeside(block, reach) ?? []);
-    // Extra routes hide no API, so a block for `/{tenant}/graphql` among them does not close `/web/graphql`.
-    const counts = (other: Reach): boolean => !(isBffApi && !isExtra(reach) && isExtra(other) && isAimless(other));
-    const all = [...(byUpstream.get(reach.upstream) ?? []), ...nearby].filter(counts);
+    const candidates = [...(byUpstream.get(reach.upstream) ?? []), ...nearby];
+    // An extra route must not close a built-in API by accident, as a block for `/{tenant}/graphql` would `/web/graphql`.
+    const isBuiltInApi = isBffApi && !isExtra(reach);
+    const all = isBuiltInApi ? candidates.filter((other) => !isExtra(other) || pointsToUpstream(other)) : candidates;
     return { reach, isBffApi, all, rivals: rivalsOf(reach, all) };
   });
 }
@@ -50,7 +55,7 @@ function mayReplaceUpstream(route: GatewayRouteConfig): boolean {
   return upstream === undefined && respond !== undefined && (isConfidential(route) || respond.status >= 500);
 }
 
-/** Whether nothing in its route points to the upstream, as `upstream: web` or `rewrite: /web/graphql` would. */
-function isAimless({ isBlock, route }: Reach): boolean {
-  return isBlock || (route.upstream === undefined && route.rewrite === undefined);
+/** Whether its route says that it means this upstream, as `upstream: web` or `rewrite: /web/graphql` do. */
+function pointsToUpstream({ isBlock, route }: Reach): boolean {
+  return !isBlock && (route.upstream !== undefined || route.rewrite !== undefined);
 }

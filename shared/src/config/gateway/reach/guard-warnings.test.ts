@@ -74,3 +74,26 @@ test('the route that a warning suggests ends it', () => {
   const stated = route('shop-admin', '/shop/admin/**', 'admin', { rewrite: '/admin' });
   assert.equal(warningsOf(route('admin', '/admin/**', 'admin'), stated, shop), '');
 });
+
+test('a block for some hosts causes a warning only on a route for one of them', () => {
+  const block = { name: 'no-admin', path: '/admin/**', scopes: 'public', respond: { status: 404 } };
+  for (const [blocked, served, expected] of [
+    ['www.test', 'admin.test', /^$/],
+    ['*.shop.test', 'shop.test', /^$/],
+    ['*.test', 'admin.test', /no-admin guards/],
+    ['admin.test', '*.test', /no-admin guards/],
+  ]) {
+    assert.match(
+      warningsOf(route('all', '/**', 'public', { hosts: [served], methods: ['GET'] }), { ...block, hosts: [blocked] }),
+      expected,
+    );
+  }
+});
+
+test('a route above a transparent one causes no warning about the methods that it does not name', () => {
+  const block = { name: 'manager', path: '/manager/**', scopes: 'public', respond: { status: 403 } };
+  for (const guard of [block, route('admin', '/admin/**', 'admin')]) {
+    assert.equal(warningsOf(guard, route('app', '/**', 'public', { transparent: true })), '');
+  }
+  assert.equal(warningsOf(block, route('dav', '/**', 'public', { methods: ['GET', 'COPY'] })), '');
+});

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { acceptedMethods, allRoutes, isConfidential, isLeftOut, type RouteLists, refuses } from '../all-routes.ts';
+import { isSameHost } from '../../../http/host-name.ts';
+import { acceptedMethods, allRoutes, isConfidential, isLeftOut, type RouteLists } from '../all-routes.ts';
 import { type UpstreamLists, upstreamNames } from '../all-upstreams.ts';
 import { allMethods } from '../methods.ts';
 import type { RuleOption } from '../option-kinds.ts';
@@ -11,10 +12,10 @@ import { commonPart, formatPattern } from './path-pattern.ts';
 import type { Reach } from './reach.ts';
 import { rewriteOf } from './rewrite.ts';
 
-/** A second prefix for a whole service has a guard for each of its routes. A few of them explain the matter. */
+/** `/shop/**` with `rewrite: /` can have every other route of its service as a guard. A few names explain that. */
 const maxNamedGuards = 3;
 
-/** For each rule, whether a guard can make it stricter than the route that forwards has it. */
+/** For each rule, whether the guard adds to what the route demands anyway. Equal `scopes`, for example, add nothing. */
 const tightens: Record<RuleOption, (guard: GatewayRouteConfig, route: GatewayRouteConfig) => boolean> = {
   scopes: (guard, route) => guard.scopes !== 'public' && !isDeepStrictEqual(guard.scopes, route.scopes),
   forwardAuth: (guard, route) =>
@@ -35,7 +36,15 @@ const tightens: Record<RuleOption, (guard: GatewayRouteConfig, route: GatewayRou
     guard.answerHeaders.remove.some((name) => !route.answerHeaders.remove.includes(name)),
 };
 
-/** Says where the plain requests on a route must also pass the rules of other routes. */
+/** Returns the options by which a guard adds to the rules of a route, such as `scopes` and `rate`. */
+export function addedRules(guard: GatewayRouteConfig, route: GatewayRouteConfig): readonly string[] {
+  return Object.entries(tightens).flatMap(([option, adds]) => (adds(guard, route) ? [option] : []));
+}
+
+/**
+ * Says where ordinary requests on a route must also pass the rules of other routes, as `/users/me` on `/users/me/**`
+ * must pass those of `/users/{id}`. Guards that only other spellings meet, such as `/ADMIN`, cause no warning.
+ */
 export function guardWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
   const upstreams = upstreamNames(gateway);
   const routes = allRoutes(gateway).filter((route) => !isLeftOut(route, upstreams));
@@ -50,7 +59,7 @@ function warnOfGuards({ reach, rivals }: Entry, routes: readonly GatewayRouteCon
   const named = firstFew(
     rivals
       .values()
-      .filter((rival) => isStricter(rival.route, route))
+      .filter((rival) => isStricter(rival, route))
       .map((rival) => describeGuard(reach, rival, earlier))
       .filter((description) => description !== undefined),
   );
@@ -58,22 +67,29 @@ function warnOfGuards({ reach, rivals }: Entry, routes: readonly GatewayRouteCon
   return `The route ${route.name} leads to what other routes protect, so their rules apply too: ${named}. To give such a path other rules, add a route for it above ${route.name}.`;
 }
 
-/** A transparent route forwards the methods of WebDAV although its operator has named none of them. */
+/**
+ * A transparent route forwards WebDAV, although its operator may never have thought of that. `DELETE /projects/7` then
+ * has to pass the rules of `/projects/{id}/export` too.
+ */
 function warnOfDeepDelete(entry: Entry): string | undefined {
   const { route, path } = entry.reach;
-  if (!route.transparent || !isDeepStrictEqual(route.methods, allMethods)) return undefined;
-  // Only `/` lies above a path with one segment, and APIs do not delete that.
+  if (!hasTransparentMethods(route)) return undefined;
+  // A guard for `/admin/**` is left out: it affects only `DELETE /`, which no API offers.
   const below = path.isPrefix
     ? entry.rivals.filter(({ folded }) => folded.segments.length > Math.max(1, path.segments.length))
     : coverBelow(path, entry).covering;
-  const guards = below.filter((other) => other.protectedMethods.has('DELETE') && isStricter(other.route, route));
+  const guards = below.filter((other) => other.protectedMethods.has('DELETE') && isStricter(other, route));
   const named = firstFew(guards.map((guard) => guard.route.name));
   if (named === '') return undefined;
   return `The route ${route.name} is transparent, so it forwards WebDAV, which deletes whole folders. A DELETE above the paths of these routes must therefore pass their rules too: ${named}. To say whether the service has WebDAV, give ${route.name} the methods that it needs.`;
 }
 
-function isStricter(guard: GatewayRouteConfig, route: GatewayRouteConfig): boolean {
-  return refuses(guard) || Object.values(tightens).some((rule) => rule(guard, route));
+function hasTransparentMethods({ transparent, methods }: GatewayRouteConfig): boolean {
+  return transparent && isDeepStrictEqual(methods, allMethods);
+}
+
+function isStricter(guard: Reach, route: GatewayRouteConfig): boolean {
+  return guard.refuses || addedRules(guard.route, route).length > 0;
 }
 
 function hasAllHostsOf(guard: GatewayRouteConfig, route: GatewayRouteConfig): boolean {
@@ -86,21 +102,39 @@ function firstFew(guards: Iterable<string>): string {
   return [...first].slice(0, maxNamedGuards).join('; ') + (first.size > maxNamedGuards ? '; and more' : '');
 }
 
-/** Returns undefined if the `earlier` routes get all requests that `rival` would guard. */
+/**
+ * Returns a text such as `admin guards POST /shop/admin/**`. Returns undefined if no such request comes to `entry`,
+ * because it has other hosts, or because the `earlier` routes get them all.
+ */
 function describeGuard(entry: Reach, rival: Reach, earlier: readonly GatewayRouteConfig[]): string | undefined {
   const atUpstream = formatPattern(commonPart(entry.path, rival.path));
   const path = rewriteOf(entry.route)?.sourceOf(atUpstream) ?? atUpstream;
-  const isBoundToHosts = rival.isBlock || !rival.guardsAllSitesOf(entry);
-  const affected = {
-    ...entry.route,
-    hosts: (isBoundToHosts ? rival.route.hosts : undefined) ?? entry.route.hosts,
-    headers: { ...entry.route.headers, ...rival.route.headers },
-  };
+  // The `hosts` of a route that sets `Host` say nothing about its site, so they limit nothing here.
+  const isBoundToHosts = rival.isBlock || (!rival.guardsAllSitesOf(entry) && keepHost(entry, rival));
+  const hosts = commonHosts(entry.route.hosts, isBoundToHosts ? rival.route.hosts : undefined);
+  if (hosts?.length === 0) return undefined;
+  const affected = { ...entry.route, hosts, headers: { ...entry.route.headers, ...rival.route.headers } };
+  // A block for `/manager/**` leaves PROPFIND to a transparent `/**` below it. Nobody is surprised that it is refused.
+  const isExpected = rival.refuses || hasTransparentMethods(entry.route);
   const taken = earlier
     .filter((route) => coversConditions(route, affected) && coversPath(route.path, path))
-    .flatMap((route) => [...acceptedMethods(route)]);
+    .flatMap((route) => [...(route === rival.route && isExpected ? rival.protectedMethods : acceptedMethods(route))]);
   const methods = [...entry.methods].filter((method) => rival.protectedMethods.has(method) && !taken.includes(method));
   if (methods.length === 0) return undefined;
   const named = methods.length === entry.methods.size ? '' : `${methods.join(', ')} `;
   return `${rival.route.name} guards ${named}${path}`;
+}
+
+function keepHost(...reaches: readonly Reach[]): boolean {
+  return reaches.every(({ route }) => route.keepHeaders.includes('host'));
+}
+
+type Hosts = GatewayRouteConfig['hosts'];
+
+/** Returns the hosts that both lists have: `a.test` for `*.test` and `a.test`. Undefined stands for all hosts. */
+function commonHosts(first: Hosts, second: Hosts): Hosts {
+  if (first === undefined || second === undefined) return first ?? second;
+  const within = (hosts: readonly string[], patterns: readonly string[]): string[] =>
+    hosts.filter((host) => patterns.some((pattern) => isSameHost(pattern, host)));
+  return [...within(first, second), ...within(second, first)];
 }

@@ -1,21 +1,24 @@
 /**
  * The rule that says whose rules a request must pass, besides those of its *entry*: the route that forwards it.
  *
- * Every route that covers a resource of the request *guards* it, wherever it is in the list. There are two exceptions,
- * both for a route that lies within a broader one, and so opens its resources on purpose: the entry itself
- * (`rivalsOf`), and any other route (`guardsOf`). A guard covers all spellings of its path, an exception only the exact
- * one.
+ * Every route that covers a resource of the request *guards* it, wherever it is in the list. If `/shop/**` has
+ * `rewrite: /`, then `/admin/**` guards `/shop/admin/users`.
+ *
+ * A route that lies wholly within a broader one is an *exception* to it: a public `/admin/login` is open on purpose.
+ * So `/admin/**` guards neither the requests of that route (`rivalsOf`) nor `/shop/admin/login` (`guardsOf`).
+ *
+ * A guard covers all spellings of its path, and an exception only the exact one. `/shop/admin/LOGIN` is guarded.
  */
 import { covers, fold, overlaps, type PathPattern, withAllBelow } from './path-pattern.ts';
 import type { Reach } from './reach.ts';
 
 export interface Entry {
   readonly reach: Reach;
-  /** Whether it leads to a BFF, and has only the parameters of a built-in route. */
+  /** Whether it leads to the API of a BFF, where a parameter such as the topic `a/b` is a name and never a path. */
   readonly isBffApi: boolean;
-  /** All reaches on its upstream. */
+  /** All reaches on its upstream, with its own. A request that leaves the entry's path can meet any of them. */
   readonly all: readonly Reach[];
-  /** The result of `rivalsOf`. */
+  /** The reaches among `all` that can guard a request within the entry's path; see `rivalsOf`. */
   readonly rivals: readonly Reach[];
 }
 
@@ -25,19 +28,25 @@ export interface CoveredPath {
   readonly covering: readonly Reach[];
 }
 
-/** Returns the reaches that cover a part of the entry's, but not all of it. */
+/**
+ * Returns the reaches that cover a part of the entry, but not all of it. For `/users/me/**`, `/users/{id}` is such a
+ * rival. `/users/**` is none, because the entry is an exception to it.
+ */
 export function rivalsOf(entry: Reach, all: readonly Reach[]): readonly Reach[] {
   return all.filter((other) => entry.meets(other) && !entry.liesWithin(other));
 }
 
-/** Finds the reaches that may guard a path. This part of the rule holds for every request with that path. */
+/**
+ * Finds the reaches that may guard a path, whatever the method, host and headers are, so the result can be cached.
+ * The entry is an exception only for its own paths: on `/users/{id}`, `/users/ada%2Forders` also meets `/users/**`.
+ */
 export function coverOf(path: PathPattern, { reach, all, rivals }: Entry): CoveredPath {
   return coverAmong(covers(reach.path, path) ? rivals : all, path);
 }
 
 /**
- * The same for a request that also touches everything below its path. An entry for WebDAV serves folders. If it opens
- * only their names, a broader route that reaches below these still guards what they contain.
+ * The same for a request that also touches everything below its path, as the COPY of a folder does. The WebDAV route
+ * `/dav/{file}` opens the folder `/dav/a`, but not `/dav/a/b`. So a protected `/**` still guards a COPY of `/dav/a`.
  */
 export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPath {
   const opensOnlyNames = reach.isWebDav && !reach.path.isPrefix;
@@ -45,7 +54,11 @@ export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPat
   return coverAmong(covers(reach.path, path) ? all.filter(mayGuard) : all, withAllBelow(path));
 }
 
-/** Returns the guards of a path for one method. All that cover it must apply to the request's host and headers. */
+/**
+ * Returns the guards of a path for one method: the reaches that cover it, except those to which another one is an
+ * exception. For `/admin/login`, that drops `/admin/**` if `/admin/login` has a route. The caller must already have
+ * removed the reaches for other hosts and headers from `covering`.
+ */
 export function guardsOf({ path, covering }: CoveredPath, method: string): readonly Reach[] {
   const opening = covering.filter((reach) => reach.opens(path, method));
   return covering.filter(
@@ -53,9 +66,11 @@ export function guardsOf({ path, covering }: CoveredPath, method: string): reado
   );
 }
 
+/** Finds the candidates that overlap a path in any spelling, as `/admin/**` does `/ADMIN/users`. */
 export function coverAmong(candidates: readonly Reach[], path: PathPattern): CoveredPath {
   if (candidates.length === 0) return { path, covering: candidates };
-  // A path can have thousands of segments. Two more than any candidate has still show that it is longer.
+  // A path can have thousands of segments, so only its beginning is folded. One segment more than any candidate has
+  // shows that the path is longer. A second one is needed because `fold` drops an empty last segment.
   const depth = candidates.reduce((most, { folded }) => Math.max(most, folded.segments.length), 0) + 2;
   const folded = fold({ ...path, segments: path.segments.slice(0, depth) });
   return { path, covering: candidates.filter((other) => overlaps(other.folded, folded)) };

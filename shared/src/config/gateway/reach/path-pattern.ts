@@ -1,8 +1,8 @@
-/** A set of paths. The path of one request is a pattern without parameters. */
+/** A set of paths, such as `/users/{id}/**`. The path of one request is a pattern without parameters. */
 export interface PathPattern {
   /** Decoded. `undefined` is a parameter, which stands for any one segment. A final slash leaves an empty segment. */
   readonly segments: readonly (string | undefined)[];
-  /** Whether everything below these segments belongs to it too. */
+  /** Whether it ends in `/**`. `/a/**` has `/a` and everything below it. */
   readonly isPrefix: boolean;
 }
 
@@ -25,7 +25,7 @@ export function hasParameterAt({ segments }: PathPattern, position: number): boo
   return position < segments.length && segments[position] === undefined;
 }
 
-/** Whether `outer` has every path of `inner`. */
+/** Whether `outer` has every path of `inner`: `/users/**` covers `/users/{id}`, which covers `/users/me`. */
 export function covers(outer: PathPattern, inner: PathPattern): boolean {
   const { length } = outer.segments;
   const hasDepth = outer.isPrefix
@@ -41,7 +41,7 @@ export function covers(outer: PathPattern, inner: PathPattern): boolean {
   return true;
 }
 
-/** Whether some path belongs to both. */
+/** Whether some path belongs to both, as `/users/me` does to `/users/{id}` and `/users/me/**`. */
 export function overlaps(first: PathPattern, second: PathPattern): boolean {
   const shorter = first.segments.length <= second.segments.length ? first : second;
   if (!shorter.isPrefix && first.segments.length !== second.segments.length) return false;
@@ -53,7 +53,7 @@ export function overlaps(first: PathPattern, second: PathPattern): boolean {
   return true;
 }
 
-/** Returns the paths that belong to both of two patterns that overlap. */
+/** Returns the paths of both patterns, which must overlap: `/a/b/**` for `/a/**` and `/{name}/b/**`. */
 export function commonPart(first: PathPattern, second: PathPattern): PathPattern {
   const length = Math.max(first.segments.length, second.segments.length);
   return {
@@ -62,13 +62,19 @@ export function commonPart(first: PathPattern, second: PathPattern): PathPattern
   };
 }
 
+/** Returns `/users/**` for `/users/{id}/avatar`. The pattern must have a parameter. */
+export function belowFixedBeginning({ segments }: PathPattern): PathPattern {
+  return { segments: segments.slice(0, segments.indexOf(undefined)), isPrefix: true };
+}
+
+/** Returns `/a/**` for `/a` and for `/a/`. */
 export function withAllBelow(pattern: PathPattern): PathPattern {
   return { segments: withoutFinalSlash(pattern), isPrefix: true };
 }
 
 /**
- * Returns a pattern that is equal for all spellings. Express, ASP.NET and file systems ignore case, most routers a
- * final slash, and Windows the dots and spaces at the end of a name.
+ * Returns one form for all spellings: `/admin` for `/Admin`, `/admin/` and `/admin.`. Express, ASP.NET and file systems
+ * ignore case, most routers a final slash, and Windows the dots and spaces at the end of a name.
  */
 export function fold(pattern: PathPattern): PathPattern {
   const segments = withoutFinalSlash(pattern).map((segment) => segment && foldSegment(segment));
@@ -79,7 +85,7 @@ function withoutFinalSlash({ segments }: PathPattern): PathPattern['segments'] {
   return segments.at(-1) === '' ? segments.slice(0, -1) : segments;
 }
 
-/** Upper case first, because `ſ` and `ı` are equal to `s` and `i` there. */
+/** Converts to upper case first, because that turns `ſ` into `S` and `ı` into `I`, as some servers do. */
 function foldSegment(segment: string): string {
   let end = segment.length;
   while (end > 1 && (segment[end - 1] === '.' || segment[end - 1] === ' ')) end--;

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { hostNameOf, isSameHost } from '../../../http/host-name.ts';
-import { acceptedMethods } from '../all-routes.ts';
+import { acceptedMethods, refuses, saysAbsent } from '../all-routes.ts';
 import { allMethods, usualMethods, webDavMethods } from '../methods.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import { covers, fold, overlaps, type PathPattern, parsePattern } from './path-pattern.ts';
@@ -12,30 +12,39 @@ export interface PlacedRoute {
   readonly position: number;
 }
 
-/** The resources of one upstream that a route leads to or blocks: sites, methods, and paths after `rewrite`. */
+/**
+ * The resources of one upstream that a route leads to or blocks: sites, methods, and paths after `rewrite`. The route
+ * `/staff/**` with `rewrite: /admin` has the reach `/admin/**`. A *site* is a value of `Host` that the upstream gets.
+ */
 export class Reach {
   readonly route: GatewayRouteConfig;
   /** The place of its route in the list. */
   readonly position: number;
-  /** Whether a block closes it. Its hosts are then those that clients name, such as `www.test`, and no sites. */
+  /** Whether it comes from a block. A block sends no `Host`, so its `hosts` are compared with that of the client. */
   readonly isBlock: boolean;
-  /** The path of its route as clients write it, in all its spellings. */
+  /** The path of its route before `rewrite`, folded: `/staff/**` in the example. */
   readonly clientPath: PathPattern;
   readonly upstream: string;
+  /** The path after `rewrite`: `/admin/**` in the example. */
   readonly path: PathPattern;
-  /** `path` in all its spellings. */
+  /** `path` after `fold`, to compare it with any spelling. */
   readonly folded: PathPattern;
-  /** The paths that begin with what its route's `rewrite` removes, in all their spellings. */
+  /** `/api/**`, folded, if its route's `rewrite` removes `/api` and changes nothing else. */
   readonly removedPrefix: PathPattern | undefined;
   /** The methods that its route forwards. */
   readonly methods: ReadonlySet<string>;
-  /** A route that names no methods protects all, also those that it does not forward. */
+  /** The methods that it guards. With the default `methods`, these are all, so that PROPFIND is no way around it. */
   readonly protectedMethods: ReadonlySet<string>;
   /** Whether its route forwards a method of WebDAV. */
   readonly isWebDav: boolean;
-  /** What its route does with `Host`. */
+  /**
+   * Whether the requests that it guards get its route's response. A protected 410 for `/v1/**` with `rewrite: /` and no
+   * upstream says only that `/v1` is gone. Other routes to the same paths get its rules, but not the 410.
+   */
+  readonly refuses: boolean;
+  /** Whether its route `keeps` the client's `Host`, `sets` a fixed one, or `drops` it for the upstream's address. */
   readonly #host: 'keeps' | 'sets' | 'drops';
-  /** The values of `Host` that the upstream gets; undefined if it can get any, or is not told the client's. */
+  /** Its route's `hosts` if it keeps `Host`, or the `Host` that it sets. Undefined stands for all sites. */
   readonly #sites: readonly string[] | undefined;
 
   constructor({ route, position }: PlacedRoute, upstream: string, path: PathPattern, { isBlock = false } = {}) {
@@ -49,20 +58,29 @@ export class Reach {
     this.methods = acceptedMethods(route);
     this.protectedMethods = usualMethods.every((one) => this.methods.has(one)) ? new Set(allMethods) : this.methods;
     this.isWebDav = !isBlock && webDavMethods.some((method) => this.methods.has(method));
+    this.refuses = refuses(route) && (isBlock || route.upstream !== undefined || !saysAbsent(route));
     this.#host = hostHandlingOf(route);
     this.#sites = isBlock ? undefined : sitesOf(route);
     this.position = position;
     this.clientPath = fold(parsePattern(route.path));
   }
 
-  hasSite(site: string | undefined): boolean {
+  /** Whether it counts for a request on `entry` for which the client names `host`, such as `www.test:8080`. */
+  appliesAt(host: string | undefined, entry: Reach): boolean {
+    if (this.isBlock) return hasHost(this.route, hostNameOf(host));
+    return this.guardsAllSitesOf(entry) || this.#hasSite(siteOf(entry.route, host));
+  }
+
+  #hasSite(site: string | undefined): boolean {
     if (this.#sites === undefined) return true;
     return site !== undefined && this.#sites.some((pattern) => isSameHost(pattern, site));
   }
 
   /**
-   * Whether its rules apply to the requests of `entry` for any host. Two routes that treat `Host` alike show that the
-   * upstream tells sites apart, and so do two with the same paths. Otherwise it may ignore `Host`.
+   * Whether it guards the requests of `entry` whatever their host is. Take `/admin/**` for `admin.test`, which keeps
+   * `Host`. If `entry` keeps `Host` too, the upstream can tell `www.test/admin` from it, and the answer is no. If `entry`
+   * drops or sets `Host`, the upstream may serve the same site to both, and the answer is yes. Two routes with the same
+   * path, such as `/**` for each of two hosts, are always taken for two sites: else one would close the other entirely.
    */
   guardsAllSitesOf(entry: Reach): boolean {
     const hasSamePaths = covers(this.folded, entry.folded) && covers(entry.folded, this.folded);
@@ -74,14 +92,19 @@ export class Reach {
     return this.route.upstream !== undefined && this.methods.has(method) && covers(this.path, path);
   }
 
-  /** Whether `other` may guard some of its resources. */
+  /** Whether the two share a path and a site, as `/users/{id}` and `/users/me/**` do if neither has `hosts`. */
   meets(other: Reach): boolean {
     if (!overlaps(this.folded, other.folded)) return false;
     if (this.#sites === undefined || other.guardsAllSitesOf(this)) return true;
-    return this.#sites.some((site) => other.hasSite(site)) || other.#sites?.some((site) => this.hasSite(site)) === true;
+    return (
+      this.#sites.some((site) => other.#hasSite(site)) || other.#sites?.some((site) => this.#hasSite(site)) === true
+    );
   }
 
-  /** Whether `other` covers it as a whole. The paths decide that, and only between equal ones the other conditions. */
+  /**
+   * Whether `other` covers it as a whole. A narrower path is enough: `/login` lies within `POST /**`. With equal paths,
+   * `other` must also have all its methods and sites, and no further conditions: `/**` does not lie within `POST /**`.
+   */
   liesWithin(other: Reach): boolean {
     if (!covers(other.folded, this.folded)) return false;
     if (!covers(this.folded, other.folded)) return true;
@@ -92,19 +115,27 @@ export class Reach {
     return covers(other.path, this.path) && hasMethods && other.#hasAllSitesOf(this) && hasHeaders;
   }
 
-  /** Whether it is narrower than `other`, and gets the requests for its path instead of that one, on all its sites. */
+  /**
+   * Whether it opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. It is no exception if it
+   * stands below `other`, which then gets its requests, or if it lacks one of the sites of `other`.
+   */
   isExceptionTo(other: Reach): boolean {
     const isHidden = other.position < this.position && covers(other.clientPath, this.clientPath);
     return !isHidden && this.#hasAllSitesOf(other) && this.liesWithin(other) && !other.liesWithin(this);
   }
 
   #hasAllSitesOf(other: Reach): boolean {
-    return other.#sites?.every((site) => this.hasSite(site)) ?? this.#sites === undefined;
+    return other.#sites?.every((site) => this.#hasSite(site)) ?? this.#sites === undefined;
   }
 }
 
-/** Returns the site that the upstream sees in a request on this route. */
-export function siteOf({ requestHeaders }: GatewayRouteConfig, clientHost: string | undefined): string | undefined {
+/** Whether a route is for the client's host. `name` is the result of `hostNameOf`. */
+export function hasHost({ hosts }: GatewayRouteConfig, name: string | undefined): boolean {
+  return hosts === undefined || (name !== undefined && hosts.some((pattern) => isSameHost(pattern, name)));
+}
+
+/** Returns the site of a request on this route: the `Host` that the route sets, or else that of the client. */
+function siteOf({ requestHeaders }: GatewayRouteConfig, clientHost: string | undefined): string | undefined {
   return hostNameOf(requestHeaders.set['host'] ?? clientHost);
 }
 

@@ -7,18 +7,21 @@ export function rewriteOf({ path, rewrite }: GatewayRouteConfig): Rewrite | unde
   return rewrite === undefined ? undefined : new Rewrite(path, rewrite);
 }
 
-/** Returns what the route's upstream gets for the paths of `pattern`, which the route must match. */
+/**
+ * Returns what the route's upstream gets for `pattern`, which the route must match: `/debug/**` for `/shop/debug/**` if
+ * the route is `/shop/**` with `rewrite: /`.
+ */
 export function upstreamPattern(route: GatewayRouteConfig, pattern: string): PathPattern {
   return parsePattern(rewriteOf(route)?.apply(pattern) ?? pattern);
 }
 
 /** Turns the paths of a route into those of its upstream, and back. */
 export class Rewrite {
-  /** What it removes from the start of the path; undefined if it adds or changes something. */
+  /** `/api` if it turns `/api/v1/**` into `/v1/**`. Undefined if it does more than remove a beginning. */
   readonly prefix: string | undefined;
   readonly #from: readonly string[];
   readonly #to: readonly string[];
-  /** Whether the replacement ends in a slash, which a path gets if nothing follows there. */
+  /** With `rewrite: /app/`, the route `/shop/**` turns `/shop` into `/app/`, and `/shop/a` into `/app/a`. */
   readonly #hasFinalSlash: boolean;
   readonly #isPrefix: boolean;
 
@@ -39,18 +42,21 @@ export class Rewrite {
     this.prefix = from.endsWith(to) && /^[^{]*[^{/]$/.test(removed) ? removed : undefined;
   }
 
-  /** `target` must match the route. */
+  /** Turns `/carts/ada?a=1` into `/users/ada/cart?a=1`, for example. `target` must match the route. */
   apply(target: string): string {
     const addsSlash = this.#hasFinalSlash && segmentsOf(target).length === this.#from.length;
     return replaceStart(target, this.#from, addsSlash ? [...this.#to, ''] : this.#to);
   }
 
-  /** Whether a target looks as if a service that follows `X-Forwarded-Prefix` had made it. */
+  /** Whether a target already begins like the route, as `/shop/a` does if a service has added `X-Forwarded-Prefix`. */
   hasPrefix(target: string): boolean {
     return this.prefix !== undefined && startsWith(target, this.#from);
   }
 
-  /** Returns the target that `apply` turns into this one; undefined if there is none, or several. */
+  /**
+   * Undoes `apply`: `/carts/ada` for `/users/ada/cart`. Returns undefined if no target leads there, or if several do
+   * because the rewrite drops a parameter.
+   */
   sourceOf(target: string): string | undefined {
     if (!startsWith(target, this.#to)) return undefined;
     const isComplete = this.#from.every((segment) => !segment.startsWith('{') || this.#to.includes(segment));
@@ -68,7 +74,7 @@ function startsWith(target: string, pattern: readonly string[]): boolean {
   return pattern.every((one, position) => (one.startsWith('{') ? segments[position] : one === segments[position]));
 }
 
-/** Parameters stay encoded as they were sent. */
+/** Replaces the segments `from` by `to`. A parameter such as `a%2Fb` stays encoded as it was sent. */
 function replaceStart(target: string, from: readonly string[], to: readonly string[]): string {
   const segments = segmentsOf(target);
   const start = to.map((segment) => (segment.startsWith('{') ? (segments[from.indexOf(segment)] ?? '') : segment));
