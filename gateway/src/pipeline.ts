@@ -1,5 +1,7 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import { cacheResponses } from './cache/steps/cache.ts';
 import { compose, confinePart } from './compose/steps/compose.ts';
@@ -31,8 +33,6 @@ import { health } from './observe/steps/health.ts';
 import { listCells } from './observe/steps/list-cells.ts';
 import { traceRequest } from './observe/steps/trace-request.ts';
 import type { Cell } from './request/cell.ts';
-import type { Route } from './routes/route.ts';
-import type { RouteTable } from './routes/route-table.ts';
 import type { Authentication, SharedParts } from './shared-parts.ts';
 import type { OpenUpstreams } from './upstreams/choice/open-upstreams.ts';
 import { chooseCell } from './upstreams/choice/steps/choose-cell.ts';

@@ -14,7 +14,7 @@ const shared: Layers = [
   ['end-users', 'http', 'verifier'],
   ['audit', 'health', 'identity', 'node-calls'],
   ['config', 'server-library'],
-  ['run-service'],
+  ['routes', 'run-service'],
   ['redis'],
 ];
 
@@ -41,7 +41,6 @@ const node: Layers = [
 
 const gateway: Layers = [
   ['collections', 'http'],
-  ['routes'],
   ['request'],
   ['limit', 'rpc'],
   ['listen'],

@@ -8,6 +8,7 @@ import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import { release } from '@grapevine/shared/process/release.ts';
+import { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import { serveHealthWith } from '@grapevine/shared/run-service/health.ts';
 import { Registry } from '@prometheus-io/client';
 import { type Request, type RequestHandler, type Response, Router } from 'express';
@@ -20,7 +21,6 @@ import type { MissingCertificates } from '../listen/tls/gateway-certificates.ts'
 import type { Readiness } from '../observe/readiness.ts';
 import type { ConfigReload } from '../reload/config-reload.ts';
 import type { ClusterName } from '../request/cell.ts';
-import { RouteTable } from '../routes/route-table.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 
 /** Names that cannot be registered in the public DNS: without a dot, or in a domain for private networks. */

@@ -1,8 +1,8 @@
 import type { PartConfig } from '@grapevine/shared/config/gateway/compose-schema.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
 import type { EdgeRequest } from '../request/request-context.ts';
-import type { Route } from '../routes/route.ts';
 import { ClientDisconnected } from '../upstreams/engines/failures.ts';
 import { partJson } from './part-json.ts';
 import { PartRequest } from './part-request.ts';

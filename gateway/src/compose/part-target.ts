@@ -1,7 +1,7 @@
 import { placeholder } from '@grapevine/shared/config/gateway/compose-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
-import { pathSegments } from '../routes/request-target.ts';
+import { pathSegments } from '@grapevine/shared/routes/request-target.ts';
 
 /** Decoded values, by the names of their placeholders. */
 export type Parameters = ReadonlyMap<string, readonly string[]>;

@@ -4,9 +4,9 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import { RequestPacer } from '@grapevine/shared/http/request-pacer.ts';
 import { isOperator, priorityGroup } from '@grapevine/shared/identity/request-share.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { Route } from '../routes/route.ts';
 import { callerOf, ReservedPlaces, tooManyOpen } from './reserved-places.ts';
 import { SlowTransfers } from './slow-transfers.ts';
 import { StreamQuotas } from './stream-quotas.ts';

@@ -3,10 +3,10 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { notEncoded } from '@grapevine/shared/routes/request-target.ts';
 import type { Logger } from 'pino';
 import { lingeringClose } from '../http/linger.ts';
 import { keepsUploading } from '../limit/upload-progress.ts';
-import { notEncoded } from '../routes/request-target.ts';
 import type { Http1Request, Http1Response } from './http1-exchange.ts';
 import type { Pipelining } from './steps/pipelining.ts';
 

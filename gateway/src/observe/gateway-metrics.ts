@@ -1,3 +1,4 @@
+import type { Route } from '@grapevine/shared/routes/route.ts';
 import {
   exposeCounter,
   exposeGauge,
@@ -11,7 +12,6 @@ import type { LoadStatus } from '../limit/load-limits.ts';
 import type { CountedIn } from '../limit/point-store.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import type { Route } from '../routes/route.ts';
 import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 import type { InstanceStatus } from '../upstreams/health/upstream-instance.ts';
 

@@ -1,10 +1,10 @@
+import type { Route } from '@grapevine/shared/routes/route.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
 import type { GenerationCredentials } from '../identify/revocations/all-revocations.ts';
 import type { FollowedClusters } from '../identify/revocations/cluster-revocations.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
 import type { Readiness } from '../observe/readiness.ts';
-import type { Route } from '../routes/route.ts';
 import type { UpstreamPool } from '../upstreams/choice/upstream-pool.ts';
 
 /** The parts of one configuration that are used outside its requests. */

@@ -1,8 +1,8 @@
 import { coversPath } from '@grapevine/shared/config/gateway/route-problems.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { Step } from '../../request/request-context.ts';
-import type { RouteTable } from '../../routes/route-table.ts';
 import { ClientDisconnected } from '../../upstreams/engines/failures.ts';
 import { deliverResponse } from '../../upstreams/forwarding/deliver-response.ts';
 import { Composition, type CompositionPorts } from '../composition.ts';

@@ -1,12 +1,12 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { WaitingSockets } from '../../limit/waiting-sockets.ts';
 import type { EdgeApp } from '../../listen/edge-app.ts';
 import { originMatcher } from '../../listen/steps/cors.ts';
 import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
-import type { Route } from '../../routes/route.ts';
-import type { RouteTable } from '../../routes/route-table.ts';
 import { offeredSession } from '../bearer-subprotocol.ts';
 import { credentialInParams } from '../connection-params/credential-in-params.ts';
 import { acceptEarly, isGraphqlHandshake } from '../connection-params/early-handshake.ts';

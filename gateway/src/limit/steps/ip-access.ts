@@ -1,7 +1,7 @@
 import { TLSSocket } from 'node:tls';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { AddressList } from '@grapevine/shared/http/address-list.ts';
-import { AddressRules } from '../../http/address-rules.ts';
+import { AddressRules } from '@grapevine/shared/http/address-rules.ts';
 import type { Step } from '../../request/request-context.ts';
 import { clientAddress } from '../client-address.ts';
 

@@ -1,10 +1,10 @@
 import type { CorsConfig } from '@grapevine/shared/config/gateway/cors-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
+import type { Verdict } from '@grapevine/shared/routes/verdict.ts';
 import { announcedBytes } from '../../limit/body-size.ts';
 import type { EdgeRequest, RequestContext, Step } from '../../request/request-context.ts';
-import type { Route } from '../../routes/route.ts';
-import type { RouteTable } from '../../routes/route-table.ts';
-import type { Verdict } from '../../routes/verdict.ts';
 
 /**
  * Implements the CORS protocol of the Fetch standard: tells browsers which origins may send requests and read

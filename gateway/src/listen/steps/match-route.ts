@@ -1,8 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
+import type { Match, RouteTable } from '@grapevine/shared/routes/route-table.ts';
+import type { Verdict } from '@grapevine/shared/routes/verdict.ts';
 import type { EdgeRequest, Step } from '../../request/request-context.ts';
-import type { Route } from '../../routes/route.ts';
-import type { Match, RouteTable } from '../../routes/route-table.ts';
-import type { Verdict } from '../../routes/verdict.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import { allowOwnPages } from './security-headers.ts';
 

@@ -12,16 +12,16 @@ import {
   sessionHeader,
   timeLeftHeader,
 } from '@grapevine/shared/contracts/headers.ts';
+import { plainHeaderName } from '@grapevine/shared/http/plain-header-name.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
+import { overrideHeaders } from '@grapevine/shared/routes/method-override.ts';
+import type { HeaderRules } from '@grapevine/shared/routes/route.ts';
 import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
-import { plainHeaderName } from '../../http/plain-header-name.ts';
 import { withoutBearer } from '../../identify/bearer-subprotocol.ts';
 import { claimAt } from '../../identify/claims.ts';
 import { withoutOwnCookies, withoutOwnSetCookies } from '../../identify/sign-in/cookies.ts';
 import type { Caller } from '../../request/caller.ts';
 import type { RequestContext } from '../../request/request-context.ts';
-import { overrideHeaders } from '../../routes/method-override.ts';
-import type { HeaderRules } from '../../routes/route.ts';
 
 type KeptHeaders = Readonly<GatewayRouteConfig['keepHeaders']>;
 

@@ -1,9 +1,9 @@
 import { posix } from 'node:path';
+import { withEncodedBytes } from '@grapevine/shared/http/encoded-url-bytes.ts';
 import { pathOf } from '@grapevine/shared/http/target-path.ts';
-import { withEncodedBytes } from '../../http/encoded-url-bytes.ts';
+import type { Route } from '@grapevine/shared/routes/route.ts';
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
-import type { Route } from '../../routes/route.ts';
-import type { RouteTable } from '../../routes/route-table.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 
 /**

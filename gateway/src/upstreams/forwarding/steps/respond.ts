@@ -1,5 +1,5 @@
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { Step } from '../../../request/request-context.ts';
-import type { RouteTable } from '../../../routes/route-table.ts';
 import { deliverResponse } from '../deliver-response.ts';
 
 /** Sends the fixed responses of routes. Returns undefined if there are none. */

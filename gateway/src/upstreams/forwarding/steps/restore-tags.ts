@@ -1,6 +1,6 @@
 import { type Encoding, encodings } from '@grapevine/shared/http/compress.ts';
+import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { EdgeRequest, Step } from '../../../request/request-context.ts';
-import type { RouteTable } from '../../../routes/route-table.ts';
 import { wantedEncoding } from '../compressed-response.ts';
 import { withUpstreamTags } from '../encoded-tags.ts';
 

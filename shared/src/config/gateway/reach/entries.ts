@@ -35,7 +35,7 @@ export function entriesOf(
     const isBffApi = leadsToApi(reach);
     const nearby = blocks.flatMap((block) => blockedAround(block, reach) ?? blockedBeside(block, reach) ?? []);
     const candidates = [...(byUpstream.get(reach.upstream) ?? []), ...nearby];
-    // An extra route must not close a built-in API by accident, as a block for `/{tenant}/graphql` would `/web/graphql`.
+    // No extra route closes a built-in API by accident: a block for `/{tenant}/graphql` leaves `/web/graphql` open.
     const isBuiltInApi = isBffApi && !isExtra(reach);
     const all = isBuiltInApi ? candidates.filter((other) => !isExtra(other) || pointsToUpstream(other)) : candidates;
     return { reach, isBffApi, all, rivals: rivalsOf(reach, all) };

@@ -78,9 +78,11 @@ export class Reach {
 
   /**
    * Whether it guards the requests of `entry` whatever their host is. Take `/admin/**` for `admin.test`, which keeps
-   * `Host`. If `entry` keeps `Host` too, the upstream can tell `www.test/admin` from it, and the answer is no. If `entry`
-   * drops or sets `Host`, the upstream may serve the same site to both, and the answer is yes. Two routes with the same
-   * path, such as `/**` for each of two hosts, are always taken for two sites: else one would close the other entirely.
+   * `Host`. If `entry` keeps `Host` too, the upstream can tell the sites apart, so `www.test/admin` is not guarded. If
+   * `entry` drops or sets `Host`, the upstream may serve the same site to both, so all hosts are guarded.
+   *
+   * Two routes with the same path, such as `/**` for each of two hosts, always count as two sites. Otherwise one would
+   * close the other entirely.
    */
   guardsAllSitesOf(entry: Reach): boolean {
     const hasSamePaths = covers(this.folded, entry.folded) && covers(entry.folded, this.folded);

@@ -1,12 +1,12 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { allRoutes, isLeftOut, isOwnRoute } from '@grapevine/shared/config/gateway/all-routes.ts';
-import { upstreamNames } from '@grapevine/shared/config/gateway/all-upstreams.ts';
-import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
-import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
-import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import { LRUCache } from 'lru-cache';
+import { allRoutes, isLeftOut, isOwnRoute } from '../config/gateway/all-routes.ts';
+import { upstreamNames } from '../config/gateway/all-upstreams.ts';
+import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
+import type { GatewayConfig } from '../config/schema.ts';
+import { hostNameOf } from '../http/host-name.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
+import { pathOf } from '../http/target-path.ts';
 import { type CoveredReading, type Judge, judgesOf } from './judge.ts';
 import { overrideOf, verdictOnBoth } from './method-override.ts';
 import { ambiguousPath, checkTarget, pathSegments, rawSegments } from './request-target.ts';

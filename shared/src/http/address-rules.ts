@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { AddressList } from '@grapevine/shared/http/address-list.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { AddressList } from './address-list.ts';
 
 /** Rejects addresses that are denied, or not on the allow list if there is one. The deny list has priority. */
 export class AddressRules {

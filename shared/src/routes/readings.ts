@@ -1,4 +1,4 @@
-import { everyPath, fold, overlaps, type PathPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
+import { everyPath, fold, overlaps, type PathPattern } from '../config/gateway/reach/path-pattern.ts';
 import { ambiguousPath, pathSegments, rawSegments } from './request-target.ts';
 
 type Segments = readonly string[];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { pathOf } from '@grapevine/shared/http/target-path.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { pathOf } from '../http/target-path.ts';
 import { pathSegments } from './request-target.ts';
 
 test('segments are decoded for matching, the query is ignored', () => {

@@ -1,6 +1,6 @@
-import { isConfidential } from '@grapevine/shared/config/gateway/all-routes.ts';
-import type { RuleOption } from '@grapevine/shared/config/gateway/option-kinds.ts';
-import type { ForwardAuthConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
+import { isConfidential } from '../config/gateway/all-routes.ts';
+import type { RuleOption } from '../config/gateway/option-kinds.ts';
+import type { ForwardAuthConfig } from '../config/gateway/route-schema.ts';
 import type { AddressRules } from '../http/address-rules.ts';
 import { type HeaderRules, noRules, type Route } from './route.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gateway } from '@grapevine/shared/config/gateway/gateway-schema.ts';
-import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/gateway/route-schema.ts';
-import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
+import { gateway } from '../config/gateway/gateway-schema.ts';
+import { type GatewayRouteConfig, routeList } from '../config/gateway/route-schema.ts';
+import { hostNameOf } from '../http/host-name.ts';
 import { pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
 

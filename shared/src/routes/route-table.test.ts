@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/gateway/route-schema.ts';
-import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { EdgeRequest } from '../request/request-context.ts';
+import { type GatewayRouteConfig, routeList } from '../config/gateway/route-schema.ts';
+import { loadConfig } from '../config/load.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
 import { RouteTable } from './route-table.ts';
 
 const { upstreams } = loadConfig({ environment: {} }).gateway;
@@ -20,7 +19,7 @@ function finder(...settings: object[]): (url: string, method?: string, headers?:
   );
   const find = (url: string, method: string, headers: object): string => {
     try {
-      const match = table.find({ url, method, headers: { host: 'a', ...headers } } as unknown as EdgeRequest);
+      const match = table.find({ url, method, headers: { host: 'a', ...headers } });
       return 'route' in match ? match.route.name : `not ${match.otherMethods.map(({ name }) => name).join(' ')}`;
     } catch (error) {
       if (error instanceof GrapevineError) return error.code;
@@ -83,7 +82,7 @@ test('without the upstream of optional routes, they are left out', () => {
 test('long polls have routes of their own, which charts and alerts leave out', () => {
   const table = new RouteTable(loadConfig({ environment: {} }).gateway, { development: false });
   const routeOf = (method: string, url: string): string | undefined => {
-    const match = table.find({ url, method, headers: { host: 'a' } } as unknown as EdgeRequest);
+    const match = table.find({ url, method, headers: { host: 'a' } });
     return 'route' in match ? match.route.name : undefined;
   };
   assert.equal(routeOf('GET', '/mobile/v1/sync?topics=a'), 'mobile-sync');

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { allMethods } from '@grapevine/shared/config/gateway/methods.ts';
-import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { allMethods } from '../config/gateway/methods.ts';
+import { loadConfig } from '../config/load.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
 import { RouteTable } from './route-table.ts';
 
 const dav = ['GET', 'PUT', 'DELETE', 'PROPFIND', 'COPY', 'MOVE'];

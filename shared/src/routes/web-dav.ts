@@ -1,8 +1,8 @@
 /** What a request of WebDAV (RFC 4918) touches besides its own target. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { isValidHost } from '@grapevine/shared/http/host-name.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
 import { withEncodedBytes } from '../http/encoded-url-bytes.ts';
+import { isValidHost } from '../http/host-name.ts';
 
 /**
  * What these methods do to their target and to everything below it. A query can return the content of members whatever

@@ -1,5 +1,5 @@
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { pathOf } from '@grapevine/shared/http/target-path.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { pathOf } from '../http/target-path.ts';
 
 /**
  * Characters outside printable ASCII, and those that URL parsers treat differently: fragments, and backslashes before

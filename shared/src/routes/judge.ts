@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { type RouteLists, refuses } from '@grapevine/shared/config/gateway/all-routes.ts';
-import type { UpstreamLists } from '@grapevine/shared/config/gateway/all-upstreams.ts';
-import { entriesOf } from '@grapevine/shared/config/gateway/reach/entries.ts';
+import { type RouteLists, refuses } from '../config/gateway/all-routes.ts';
+import type { UpstreamLists } from '../config/gateway/all-upstreams.ts';
+import { entriesOf } from '../config/gateway/reach/entries.ts';
 import {
   type CoveredPath,
   coverAmong,
@@ -9,18 +9,12 @@ import {
   coverOf,
   type Entry,
   guardsOf,
-} from '@grapevine/shared/config/gateway/reach/guards.ts';
-import {
-  covers,
-  everyPath,
-  fold,
-  type PathPattern,
-  withAllBelow,
-} from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
-import type { Reach } from '@grapevine/shared/config/gateway/reach/reach.ts';
-import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { hostNameOf } from '@grapevine/shared/http/host-name.ts';
+} from '../config/gateway/reach/guards.ts';
+import { covers, everyPath, fold, type PathPattern, withAllBelow } from '../config/gateway/reach/path-pattern.ts';
+import type { Reach } from '../config/gateway/reach/reach.ts';
+import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { hostNameOf } from '../http/host-name.ts';
 import { destinationReadingsOf, type PathReader, type Reading, targetReadingsOf, withoutPrefixes } from './readings.ts';
 import type { Route } from './route.ts';
 import { type Check, ownVerdict, Verdict } from './verdict.ts';

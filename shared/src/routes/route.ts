@@ -1,14 +1,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { acceptedMethods } from '@grapevine/shared/config/gateway/all-routes.ts';
-import {
-  covers,
-  hasParameterAt,
-  type PathPattern,
-  parsePattern,
-} from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
-import { hasHost } from '@grapevine/shared/config/gateway/reach/reach.ts';
-import { type Rewrite, rewriteOf } from '@grapevine/shared/config/gateway/reach/rewrite.ts';
-import type { GatewayRouteConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
+import { acceptedMethods } from '../config/gateway/all-routes.ts';
+import { covers, hasParameterAt, type PathPattern, parsePattern } from '../config/gateway/reach/path-pattern.ts';
+import { hasHost } from '../config/gateway/reach/reach.ts';
+import { type Rewrite, rewriteOf } from '../config/gateway/reach/rewrite.ts';
+import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
 import { AddressRules } from '../http/address-rules.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
 

@@ -1,8 +1,8 @@
 /** Headers with which a client sends a POST that means another method, as WordPress's editor does for DELETE. */
 import type { IncomingHttpHeaders } from 'node:http';
-import { refuses } from '@grapevine/shared/config/gateway/all-routes.ts';
-import { allMethods } from '@grapevine/shared/config/gateway/methods.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { refuses } from '../config/gateway/all-routes.ts';
+import { allMethods } from '../config/gateway/methods.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
 import { type MethodOverride, Verdict } from './verdict.ts';
 
