@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { grapevine } from '../e2e/command.ts';
 import { until } from '../fixtures/until.ts';
-import { checkHealth } from './overload/curve.ts';
 import { Generator } from './overload/generator.ts';
+import { checkHealth } from './overload/health-checks.ts';
 import { loads } from './overload/loads.ts';
 import { startSite } from './overload/site.ts';
 
@@ -20,7 +20,7 @@ test('an overloaded cluster refuses calls, passes its health checks, says so, lo
     async () => {
       const [sent, checked] = await Promise.all([
         generator.closedLoop(1_000, 2_000),
-        checkHealth(target, site.others, 2_000),
+        checkHealth({ gateway: target, others: site.others, ms: 2_000 }),
       ]);
       for (const outcome of sent) outcomes.push(outcome);
       checks.push(...checked);

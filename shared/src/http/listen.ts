@@ -32,10 +32,11 @@ export interface ListeningServer extends Stoppable {
 }
 
 /**
- * Connections that the system keeps until they are accepted; Node's default. Further clients try again after a second.
- * More would be a queue in which nothing can refuse them.
+ * Connections that the system keeps until they are accepted; the most that Linux allows by default. A process accepts
+ * so many in about a second. A client that finds no room, such as a health check during a burst, waits longer, because
+ * its system only tries again each second.
  */
-const backlog = 511;
+const backlog = 4_096;
 
 /**
  * Starts listening. Throws `PORT_TAKEN` with the port and the flag that changes it, or `CONFIG_INVALID` if this machine

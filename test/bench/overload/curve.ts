@@ -2,10 +2,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { median } from '../harness.ts';
 import { Generator, type Outcome, type Target, unsent } from './generator.ts';
+import { checkHealth } from './health-checks.ts';
 import type { Load } from './loads.ts';
 
-export const healthPath = '/healthz';
-const checksPerSecond = 10;
 /** The peak is the best rate of these numbers of open requests. */
 const concurrencies = [32, 256];
 const refusals = new Set(['OVERLOADED', 'RATE_LIMITED']);
@@ -61,11 +60,11 @@ export async function measureCurve(load: Load, target: Target, others: readonly 
   };
 
   // Warms up the compilers.
-  await run(plan.stepMs, () => generator.closedLoop(Math.min(...concurrencies), plan.stepMs));
+  for (const concurrency of concurrencies) await run(plan.stepMs, () => generator.closedLoop(concurrency, plan.stepMs));
   let peak = 0;
   for (const concurrency of concurrencies) {
     await load.workOff?.(acknowledged);
-    const ms = plan.stepMs / 3;
+    const ms = plan.stepMs / 2;
     peak = Math.max(peak, (await run(ms, () => generator.closedLoop(concurrency, ms))).successful);
   }
   await load.workOff?.(acknowledged);
@@ -76,7 +75,7 @@ export async function measureCurve(load: Load, target: Target, others: readonly 
     await load.workOff?.(acknowledged);
     const [{ outcomes, successful, endMs }, checks] = await Promise.all([
       run(plan.stepMs, () => generator.openLoop(factor * peak, plan.stepMs)),
-      checkHealth(target, others, plan.stepMs),
+      checkHealth({ gateway: target, others, ms: plan.stepMs }),
     ]);
     steps.push({ successful, ...summaryOf(outcomes, checks, plan.stepMs) });
     quietSinceMs = endMs;
@@ -85,16 +84,6 @@ export async function measureCurve(load: Load, target: Target, others: readonly 
   const afterMs = await latency();
   await load.workOff?.(acknowledged);
   return { peak, steps, lost: await load.countLost(acknowledged), beforeMs, afterMs };
-}
-
-/** Each check opens a connection, as those of load balancers do. */
-export async function checkHealth(gateway: Target, others: readonly number[], ms: number): Promise<Outcome[]> {
-  const check = async (target: Omit<Target, 'keepsConnections'>): Promise<Outcome[]> => {
-    const request = `GET ${healthPath} HTTP/1.1\r\nhost: localhost\r\n\r\n`;
-    using generator = new Generator({ ...target, keepsConnections: false }, () => request);
-    return await generator.openLoop(target === gateway ? checksPerSecond : 1, ms);
-  };
-  return (await Promise.all([gateway, ...others.map((port) => ({ port, tls: undefined }))].map(check))).flat();
 }
 
 function summaryOf(outcomes: readonly Outcome[], checks: readonly Outcome[], ms: number): Omit<Step, 'successful'> {

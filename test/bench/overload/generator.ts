@@ -1,13 +1,13 @@
 /** Sends prepared requests on plain sockets, so that it needs much less CPU time than the servers. */
 import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect as connectTls, type SecureContext } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import { until } from '../../fixtures/until.ts';
 
 export interface Target {
   readonly port: number;
-  /** Undefined without TLS. Each connection makes a full handshake. */
-  readonly tls: SecureContext | undefined;
+  /** With TLS, each connection makes a full handshake. */
+  readonly hasTls: boolean;
   readonly keepsConnections: boolean;
 }
 
@@ -25,6 +25,8 @@ export const unsent = 'unsent';
 /** Below the gateway's limit for one address. */
 const maxConnections = 4_000;
 const giveUpMs = 30_000;
+/** Verifying each certificate would make the generator slower than the gateway. */
+const unverified = { secureContext: createSecureContext({ ca: [] }), rejectUnauthorized: false };
 const readBuffer = Buffer.alloc(64 * 1024);
 
 interface Connection {
@@ -101,13 +103,13 @@ export class Generator implements Disposable {
   }
 
   #connect(): Connection {
-    const { port, tls } = this.#target;
+    const { port, hasTls } = this.#target;
     const callback = (length: number): boolean => {
       this.#read(connection, length);
       return true;
     };
     const options = { port, host: '127.0.0.1', onread: { buffer: readBuffer, callback } };
-    const socket = tls === undefined ? connect(options) : connectTls({ ...options, secureContext: tls });
+    const socket = hasTls ? connectTls({ ...options, ...unverified }) : connect(options);
     const connection: Connection = { socket, request: undefined, result: undefined, missingBytes: 0 };
     this.#all.add(connection);
     let failure = 'closed';

@@ -1,12 +1,12 @@
 /** The cluster that is overloaded. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createSecureContext, getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { CertificateAuthority } from '../../fixtures/certificates.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type DefaultCluster, startDefaultCluster, withoutRateLimits } from '../publish-path/default-cluster.ts';
-import { healthPath } from './curve.ts';
 import type { Target } from './generator.ts';
+import { healthPath } from './health-checks.ts';
 
 export interface Site extends AsyncDisposable {
   readonly cluster: DefaultCluster;
@@ -24,18 +24,20 @@ export async function startSite(hasTls: boolean, settings: Record<string, string
     GRAPEVINE_GATEWAY__HEALTH_PATH: healthPath,
     ...settings,
   };
-  let tls: Target['tls'];
   if (hasTls) {
     const { certFile, keyFile, caFile } = new CertificateAuthority(path, 'authority').issue('gateway');
     environment['GRAPEVINE_GATEWAY__TLS'] = JSON.stringify({ certFile, keyFile });
-    const ca = readFileSync(caFile, 'utf8');
-    tls = createSecureContext({ ca });
     resources.adopt(getCACertificates(), setDefaultCACertificates);
-    setDefaultCACertificates([ca]);
+    setDefaultCACertificates([readFileSync(caFile, 'utf8')]);
   }
   const cluster = await startDefaultCluster('grapevine', join(path, 'data'), undefined, environment);
   resources.defer(() => cluster.close());
   const others = cluster.urls.map((url) => Number(new URL(url).port)).filter((port) => port !== cluster.port);
   const running = resources.move();
-  return { cluster, gateway: { port: cluster.port, tls }, others, [Symbol.asyncDispose]: () => running.disposeAsync() };
+  return {
+    cluster,
+    gateway: { port: cluster.port, hasTls },
+    others,
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  };
 }
