@@ -8,6 +8,7 @@ import type { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
+import { isDevelopment } from '@grapevine/shared/routes/route-table.ts';
 import { instanceId } from '@grapevine/shared/run-service/instance-id.ts';
 import { openTracing } from '@grapevine/shared/run-service/open-tracing.ts';
 import type { Service, StartedService } from '@grapevine/shared/run-service/run-service.ts';
@@ -205,8 +206,4 @@ async function openDependencies(
     },
     keys,
   };
-}
-
-function isDevelopment({ bffWeb }: Config): boolean {
-  return bffWeb.mode === 'development';
 }

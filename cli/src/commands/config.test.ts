@@ -63,3 +63,65 @@ test('says in one line why a path cannot be opened', async () => {
   const { code, stderr } = await runCommand(['config', 'check', `${folder.path}/loop`]);
   assert.deepEqual([code, stderr], [1, `grapevine: cannot open ${folder.path}/loop (ELOOP).\n`]);
 });
+
+async function explained(...args) {
+  const routes = [
+    { name: 'metrics', path: '/metrics', scopes: 'public', respond: { status: 403 } },
+    { name: 'me', path: '/users/me/**', upstream: 'app', scopes: 'authenticated' },
+    { name: 'user', path: '/users/{id}', upstream: 'app', scopes: 'support', maxBodyBytes: 1_000 },
+    {
+      name: 'wiki',
+      hosts: ['wiki.test'],
+      path: '/wiki/**',
+      upstream: 'app',
+      scopes: 'public',
+      forwardAuth: { upstream: 'app' },
+    },
+    { name: 'api', path: '/api/**', rewrite: '/', upstream: 'app', scopes: 'public', transparent: true },
+  ];
+  await using folder = await temporaryFolder();
+  const gateway = { standalone: true, upstreams: { app: ['http://app.test'] }, routes };
+  await writeFile(`${folder.path}/g.yaml`, JSON.stringify({ gateway }));
+  return await runCommand(['config', 'check', `${folder.path}/g.yaml`, ...args]);
+}
+
+test('explains the route, the path at the upstream and the guards of a request', async () => {
+  const { code, stdout } = await explained('--url', 'https://shop.test/users/me?a=1');
+  assert.equal(code, 0);
+  assert.deepEqual(stdout.trimEnd().split('\n').slice(1), [
+    'route     me, needs a credential',
+    'upstream  app, path /users/me?a=1',
+    'guard     user, needs the scope support and its rule for maxBodyBytes: it covers /users/{name} of app, and the request may reach /users/me',
+    'result    forwarded, if it has all that the lines above need',
+  ]);
+});
+
+test('explains why a request is refused', async () => {
+  for (const [args, expected] of [
+    [
+      ['--url', '/api/METRICS'],
+      /route +api.*\n.*path \/METRICS\nguard +metrics.*\nresult +403, the fixed response of metrics/,
+    ],
+    [['--url', '/api/wiki'], /route +api.*\n.*\nguard +wiki, needs forward auth by app.*\nresult +403 FORBIDDEN/],
+    [['--url', 'http://wiki.test/api/wiki'], /guard +wiki.*\nresult +forwarded/],
+    [['--url', '/api/a', '--method', 'move', '--header', 'Destination=/users/7'], /guard +user.*PUT \/users\/7\/\*\*/],
+    [['--url', '/users/../api'], /valid.\nresult +400 BAD_REQUEST: .*dot segment/],
+    [['--url', '/nothing'], /result +404/],
+    [['--url', '/users/7', '--method', 'LOCK'], /result +405.*\(user\)/],
+  ]) {
+    assert.match((await explained(...args)).stdout, expected);
+  }
+});
+
+test('explains a request as JSON, and refuses one that is incomplete', async () => {
+  const { request } = JSON.parse((await explained('--url', '/api/users/7', '--json')).stdout);
+  assert.deepEqual([request.route, request.upstream.path, request.guards[0].route], ['api', '/users/7', 'user']);
+  for (const args of [
+    ['--method', 'GET'],
+    ['--url', 'users'],
+    ['--url', 'http://a b/'],
+    ['--url', '/', '--method', '/'],
+  ]) {
+    assert.equal((await explained(...args)).code, 64, args.join(' '));
+  }
+});

@@ -7,20 +7,36 @@ import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { enterFolder } from '../files/enter-folder.ts';
+import { addHeader } from '../terminal/header-option.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
+import { explainRequest, explanationLines, type ParsedUrl, parseMethod, parseUrl } from './explain-request.ts';
+
+interface CheckOptions {
+  readonly json?: boolean;
+  readonly url?: ParsedUrl;
+  readonly method?: string;
+  readonly header?: Readonly<Record<string, string>>;
+}
 
 export function addConfig(program: Command, context: Context, setExitCode: SetExitCode): void {
   const config = program.command('config').description('Check a configuration file, or print its schema.');
   config
     .command('check')
-    .description('List all problems in a configuration file and in GRAPEVINE_… variables.')
+    .description('List all problems in a configuration file and in GRAPEVINE_… variables, or explain a request.')
     .argument('[file]', 'configuration file, or a folder with grapevine.yaml', 'grapevine.yaml')
     .addHelpText(
       'after',
-      '\nExit codes: 0 valid · 1 problems, printed one per line with their position\nExamples:\n  grapevine config check grapevine.yaml\n  grapevine config check grapevine.yaml --json',
+      '\nExit codes: 0 valid · 1 problems, printed one per line with their position\nExamples:\n  grapevine config check grapevine.yaml\n  grapevine config check grapevine.yaml --json\n  grapevine config check grapevine.yaml --url https://shop.example/users/me --method DELETE',
     )
-    .option('--json', 'print {"problems": [{"place": …, "message": …}], "warnings": […]} on standard output')
-    .action(async (file: string, { json }: { json?: boolean }) => {
+    .option('--url <url>', 'print the route and the guards of a request for this URL or path; sends nothing', parseUrl)
+    .option('--method <method>', 'the method of that request (default: GET)', parseMethod)
+    .option('--header <name=value>', 'a header of that request; can be repeated', addHeader)
+    .option(
+      '--json',
+      'print {"problems": [{"place": …, "message": …}], "warnings": […], "request": …} on standard output',
+    )
+    .action(async (file: string, { json, url, method, header }: CheckOptions, command: Command) => {
+      if (url === undefined && (method ?? header) !== undefined) command.error('--method and --header need --url.');
       const sources = { file: enterFolder(file, context.host), environment: context.host.env };
       const checked = checkConfig(sources);
       const problems =
@@ -31,13 +47,15 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
         ...(checked.config === undefined ? [] : configWarnings(checked.config, checked.options, sources)),
         ...invalid.map(({ name, reason }) => `${name} would stop a start: ${reason}.`),
       ];
+      const request = checked.config && url && explainRequest(checked.config, url, method, header);
       if (json === true) {
-        context.stdout.write(`${printableJson({ problems, warnings })}\n`);
+        context.stdout.write(`${printableJson({ problems, warnings, request })}\n`);
         return;
       }
       for (const { place, message } of problems) context.stderr.write(`${printableLine(`${place}: ${message}`)}\n`);
       for (const warning of warnings) context.stderr.write(`grapevine: warning: ${printableLine(warning)}\n`);
       if (problems.length === 0) context.stdout.write(`${file} is valid.\n`);
+      for (const line of request ? explanationLines(request) : []) context.stdout.write(`${printableLine(line)}\n`);
     });
   config
     .command('schema')

@@ -11,6 +11,7 @@ import { Counter, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
 import { type Issuer, issuersOf, qualified } from '../identify/tokens/issuers.ts';
 import { isSet, lostOptions, missing, type WrittenConfig } from './lost-options.ts';
+import { logOpenedPaths } from './opened-paths.ts';
 import { gatewayPart, waitsForStart, withOptionsAtStart } from './options-at-start.ts';
 
 /** By `iss`. */
@@ -153,7 +154,7 @@ export class ConfigReload {
   }
 
   async #apply(): Promise<ReloadReport> {
-    const { sources, apply, clock } = this.#options;
+    const { sources, apply, clock, logger } = this.#options;
     this.#unapplied = undefined;
     const written = checkConfig(sources);
     const { config: next } = written;
@@ -171,9 +172,11 @@ export class ConfigReload {
         this.#unapplied = written.text;
         throw error;
       });
+      const before = this.#current;
       this.#current = effective;
       this.#issuers = new Map([...this.#issuers, ...issuers]);
       this.#sinceMs = clock.wallMs();
+      await logOpenedPaths(before, effective, logger);
     }
     this.#written = written;
     return { version: this.#last.version + (applied.length > 0 ? 1 : 0), applied, waitingForRestart };

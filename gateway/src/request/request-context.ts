@@ -43,6 +43,8 @@ export class RequestContext {
   route: Route | undefined = undefined;
   /** The rules for the request; undefined until it has a route that accepts its method. */
   verdict: Verdict | undefined = undefined;
+  /** The routes that guard the request, also if one has refused it before it had a verdict. */
+  guardNames: readonly string[] | undefined = undefined;
   /** Whether it is a preflight request that the upstream responds to. Browsers send these without credentials. */
   isPreflight = false;
   identity: Caller | undefined = undefined;

@@ -311,10 +311,22 @@ test('a protected route keeps what it covers while it responds by itself, with o
     for (const upstream of [undefined, 'app']) {
       for (const status of [200, 404, 503]) {
         const routes = [{ ...first, upstream, respond: { status } }, ...others];
-        expectOutcomes(routes, [[request, status === 200 ? 'admin' : 'blocked']]);
+        const isOnlyRule = status === 200 || (status === 404 && upstream === undefined);
+        expectOutcomes(routes, [[request, isOnlyRule ? 'admin' : 'blocked']]);
       }
     }
   }
+});
+
+test('a protected route that is gone gives its rules to its successor, but not its 410', () => {
+  const gone = { path: '/v1/orders/**', rewrite: '/orders', scopes: 'orders', respond: { status: 410 } };
+  expectOutcomes(
+    [gone, open('/v2/**', { rewrite: '/' })],
+    [
+      ['/v1/orders/7', 'blocked'],
+      ['/v2/orders/7', 'orders'],
+    ],
+  );
 });
 
 test('a route that responds beside its upstream covers nothing new', () => {

@@ -20,7 +20,7 @@ import type { Route } from './route.ts';
 import { type Check, ownVerdict, Verdict } from './verdict.ts';
 import { type Destination, destinationMethods, destinationOf, methodsOnTarget, reachesBelow } from './web-dav.ts';
 
-/** A way to read a path, with the routes that may guard it. */
+/** One way to read a path, such as `/a/b` for `/a%2Fb`, with the reaches that may guard it. */
 export type CoveredReading = CoveredPath & Reading;
 
 /** Whether a reach counts for the host and the headers of a request. */
@@ -29,6 +29,16 @@ type Applies = (reach: Reach) => boolean;
 interface RequestHead {
   readonly method: string;
   readonly headers: IncomingHttpHeaders;
+}
+
+/** The error for a request that a guard with forward auth cannot admit, because that guard is for other hosts. */
+export class GuardRefusal extends GrapevineError {
+  readonly check: Check;
+
+  constructor(check: Check) {
+    super('FORBIDDEN', 'This request reaches a resource that is served only at another host.');
+    this.check = check;
+  }
 }
 
 /** Returns a judge for each route that has an upstream. */
@@ -46,40 +56,52 @@ export function judgesOf(routes: readonly Route[], gateway: RouteLists & Upstrea
   );
 }
 
-/** Finds the resources that the requests on one route name at its upstream, and from their guards the verdict. */
+/**
+ * Judges the requests on one route. It finds the paths that a request may name at the upstream, then the guards of each
+ * path, and joins their rules in a verdict. On `/users/{id}`, the request `/users/ada%2Forders` may name
+ * `/users/ada/orders`, so it gets the rules of `/users/{id}/orders` too.
+ */
 export class Judge {
+  readonly entry: Entry;
   readonly #route: Route;
-  readonly #entry: Entry;
   readonly #reader: PathReader;
   readonly #routeOf: (config: GatewayRouteConfig) => Route;
-  /** The routes for WebDAV on its upstream. */
+  /** The reaches on its upstream that forward WebDAV. Where they lead, a DELETE can remove a whole folder. */
   readonly #webDav: readonly Reach[];
-  /** The prefixes that its upstream may remove from a path. */
+  /** The prefixes that its upstream may remove from a path, such as `/api/**`; see `prefixesOf`. */
   readonly #prefixes: readonly PathPattern[];
 
   constructor(entry: Entry, reader: PathReader, routeOf: (config: GatewayRouteConfig) => Route) {
     this.#route = routeOf(entry.reach.route);
-    this.#entry = entry;
+    this.entry = entry;
     this.#reader = reader;
     this.#routeOf = routeOf;
     this.#webDav = entry.all.filter(({ isWebDav }) => isWebDav);
     this.#prefixes = reader === 'exact' ? [] : prefixesOf(entry);
   }
 
-  /** Returns what the upstream may make of a client's path. That holds for every request with this path. */
+  /**
+   * Returns the paths for which the upstream may take a client's path: `/a%2Fb` is one name, or `/a/b`. The result
+   * depends on neither method nor headers, so it can be cached.
+   */
   read(clientPath: string): readonly CoveredReading[] {
-    const whole = targetReadingsOf(this.#route.targetFor(clientPath), this.#reader);
+    return this.cover(targetReadingsOf(this.#route.targetFor(clientPath), this.#reader));
+  }
+
+  /** Adds what is left of each reading without a prefix, such as `/admin` of `/api/admin`, and what covers them. */
+  cover(whole: readonly Reading[]): readonly CoveredReading[] {
     const shortened = whole.flatMap(({ path }) => withoutPrefixes(path, this.#prefixes));
     return [...whole, ...shortened].map(({ path, hasClimbed }) => ({
       path,
       hasClimbed,
-      covering: coverOf(path, this.#entry).covering,
+      covering: coverOf(path, this.entry).covering,
     }));
   }
 
   /**
-   * `readings` is what `read` has returned for the request. Throws `BAD_REQUEST` if it leads where no route does, and
-   * `FORBIDDEN` if a guard cannot admit it at its host.
+   * Returns the rules for a request, whose `readings` come from `read`. If a block guards it, that block is the
+   * verdict's route. Throws `BAD_REQUEST` if it leads where no route does, as `/files/..%2Fsecret` may, and a
+   * `GuardRefusal` if a guard cannot admit it at its host.
    */
   verdictOn({ method, headers }: RequestHead, readings: readonly CoveredReading[]): Verdict {
     const isDeep = reachesBelow(method, headers, () => this.#touchesWebDav(readings));
@@ -90,49 +112,57 @@ export class Judge {
     if (readings.some((reading) => reading.hasClimbed && !this.#isRouted(reading, [method], applies))) {
       throw new GrapevineError('BAD_REQUEST', 'The path contains an encoded .. that leads to a path without a route.');
     }
-    const touched = isDeep ? readings.map(({ path }) => coverBelow(path, this.#entry)) : readings;
+    const touched = isDeep ? readings.map(({ path }) => coverBelow(path, this.entry)) : readings;
     const checks = this.#checks(touched, methodsOnTarget(method), applies);
     const destination = destinationOf(method, headers);
     if (destination !== undefined) checks.push(...this.#checksOfDestination(destination, { method, headers }));
 
-    const block = checks.find(({ route }) => refuses(route.config));
-    if (block !== undefined) return ownVerdict(block.route, method);
-    if (!checks.every(({ route }) => canAdmit(route, headers.host))) {
-      throw new GrapevineError('FORBIDDEN', 'This request reaches a resource that is served only at another host.');
-    }
+    const block = checks.find(({ route, reason }) => reason?.reach.refuses ?? refuses(route.config));
+    if (block !== undefined) return new Verdict(block.route, [{ ...block, method }]);
+    const elsewhere = checks.find(({ route }) => !canAdmit(route, headers.host));
+    if (elsewhere !== undefined) throw new GuardRefusal(elsewhere);
     return new Verdict(this.#route, checks);
   }
 
+  /** Whether WebDAV is served at or below one of the paths. For `/docs`, a route `/docs/shared/**` is enough. */
   #touchesWebDav(readings: readonly CoveredPath[]): boolean {
     return readings.some(({ path }) => coverAmong(this.#webDav, withAllBelow(path)).covering.length > 0);
   }
 
-  /** Whether the conditions of a reach hold for a request with these headers, which names a resource of `host`. */
+  /** Whether a reach counts for a request. `host` is its `Host`, or the host in the URL of its `Destination`. */
   #applies(reach: Reach, headers: IncomingHttpHeaders, host: string | undefined): boolean {
-    return this.#routeOf(reach.route).matchesHeaders(headers) && reach.appliesAt(host, this.#entry.reach);
+    return this.#routeOf(reach.route).matchesHeaders(headers) && reach.appliesAt(host, this.entry.reach);
   }
 
-  /** Returns the route itself and all guards, for each method. */
+  /** Returns checks of the route itself and of all guards, for each method: a COPY also has those for GET. */
   #checks(paths: readonly CoveredPath[], methods: readonly string[], applies: Applies): Check[] {
     const applying = paths.map(({ path, covering }) => ({ path, covering: covering.filter(applies) }));
     return methods.flatMap((method) => {
-      const guards = applying.flatMap((covered) => guardsOf(covered, method));
-      const routes = new Set([this.#route, ...guards.map(({ route }) => this.#routeOf(route))]);
-      return [...routes].map((route) => ({ route, method }));
+      const entry = this.#route;
+      const checks = new Map<Reach, Check>([[this.entry.reach, { route: entry, method }]]);
+      for (const { path, covering } of applying) {
+        for (const reach of guardsOf({ path, covering }, method)) {
+          checks.getOrInsert(reach, { route: this.#routeOf(reach.route), method, reason: { entry, path, reach } });
+        }
+      }
+      return [...checks.values()];
     });
   }
 
-  /** COPY and MOVE replace their destination, with everything below it. */
+  /**
+   * COPY and MOVE replace their destination, with everything below it. So `Destination: /docs` needs what PUT and
+   * DELETE need for `/docs/**`.
+   */
   #checksOfDestination(destination: Destination, { method, headers }: RequestHead): Check[] {
     const paths = this.#readDestination(destination);
     const meant = this.#withoutPrefix(paths[0] ?? everyPath);
     const touched = paths
       .flatMap((path) => [path, this.#withoutPrefix(path)])
-      .map((path) => coverBelow(path, this.#entry));
-    // Some servers ignore the host in its URL.
+      .map((path) => coverBelow(path, this.entry));
+    // With `Destination: http://b.test/x`, some servers write to `b.test`, and others to the request's own host.
     return [...new Set([headers.host, destination.host ?? headers.host])].flatMap((host) => {
       const applies: Applies = (reach) => this.#applies(reach, headers, host);
-      if (!applies(this.#entry.reach) || !this.#isRouted(coverOf(meant, this.#entry), [method, 'PUT'], applies)) {
+      if (!applies(this.entry.reach) || !this.#isRouted(coverOf(meant, this.entry), [method, 'PUT'], applies)) {
         throw new GrapevineError(
           'BAD_REQUEST',
           `Destination must be a plain URL for which a route accepts ${method} or PUT.`,
@@ -152,25 +182,38 @@ export class Judge {
     }
   }
 
-  /** The upstream gets `Destination` unchanged, but one that follows `X-Forwarded-Prefix` removes that itself. */
+  /**
+   * The gateway does not rewrite `Destination`. But behind `/dav/**` with `rewrite: /`, an upstream that follows
+   * `X-Forwarded-Prefix` takes `/dav/a` for `/a`. Returns that path.
+   */
   #withoutPrefix(sent: PathPattern): PathPattern {
-    const prefix = this.#entry.reach.removedPrefix ?? everyPath;
+    const prefix = this.entry.reach.removedPrefix ?? everyPath;
     return covers(prefix, fold(sent)) ? { ...sent, segments: sent.segments.slice(prefix.segments.length) } : sent;
   }
 
-  /** Whether a client could ask for this path directly. What no route leads to is closed to everyone. */
+  /**
+   * Whether a client could ask for this path directly. If no route leads to `/secret`, no guard covers it either, so
+   * `/files/..%2Fsecret` has to be refused.
+   */
   #isRouted({ path, covering }: CoveredPath, methods: readonly string[], applies: Applies): boolean {
-    if (covers(this.#entry.reach.path, path)) return true;
+    if (covers(this.entry.reach.path, path)) return true;
     return covering.some((reach) => applies(reach) && methods.some((method) => reach.opens(path, method)));
   }
 }
 
-/** A route that leads only to paths below a prefix shows that the upstream has paths of its own there. */
+/**
+ * Returns the prefixes that any route to the entry's upstream removes. A server that knows `/api` as its public prefix
+ * may remove it once more, and take `/api/admin` for `/admin`. But if all upstream paths of the entry begin with
+ * `/api`, the server has such paths itself, and `/api` is no prefix to remove.
+ */
 function prefixesOf({ reach, all }: Entry): readonly PathPattern[] {
   return all.flatMap(({ removedPrefix }) => removedPrefix ?? []).filter((prefix) => !covers(prefix, reach.folded));
 }
 
-/** The service of `forwardAuth` is told the client's host. For another than the route's, it may have laxer rules. */
+/**
+ * Whether a guard can judge a request for this host. The service of `forwardAuth` is told the client's host. If the
+ * guard is for `admin.test`, a request for `www.test` would be judged by the service's rules for the wrong host.
+ */
 function canAdmit(route: Route, host: string | undefined): boolean {
   return route.config.forwardAuth === undefined || route.matchesHost(hostNameOf(host));
 }

@@ -3,7 +3,7 @@ import { LRUCache } from 'lru-cache';
 import { allRoutes, isLeftOut, isOwnRoute } from '../config/gateway/all-routes.ts';
 import { upstreamNames } from '../config/gateway/all-upstreams.ts';
 import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
-import type { GatewayConfig } from '../config/schema.ts';
+import type { Config, GatewayConfig } from '../config/schema.ts';
 import { hostNameOf } from '../http/host-name.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
 import { pathOf } from '../http/target-path.ts';
@@ -14,7 +14,7 @@ import { Route } from './route.ts';
 import { ownVerdict, type Verdict } from './verdict.ts';
 
 /** The parts of a request that choose its route. */
-interface RoutedRequest {
+export interface RoutedRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
@@ -44,13 +44,18 @@ export type RouteTableConfig = Pick<
   'standalone' | 'routes' | 'extraRoutes' | 'upstreams' | 'cells' | 'bffs'
 >;
 
+/** Whether the routes with `developmentOnly` are in use. */
+export function isDevelopment({ bffWeb }: Config): boolean {
+  return bffWeb.mode === 'development';
+}
+
 /** The routes, in the order in which they are matched. */
 export class RouteTable {
   readonly routes: readonly Route[];
   /** The headers in which any route describes the caller or takes API keys. */
   readonly callerHeaders: ReadonlySet<string>;
   /** For the routes that have an upstream. */
-  readonly #judges: ReadonlyMap<Route, Judge>;
+  readonly judges: ReadonlyMap<Route, Judge>;
   readonly #hasHosts: boolean;
   readonly #known = new LRUCache<string, KnownPath>({ max: maxKnownPaths });
 
@@ -64,7 +69,7 @@ export class RouteTable {
       .filter((route) => !isLeftOut(route, upstreams))
       .map((route) => new Route(route, { isExtra: isOwnRoute(config, route), callerHeaders }));
     this.#hasHosts = routes.some(({ hosts }) => hosts !== undefined);
-    this.#judges = judgesOf(this.routes, config);
+    this.judges = judgesOf(this.routes, config);
   }
 
   /**
@@ -132,7 +137,7 @@ export class RouteTable {
   }
 
   #verdictOn(request: RoutedRequest, route: Route, known: KnownPath): Verdict {
-    const judge = this.#judges.get(route);
+    const judge = this.judges.get(route);
     if (judge === undefined) return ownVerdict(route, request.method);
     if (known.read?.route !== route) known.read = { route, readings: judge.read(pathOf(request.url)) };
     return judge.verdictOn(request, known.read.readings);

@@ -1,5 +1,7 @@
 import { isConfidential } from '../config/gateway/all-routes.ts';
 import type { RuleOption } from '../config/gateway/option-kinds.ts';
+import type { PathPattern } from '../config/gateway/reach/path-pattern.ts';
+import type { Reach } from '../config/gateway/reach/reach.ts';
 import type { ForwardAuthConfig } from '../config/gateway/route-schema.ts';
 import type { AddressRules } from '../http/address-rules.ts';
 import { type HeaderRules, noRules, type Route } from './route.ts';
@@ -8,6 +10,17 @@ import { type HeaderRules, noRules, type Route } from './route.ts';
 export interface Check {
   readonly route: Route;
   readonly method: string;
+  /** Why the route guards the request. Undefined for a route that matches the request itself. */
+  readonly reason?: GuardReason;
+}
+
+export interface GuardReason {
+  /** The route that matches the request. */
+  readonly entry: Route;
+  /** A path of the upstream that the request names. */
+  readonly path: PathPattern;
+  /** What the guard covers there. It overlaps `path`. */
+  readonly reach: Reach;
 }
 
 /** What a POST means instead, by headers such as `X-HTTP-Method-Override`. */
@@ -26,6 +39,8 @@ export class Verdict implements Record<RuleOption, unknown> {
   /** The route that handles the request. */
   readonly route: Route;
   readonly checks: readonly Check[];
+  /** The names of the guards, for the access log; undefined if there are none. A block that guards is among them. */
+  readonly guardNames: readonly string[] | undefined;
   /** The override that the upstream gets. `checks` include those for its method. */
   readonly override: MethodOverride | undefined;
   /** The caller needs one scope of each list that is not empty. */
@@ -61,6 +76,8 @@ export class Verdict implements Record<RuleOption, unknown> {
 
     this.route = route;
     this.checks = checks;
+    const guardNames = new Set(guardsAmong(checks, route).map((check) => check.route.name));
+    this.guardNames = guardNames.size === 0 ? undefined : [...guardNames];
     this.override = override;
     this.scopes = checks.map((check) => check.route.scopesFor(check.method));
     this.needsCaller = all.some(({ needsCaller }) => needsCaller);
@@ -90,6 +107,11 @@ export class Verdict implements Record<RuleOption, unknown> {
   maxBodyBytes(usual: number): number {
     return Math.min(this.route.config.maxBodyBytes ?? usual, this.#guardedBodyBytes);
   }
+}
+
+/** Returns the checks of a verdict that come from guards, or from the route for the method of an override. */
+export function guardsAmong(checks: readonly Check[], route: Route): readonly Check[] {
+  return checks.filter((check) => check.reason !== undefined || check.route !== route);
 }
 
 /** By route and method. Nearly all requests have no guard, and share these. */

@@ -28,6 +28,7 @@ export function matchRoute(table: RouteTable): Step {
     const { route } = verdict;
     context.route = route;
     context.verdict = verdict;
+    context.guardNames = verdict.guardNames;
     for (const rules of verdict.ipAccess) rules.require(context.address, request.socket);
     context.responseHeaders.push(...route.versionHeaders);
     if (route.isExtra) allowOwnPages(context);

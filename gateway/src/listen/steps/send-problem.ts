@@ -1,5 +1,6 @@
 import { type GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
+import { GuardRefusal } from '@grapevine/shared/routes/judge.ts';
 import type { Logger } from 'pino';
 import { closeWithError } from '../../http/close-with-error.ts';
 import type { EdgeRequest, EdgeResponse, RequestContext } from '../../request/request-context.ts';
@@ -18,6 +19,7 @@ export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRe
     const error = toGrapevineError(thrown);
     const { context } = request;
     context.errorCode = error.code;
+    if (error instanceof GuardRefusal) context.guardNames = [error.check.route.name];
     // A stop ends every long poll in this way. A second line for each refusal would add to an overload.
     const isExpected = (context.isStopping && error.code === 'UNAVAILABLE') || error.code === 'OVERLOADED';
     if (error.status >= 500 && !isExpected) {

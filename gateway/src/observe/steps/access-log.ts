@@ -41,6 +41,7 @@ export function accessLog(logger: Logger, metrics: GatewayMetrics, clock: Clock)
           cell: context.cell?.name,
           principal: context.identity?.subject,
           route: route?.name,
+          guards: context.guardNames,
           upstream: context.tried.at(-1)?.url,
           attempts: context.tried.length,
           cache: context.cache,

@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { logOpenedPaths } from './opened-paths.ts';
+
+const route = (name, path, scopes = 'public', more = {}) => ({ name, path, upstream: 'app', scopes, ...more });
+const block = (name, path, status = 403) => ({ name, path, scopes: 'public', respond: { status } });
+const admin = route('admin', '/admin/**', 'admin');
+const all = route('all', '/**');
+
+async function linesAfter(before, next) {
+  const upstreams = { app: ['http://app.test'], front: ['http://front.test'] };
+  const configOf = (routes) =>
+    loadConfig({ text: JSON.stringify({ gateway: { standalone: true, upstreams, routes } }), environment: {} });
+  const lines = [];
+  const destination = { write: (line) => void lines.push(JSON.parse(line)) };
+  await logOpenedPaths(configOf(before), configOf(next), createLogger({ name: 'gateway', level: 'info', destination }));
+  return lines;
+}
+
+const openedBy = async (before, next) =>
+  (await linesAfter(before, next)).map(({ route, upstreamPath, guard }) => `${route} ${upstreamPath} without ${guard}`);
+
+test('a catch-all that takes over the path of a block opens it on the other upstream', async () => {
+  const routes = [block('metrics', '/metrics'), route('api', '/api/**', 'public', { rewrite: '/' })];
+  const frontend = route('frontend', '/**', 'public', { upstream: 'front' });
+  assert.deepEqual(await openedBy(routes, [...routes, frontend]), ['api /metrics without metrics']);
+});
+
+test('routes that become transparent open a path on the other hosts', async () => {
+  const routes = [{ ...admin, hosts: ['admin.test'] }, all];
+  const transparent = routes.map((one) => ({ ...one, transparent: true }));
+  const [{ route, upstreamPath, hosts, guard }, ...others] = await linesAfter(routes, transparent);
+  assert.deepEqual([route, upstreamPath, hosts, guard, others], ['all', '/admin/**', ['*'], 'admin', []]);
+});
+
+test('a reload names what a removed, a laxer, a new or a moved route has opened', async () => {
+  const [login, posts] = [route('login', '/admin/login'), { ...admin, methods: ['POST'] }];
+  const [user, orders] = [route('user', '/users/{id}'), route('orders', '/users/{id}/orders', 'orders')];
+  const rest = [route('top', '/admin', 'admin'), route('page', '/admin/{page}', 'admin')];
+  const [debug, shop] = [block('debug', '/shop/debug'), route('shop', '/shop/**', 'public', { rewrite: '/' })];
+  const opensAdmin = 'admin /admin/** without admin';
+  const ruledBy = (rules) => [route('admin', '/admin/**', 'public', rules)];
+  for (const [before, next, expected] of [
+    [[admin, all], [all], 'all /admin/** without admin'],
+    [[admin, all], [...rest, all], 'all /admin/** without admin'],
+    [[user, orders], [user], 'user /users/{name}/orders without orders'],
+    [[admin], ruledBy({}), opensAdmin],
+    [[admin], ruledBy({ scopes: 'authenticated' }), opensAdmin],
+    [ruledBy({ scopes: 'authenticated' }), ruledBy({}), opensAdmin],
+    [ruledBy({ forwardAuth: { upstream: 'front' } }), ruledBy({}), opensAdmin],
+    [ruledBy({ ipAccess: { allow: ['10.0.0.1'] } }), ruledBy({ ipAccess: { deny: ['10.0.0.2'] } }), opensAdmin],
+    [ruledBy({ ipAccess: { deny: ['10.0.0.1'] } }), ruledBy({ ipAccess: { deny: ['10.0.0.2'] } }), opensAdmin],
+    [[admin], [login, admin], 'login /admin/login without admin'],
+    [[posts, login], [login, posts], 'login /admin/login without admin'],
+    [[admin], [admin, route('staff', '/staff/**', 'public', { rewrite: '/admin' })], 'staff /admin/** without admin'],
+    [[debug, shop], [{ ...debug, upstream: 'app' }, shop], 'shop /debug without debug'],
+  ]) {
+    assert.deepEqual(await openedBy(before, next), [expected], JSON.stringify(next));
+  }
+});
+
+test('an edit that opens nothing logs nothing', async () => {
+  const shop = route('shop', '/shop/**', 'public', { rewrite: '/' });
+  const [assets, closed] = [route('assets', '/assets/**'), route('closed', '/**', 'user')];
+  const office = (...allow) => [route('office', '/**', 'public', { ipAccess: { allow } })];
+  for (const [before, next] of [
+    [[admin], [admin, all]],
+    [[admin], [admin, shop]],
+    [
+      [admin, shop],
+      [shop, { ...admin, name: 'staff' }],
+    ],
+    [
+      [admin, shop],
+      [{ ...admin, respond: { status: 503 } }, shop],
+    ],
+    [
+      [admin, shop],
+      [{ ...admin, respond: { status: 503 }, upstream: undefined }, shop],
+    ],
+    [[admin, all], [admin, all].map((one) => ({ ...one, transparent: true }))],
+    [[all], [admin, all]],
+    [
+      [assets, closed],
+      [assets, route('static', '/static/**', 'public', { rewrite: '/assets' }), closed],
+    ],
+    [office('10.0.0.1', '10.0.0.2'), office('10.0.0.1')],
+  ]) {
+    assert.deepEqual(await openedBy(before, next), [], JSON.stringify(next));
+  }
+});
+
+test('the comparison of a table with too many overlaps ends, and says so', async () => {
+  const many = (make) => Array.from({ length: 64 }, (_, index) => make(index));
+  const routes = [
+    ...many((index) => route(`guard-${index}`, `/private-${index}/**`, 'admin')),
+    ...many((index) => route(`prefix-${index}`, `/prefix-${index}/**`, 'public', { rewrite: '/' })),
+  ];
+  assert.match((await linesAfter(routes, [...routes, all])).at(-1).msg, /overlap too much/);
+});
