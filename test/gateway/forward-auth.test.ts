@@ -250,3 +250,46 @@ test('a configuration in which it could not protect is refused', () => {
     assert.match(problems({ copyHeaders: [name] }), /cannot be copied/);
   }
 });
+
+test('a body that ends after the request keeps its connection, and an endless one loses it', async (t) => {
+  const gateway = await start(t, [{ path: '/**', ...asking() }]);
+  const open = [];
+  const sockets = new Set();
+  gateway.mobile.respondWith((_request, response) => {
+    open.push(response);
+    sockets.add(response.socket);
+    response.write('ok');
+  });
+  // The gateway may give up on a body while the machine is busy, so one connection that is used again is enough.
+  for (let requests = 0; sockets.size === requests; requests++) {
+    assert.ok(requests < 20, 'each request has opened a connection');
+    assert.equal(await gateway.status('/'), 200);
+    open.pop().end();
+  }
+  for (const rest of ['', 'x'.repeat(100_000)]) {
+    assert.equal(await gateway.status('/'), 200);
+    const response = open.pop();
+    response.write(rest);
+    await until('the connection is closed', () => response.closed);
+  }
+});
+
+test('a service that finds the head too large is asked again, with one query less', async (t) => {
+  const gateway = await start(t, [{ path: '/**', ...asking() }]);
+  gateway.mobile.respondWith(({ rawHeaders }, response) =>
+    response.writeHead(rawHeaders.join().length > 4_096 ? 431 : 200).end(),
+  );
+  const withQuery = (length) => '/a?'.padEnd(length, 'x');
+  for (const [target, status, originalUris] of [
+    [withQuery(100), 200, [withQuery(100)]],
+    [withQuery(1_500), 200, [withQuery(1_500), '/a']],
+    [withQuery(3_000), 431, [withQuery(3_000), '/a']],
+    ['/'.padEnd(1_500, 'x'), 431, ['/'.padEnd(1_500, 'x')]],
+  ]) {
+    assert.equal(await gateway.status(target), status);
+    assert.deepEqual(
+      gateway.mobile.received.splice(0).map(({ headers }) => [headers['x-forwarded-uri'], headers['x-original-uri']]),
+      originalUris.map((uri) => [target, uri]),
+    );
+  }
+});

@@ -428,3 +428,46 @@ test("OPTIONS with a key in the route's own header is checked like any other req
   assert.equal((await ask(gateway.url, { method: 'OPTIONS' })).status, 204);
   assert.equal((await ask(gateway.url, { method: 'OPTIONS', headers: { apikey: 'wrong' } })).status, 401);
 });
+
+test('a Location below an exact route, or beside a route without a rewrite, follows a route that serves it', async (t) => {
+  const gateway = await start(t, [
+    { path: '/carts/{user}', rewrite: '/users/{user}/cart' },
+    { path: '/checkout' },
+    { path: '/shop/**', rewrite: '/' },
+  ]);
+  for (const [path, target, expected] of [
+    ['/carts/ada', '/users/ada/cart/items/3', '/shop/users/ada/cart/items/3'],
+    ['/carts/ada', '/users/bob/cart?a', '/carts/bob?a'],
+    ['/checkout', '/orders/7', '/shop/orders/7'],
+    ['/checkout', '/checkout?a', '/checkout?a'],
+  ]) {
+    gateway.web.respondWith((_request, response) =>
+      response.writeHead(303, { location: gateway.web.url + target }).end(),
+    );
+    assert.equal((await gateway.raw(path)).headers.location, expected);
+  }
+});
+
+test('a redirect can lead to another host', async (t) => {
+  const redirect = 'https://docs.example:8443/a?b#c';
+  const gateway = await start(t, [{ path: '/docs/**', upstream: undefined, redirect }]);
+  const { statusCode, headers } = await gateway.raw('/docs/@evil.example?d');
+  assert.deepEqual([statusCode, headers.location], [302, redirect]);
+  for (const wrong of ['docs.example', 'https://', 'https:///a', 'https://a:b', 'javascript:a', 'https://a/ b']) {
+    assert.match(problemsOf([{ path: '/', upstream: undefined, redirect: wrong }]), /redirect: expected a path/, wrong);
+  }
+});
+
+test('the challenge of a 401 fits the credential that was checked', async (t) => {
+  const gateway = await start(t, [{ path: '/', scopes: 'authenticated', apiKeyHeader: 'apikey' }]);
+  for (const [headers, challenge] of [
+    [{}, 'Bearer realm="grapevine"'],
+    [{ authorization: 'Basic YTpi' }, 'Bearer realm="grapevine"'],
+    [{ authorization: 'Bearer wrong' }, 'Bearer realm="grapevine", error="invalid_token"'],
+    [{ authorization: 'ApiKey wrong' }, 'ApiKey realm="grapevine"'],
+    [{ apikey: 'wrong' }, 'ApiKey realm="grapevine"'],
+    [{ apikey: 'wrong', authorization: 'Bearer other' }, 'ApiKey realm="grapevine"'],
+  ]) {
+    assert.equal((await gateway.raw('/', headers)).headers['www-authenticate'], challenge, JSON.stringify(headers));
+  }
+});

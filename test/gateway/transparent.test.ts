@@ -110,3 +110,40 @@ test('no other request gets a connection on which a user has signed in', async (
     }
   }
 });
+
+test('a transparent route adds no header that changes how a browser treats the response', async (t) => {
+  const answerHeaders = { set: { 'x-frame-options': 'DENY' } };
+  const gateway = await start(t, [
+    { path: '/plain' },
+    { path: '/set', transparent: true, answerHeaders },
+    { path: '/**', transparent: true },
+  ]);
+  gateway.web.respondWith((_request, response) => response.writeHead(200, { 'x-own': '1' }).end());
+  const harmless = /^(connection|content-length|date|keep-alive|ratelimit.*|transfer-encoding|x-request-id)$/;
+  const namesAt = async (path) => Object.keys((await gateway.raw(path)).headers).filter((name) => !harmless.test(name));
+  assert.deepEqual(await namesAt('/logo.png'), ['x-own']);
+  assert.deepEqual(await namesAt('/set'), ['x-own', 'x-frame-options']);
+  assert.ok((await namesAt('/plain')).includes('cross-origin-resource-policy'));
+});
+
+test('the upstream gets the port of the URL, or the one that its route sets, and never the client’s header', async (t) => {
+  const routes = [
+    { path: '/set', requestHeaders: { set: { 'x-forwarded-port': '8443' } } },
+    { path: '/**', transparent: true },
+  ];
+  const gateway = await start(t, routes, { ipAccess: { trustedProxies: ['127.0.0.1'] } });
+  for (const [path, sent, port] of [
+    ['/', {}, String(gateway.port)],
+    ['/', { host: 'a.test' }, '80'],
+    ['/', { host: 'a.test', 'x-forwarded-proto': 'https' }, '443'],
+    ['/', { host: '[::1]' }, '80'],
+    ['/', { host: '[::1]:081' }, '81'],
+    ['/', { host: 'a.test:' }, '80'],
+    ['/', { host: 'a.test:65536' }, '80'],
+    ['/set', { host: 'a.test:81' }, '8443'],
+  ]) {
+    await gateway.raw(path, { ...sent, 'x-forwarded-port': '1', x_forwarded_port: '1' });
+    const { headers } = gateway.last();
+    assert.deepEqual([headers['x-forwarded-port'], headers['x_forwarded_port']], [port, undefined], sent.host);
+  }
+});

@@ -157,6 +157,12 @@ export const systemPrograms: readonly SystemProgram[] = [
   },
   // The version in Debian 12 cannot serve S3.
   { name: 'rclone', use: 'transparent routes', purposes: tests, source: { kind: 'conda', package: 'rclone=1.73.3' } },
+  {
+    name: 'oauth2-proxy',
+    use: 'forward auth',
+    purposes: tests,
+    source: { kind: 'conda', package: 'oauth2-proxy=7.15.1' },
+  },
   { name: 'k6', use: 'the scripts for load tests', purposes: tests, source: { kind: 'conda', package: 'k6=1.2.3' } },
   {
     name: 'actionlint',

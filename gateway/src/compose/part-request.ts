@@ -25,6 +25,7 @@ export class PartRequest implements EdgeRequest {
   url: string;
 
   constructor({ context, headers, httpVersion, socket }: EdgeRequest, template: string, url: string) {
+    this.context.composed = context;
     this.context.requestId = context.requestId;
     this.context.address = context.address;
     this.context.scheme = context.scheme;

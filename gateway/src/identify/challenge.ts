@@ -1,10 +1,10 @@
-import type { IncomingHttpHeaders } from 'node:http';
+import type { Credential } from '../request/credential.ts';
 
 /**
- * Returns the header `WWW-Authenticate` for a refused request. RFC 6750 section 3: no error code if the caller sent no
- * credentials.
+ * Returns the header `WWW-Authenticate` for a request that was refused with this credential. RFC 6750 section 3.1: no
+ * error code unless the caller has sent a token.
  */
-export function challenge({ authorization, 'x-api-key': apiKey }: IncomingHttpHeaders): string {
-  if (apiKey !== undefined || /^apikey /i.test(authorization ?? '')) return 'ApiKey realm="grapevine"';
-  return authorization === undefined ? 'Bearer realm="grapevine"' : 'Bearer realm="grapevine", error="invalid_token"';
+export function challenge(credential: Credential | undefined): string {
+  if (credential === undefined || 'session' in credential) return 'Bearer realm="grapevine"';
+  return 'apiKey' in credential ? 'ApiKey realm="grapevine"' : 'Bearer realm="grapevine", error="invalid_token"';
 }

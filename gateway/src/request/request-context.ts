@@ -59,6 +59,10 @@ export class RequestContext {
   apiKey: ApiKey | undefined = undefined;
   /** The `copyHeaders` of forward auth, also those without a value. Undefined unless a service was asked. */
   copiedHeaders: ReadonlyMap<string, string | string[] | undefined> | undefined = undefined;
+  /** The lines of `Set-Cookie` from the services of forward auth. They are also among the `responseHeaders`. */
+  refreshedCookies: readonly string[] | undefined = undefined;
+  /** For a part: the client's request on the composed route. */
+  composed: RequestContext | undefined = undefined;
   /** The limits that have admitted the request, and whether they count it as a stream. */
   load: AdmittingLimits | undefined = undefined;
   countsAsStream = false;
@@ -142,6 +146,12 @@ export class RequestContext {
     const at = headerIndex(this.responseHeaders, name);
     if (at === -1) this.responseHeaders.push(name, value);
     else this.responseHeaders[at + 1] = value;
+  }
+
+  /** Removes all lines of a header from the response. `name` is in lower case. */
+  removeResponseHeader(name: string): void {
+    const headers = this.responseHeaders;
+    for (let at = headerIndex(headers, name); at !== -1; at = headerIndex(headers, name)) headers.splice(at, 2);
   }
 }
 

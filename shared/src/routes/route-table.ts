@@ -123,11 +123,10 @@ export class RouteTable {
   sourceOf(upstream: Route['upstream'], target: string, headers: IncomingHttpHeaders): string | undefined {
     const host = this.#hostOf(headers);
     const routes = this.routes.filter((route) => route.upstream === upstream && route.matchesHost(host));
-    const leadsThere = (route: Route, source: string): boolean => route.matchesPath(pathOf(source).slice(1).split('/'));
-    if (routes.some((route) => route.rewrite === undefined && leadsThere(route, target))) return target;
+    if (routes.some((route) => route.rewrite === undefined && route.matchesTarget(target))) return target;
     for (const route of routes) {
       const source = route.rewrite?.sourceOf(target);
-      if (source !== undefined && leadsThere(route, source)) return source;
+      if (source !== undefined && route.matchesTarget(source)) return source;
     }
     return undefined;
   }

@@ -6,6 +6,7 @@ import { type Rewrite, rewriteOf } from '../config/gateway/reach/rewrite.ts';
 import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
 import { AddressRules } from '../http/address-rules.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
+import { pathOf } from '../http/target-path.ts';
 
 export const safeMethods = ['GET', 'HEAD', 'OPTIONS'];
 
@@ -80,6 +81,11 @@ export class Route {
   /** Whether the decoded segments match the path. */
   matchesPath(segments: readonly string[]): boolean {
     return covers(this.#path, { segments, isPrefix: false });
+  }
+
+  /** Whether the path of a target matches as it is written, without decoding. */
+  matchesTarget(target: string): boolean {
+    return this.matchesPath(pathOf(target).slice(1).split('/'));
   }
 
   /** `name` is the result of `hostNameOf`. */

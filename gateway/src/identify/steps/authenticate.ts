@@ -48,7 +48,7 @@ export function authenticate(
     if (context.isPreflight || context.verdict?.isPublic === true) return next();
     const needsCaller = context.verdict?.needsCaller !== false;
     const reject = (error: unknown): never => {
-      context.setResponseHeader('www-authenticate', challenge(headers));
+      context.setResponseHeader('www-authenticate', challenge(context.credential));
       throw error;
     };
     const countAndReject = async (error: unknown): Promise<never> => {

@@ -4,7 +4,7 @@ import type { Match, RouteTable } from '@grapevine/shared/routes/route-table.ts'
 import type { Verdict } from '@grapevine/shared/routes/verdict.ts';
 import type { EdgeRequest, Step } from '../../request/request-context.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
-import { allowOwnPages } from './security-headers.ts';
+import { allowOwnPages, removeSecurityHeaders } from './security-headers.ts';
 
 /**
  * Finds the request's route and verdict for the steps after it. It handles redirects itself, and also OPTIONS
@@ -31,7 +31,8 @@ export function matchRoute(table: RouteTable): Step {
     context.guardNames = verdict.guardNames;
     for (const rules of verdict.ipAccess) rules.require(context.address, request.socket);
     context.responseHeaders.push(...route.versionHeaders);
-    if (route.isExtra) allowOwnPages(context);
+    if (route.config.transparent) removeSecurityHeaders(context);
+    else if (route.isExtra) allowOwnPages(context);
     const { redirect, webSockets } = route.config;
     if (context.upgrade !== undefined && !webSockets) {
       throw new GrapevineError('UPGRADE_REFUSED', 'This path does not support WebSockets.');

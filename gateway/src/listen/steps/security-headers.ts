@@ -1,9 +1,9 @@
 import type { RequestContext, Step } from '../../request/request-context.ts';
 
 /**
- * Headers for every response: no content sniffing, no framing, no referrer for other origins. (With `no-referrer`,
- * browsers would send `Origin: null` with a page's own forms.) An upstream can override them. Each service sets the
- * content security policy of its pages.
+ * Headers for every response, except on transparent routes: no content sniffing, no framing, no referrer for other
+ * origins. (With `no-referrer`, browsers would send `Origin: null` with a page's own forms.) An upstream can override
+ * them. Each service sets the content security policy of its pages.
  */
 const headers = [
   'x-content-type-options',
@@ -15,6 +15,8 @@ const headers = [
   'cross-origin-resource-policy',
   'same-origin',
 ];
+
+const names = headers.filter((_text, index) => index % 2 === 0);
 
 /** `hstsSeconds`: how long browsers must use HTTPS; 0 omits the header. */
 export function securityHeaders(hstsSeconds: number): Step {
@@ -32,4 +34,12 @@ export function securityHeaders(hstsSeconds: number): Step {
 export function allowOwnPages(context: RequestContext): void {
   context.setResponseHeader('x-frame-options', 'SAMEORIGIN');
   context.setResponseHeader('referrer-policy', 'strict-origin-when-cross-origin');
+}
+
+/**
+ * Leaves it to the upstream how browsers treat its responses. HSTS stays, because it is a rule for the whole host,
+ * which belongs to the gateway's TLS.
+ */
+export function removeSecurityHeaders(context: RequestContext): void {
+  for (const name of names) context.removeResponseHeader(name);
 }

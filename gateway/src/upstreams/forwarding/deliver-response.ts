@@ -32,10 +32,11 @@ export function deliverResponse(
   if (context.isAccepted && !isWebSocket(body)) throw refusedSocket(status);
   // A response without a body must not have a length (RFC 9110 section 8.6).
   const allowed = status === 204 ? { ...received.headers, 'content-length': undefined } : received.headers;
-  const returned = returnedHeaders(allowed, context.responseHeaders, rules);
+  const returned = returnedHeaders(allowed, context.responseHeaders, rules, context.refreshedCookies);
   // These come last, so that no rule can undo them.
   if (dependsOnEncoding && rules?.dropped.has('vary') === true) returned.push('vary', 'accept-encoding');
-  const mayDependOnCookie = context.hasSession || context.copiedHeaders !== undefined;
+  const mayDependOnCookie =
+    context.hasSession || context.copiedHeaders !== undefined || context.refreshedCookies !== undefined;
   const headers = mayDependOnCookie ? asPrivate(returned) : returned;
   if (Buffer.isBuffer(body)) deliverWhole(received, body, headers, request, response);
   else if (body instanceof LinkedSocket) acceptClient(body, headers, request, response);

@@ -25,6 +25,8 @@ import type { RequestContext } from '../../request/request-context.ts';
 
 type KeptHeaders = Readonly<GatewayRouteConfig['keepHeaders']>;
 
+const highestPort = 65_535;
+
 /** What a header cannot contain, what parsers trim, the separator of lists, and the escape character itself. */
 const unsafeInClaims = /[^\x21-\x7e]|[,%]/gu;
 
@@ -143,19 +145,24 @@ export function relayedHeaders(
   relayed.push(requestIdHeader, context.requestId, 'x-forwarded-for', context.address);
   relayed.push('x-forwarded-proto', context.scheme);
   append(relayed, 'x-forwarded-host', headers.host);
+  if (dropped?.has('x-forwarded-port') !== true) relayed.push('x-forwarded-port', publicPort(headers.host, context));
   return relayed;
 }
 
 /**
  * Returns the headers of an upstream's response for the client, as alternating names and values. `gatewayHeaders` are
- * added where the upstream does not set them, and the route's rules are applied.
+ * added where the upstream does not set them, and the route's rules are applied. `refreshedCookies` are lines of
+ * `Set-Cookie` that neither the upstream nor the rules can replace.
  */
 export function returnedHeaders(
   headers: IncomingHttpHeaders,
   gatewayHeaders: readonly string[],
   rules?: HeaderRules,
+  refreshedCookies?: readonly string[],
 ): string[] {
   const returned: string[] = [];
+  // The upstream's cookies come later and thus prevail, as when it signs its user out.
+  for (const line of refreshedCookies ?? []) returned.push('set-cookie', line);
   let length: string | undefined;
   const named = namedByConnection(headers.connection);
   for (const name in headers) {
@@ -165,6 +172,7 @@ export function returnedHeaders(
   }
   for (let index = 0; index < gatewayHeaders.length; index += 2) {
     const name = gatewayHeaders[index] ?? '';
+    if (name === 'set-cookie' && refreshedCookies !== undefined) continue;
     const value = gatewayHeaders[index + 1];
     // `Vary` and `Link` may have several lines, which are combined.
     const isMissing = headers[name] === undefined || isWithheld(name, rules) || name === 'vary' || name === 'link';
@@ -183,6 +191,18 @@ export function returnedHeaders(
 export function returnedExtraHeaders(headers: IncomingHttpHeaders, { verdict }: RequestContext): string[] {
   const rules = verdict?.answerHeaders;
   return returnedHeaders(headers, [], rules && { ...rules, set: [] });
+}
+
+/**
+ * Returns the port in the URL of a request. The gateway's own port is another one behind a load balancer or in a
+ * container, and services build their links from this header.
+ */
+function publicPort(host: string | undefined, { scheme }: RequestContext): string {
+  const colon = host?.lastIndexOf(':') ?? -1;
+  // After the last colon of `[::1]`, there is no number.
+  const port = colon === -1 ? 0 : Number(host?.slice(colon + 1));
+  if (port >= 1 && port <= highestPort) return String(port);
+  return scheme === 'https' ? '443' : '80';
 }
 
 function append(list: string[], name: string, value: string | readonly string[] | undefined): void {

@@ -12,7 +12,7 @@ const graceMs = 1_000;
  * or the gateway stops. The caller must cancel its request to the upstream when the client's has finished.
  */
 export async function awaitLongPoll<Result>(
-  { context, headers }: EdgeRequest,
+  { context }: EdgeRequest,
   response: EdgeResponse,
   pending: Promise<Result>,
 ): Promise<Result> {
@@ -20,7 +20,7 @@ export async function awaitLongPoll<Result>(
   let grace: NodeJS.Timeout | undefined;
   let isWaiting = true;
   const end = (refusal: GrapevineError | undefined): void => {
-    if (refusal !== undefined) context.setResponseHeader('www-authenticate', challenge(headers));
+    if (refusal !== undefined) context.setResponseHeader('www-authenticate', challenge(context.credential));
     const message = 'The gateway ended this long poll. Repeat it.';
     ended.reject(refusal ?? new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: 1 }));
   };

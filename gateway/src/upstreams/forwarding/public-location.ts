@@ -22,7 +22,11 @@ export function withPublicLocation(
   const url = tried.map((instance) => urlAt(new URL(instance.url), location)).find((one) => one !== undefined);
   if (url === undefined) return response;
   const target = url.pathname + url.search;
-  const path = targetOn(route, target, request, response) ?? routes.sourceOf(route.upstream, target, request.headers);
+  const path =
+    targetOn(route, target, request, response) ??
+    routes.sourceOf(route.upstream, target, request.headers) ??
+    // A service whose paths are not rewritten can also name those of another service behind the gateway.
+    (route.rewrite === undefined ? target : undefined);
   // The gateway cannot serve it, but the client may be able to reach the service itself.
   if (path === undefined) return response;
   // Browsers would take the start of `//name/` for a host.
@@ -32,17 +36,20 @@ export function withPublicLocation(
 
 /** Returns the client's form of an upstream's target; undefined if the route does not lead there. */
 function targetOn(
-  { rewrite }: Route,
+  route: Route,
   target: string,
   { url }: EdgeRequest,
   { status }: UpstreamResponse,
 ): string | undefined {
-  if (rewrite === undefined) return target;
+  const { rewrite } = route;
+  if (rewrite === undefined) return route.matchesTarget(target) ? target : undefined;
   // A service may have added the prefix, or have paths of that name. We can tell only when it has created a member of
   // the collection that it was asked for.
   const asked = rewrite.apply(url);
   const isOwnPath = status === 201 && rewrite.hasPrefix(asked) && isMemberOf(asked, target);
-  return rewrite.hasPrefix(target) && !isOwnPath ? target : rewrite.sourceOf(target);
+  if (rewrite.hasPrefix(target) && !isOwnPath) return target;
+  const source = rewrite.sourceOf(target);
+  return source !== undefined && route.matchesTarget(source) ? source : undefined;
 }
 
 function isMemberOf(collection: string, target: string): boolean {

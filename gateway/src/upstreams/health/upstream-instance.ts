@@ -14,7 +14,7 @@ import type { Breaker, BreakerState } from '@grapevine/shared/resilience/breaker
 import type { Logger } from 'pino';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { Attempt, AttemptedRequest, AttemptOwner } from '../engines/attempt.ts';
-import { agentFor } from '../engines/connecting-agent.ts';
+import { agentFor, idleSocketMs } from '../engines/connecting-agent.ts';
 import type { Exchange, ExchangeOptions } from '../engines/exchange.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { outcomeOf } from '../engines/grpc-status.ts';
@@ -154,7 +154,7 @@ export class UpstreamInstance implements AttemptOwner {
       signIdentity &&
       new InstanceLinks(url, { clock, host, life, signIdentity, agent: agentFor(new URL(url), connect) });
     this.#engines = {
-      dispatch: new HttpClient(url, { connect }),
+      dispatch: new HttpClient(url, { connect, idleMs: idleSocketMs }),
       proxy: new ProxyUpstream(url, connect),
       http2: this.http2,
     };

@@ -16,7 +16,10 @@ const origin = z
     /^(\*|[a-z][a-z0-9+.-]*:\/\/([a-z0-9._-]+|\*(\.[a-z0-9_-]+){2,}|\*\.localhost|\[[0-9a-f:.]+\])(:\d{1,5}|:\*)?)$/,
     'expected an origin such as https://app.example or capacitor://localhost, a pattern such as https://*.app.example or http://localhost:*, or *',
   );
-const name = z.string().regex(/^[a-z0-9-]{1,64}$/, 'expected a header name in lower case');
+const name = z
+  .string()
+  .regex(/^[A-Za-z0-9-]{1,64}$/, 'expected a header name such as x-user')
+  .toLowerCase();
 
 /** What the browser clients of Connect and gRPC-Web send, and what they read. */
 const rpcRequestHeaders = [

@@ -5,6 +5,7 @@ import { isOwnScope } from '../../identity/own-scopes.ts';
 import { hostPattern, intBetween, networks } from '../fields.ts';
 import { compose } from './compose-schema.ts';
 import { corsRules } from './cors-schema.ts';
+import { byHeaderName, headerName } from './header-names.ts';
 import { allMethods, usualMethods } from './methods.ts';
 import { keepableHeaders, largestBodyBytes, longestSilenceMs, withTransparentDefaults } from './transparent.ts';
 
@@ -26,8 +27,6 @@ const pathPattern = z
     'expected a path such as /mobile/v1/topics/{topic}/**',
   );
 
-/** RFC 9110 section 5.6.2, in lower case. */
-const headerName = z.string().regex(/^[a-z0-9!#$%&'*+.^`|~-]{1,64}$/, 'expected a header name in lower case');
 const headerValue = z.string().regex(/^[\x21-\x7e]([\x20-\x7e]{0,1000}[\x21-\x7e])?$/, 'expected printable ASCII');
 /** Headers that delimit messages or identify the caller; routes cannot rewrite them. */
 const reserved =
@@ -38,14 +37,19 @@ const rewritableOr = (...allowed: readonly string[]) =>
   });
 const rewritableName = rewritableOr();
 /** The reserved headers that a route can set for its upstream. */
-const upstreamHeaders = ['host', 'authorization'] as const;
+const upstreamHeaders = ['host', 'authorization', 'x-forwarded-port'] as const;
 const headerRules = (settable: z.ZodString) =>
   z
     .strictObject({
-      set: z.record(settable, headerValue).default({}).describe('Headers to add or replace.'),
+      set: byHeaderName(settable, headerValue).prefault({}).describe('Headers to add or replace.'),
       remove: z.array(rewritableName).max(64).default([]).describe('Headers to remove.'),
     })
     .prefault({});
+
+const keptName = z.preprocess(
+  (written: (typeof keepableHeaders)[number]) => (typeof written === 'string' ? written.toLowerCase() : written),
+  z.enum(keepableHeaders),
+);
 
 const headerCondition = z.union([
   z.literal('absent'),
@@ -100,6 +104,8 @@ const forwardAuth = z.strictObject({
 });
 export type ForwardAuthConfig = z.output<typeof forwardAuth>;
 
+const expectedRedirect = 'expected a path of this site, or a URL such as https://docs.example/start';
+
 const date = z.iso.date();
 
 const routeSchema = z
@@ -116,9 +122,8 @@ const routeSchema = z
       .describe(
         'Allowed methods. Others get 405, unless a later route accepts them. With the default, the rules of the route apply to these too.',
       ),
-    headers: z
-      .record(headerName, headerCondition)
-      .default({})
+    headers: byHeaderName(headerName, headerCondition)
+      .prefault({})
       .describe(
         'Conditions on request headers: absent, present, {contains: text} or {equals: text}. The route matches only if all are true.',
       ),
@@ -130,10 +135,11 @@ const routeSchema = z
       .describe('Leaves the route out if its upstream is not configured, instead of rejecting the configuration.'),
     redirect: z
       .string()
-      .regex(/^\/(?![/\\])[\x21-\x7e]*$/, 'expected a path of this site')
+      .regex(/^(?:https?:\/)?\/(?![/\\])[\x21-\x7e]*$/, { error: expectedRedirect, abort: true })
+      .refine((target) => target.startsWith('/') || URL.canParse(target), expectedRedirect)
       .max(512)
       .optional()
-      .describe('Redirects to this path with 302; use instead of `upstream`.'),
+      .describe('Redirects to this path or URL with 302; use instead of `upstream`.'),
     respond: z
       .strictObject({
         status: intBetween(200, 599).default(200).describe('Its status.'),
@@ -148,7 +154,7 @@ const routeSchema = z
       .boolean()
       .default(false)
       .describe(
-        'Changes the defaults of other options, so that a service’s traffic is left alone: its Host, methods, paths, headers, WebSockets, large bodies and slow responses.',
+        'Changes the defaults of other options, so that a service’s traffic is left alone: its Host, methods, paths, headers, WebSockets, large bodies and slow responses. It also passes on method overrides, and adds no security headers.',
       ),
     engine: z
       .enum(['proxy', 'dispatch', 'http2'])
@@ -250,18 +256,17 @@ const routeSchema = z
         'Replaces the literal segments at the start of `path`. With a {name} of `path`, it replaces all but `/**`.',
       ),
     requestHeaders: headerRules(rewritableOr(...upstreamHeaders)).describe(
-      'Changes to the headers that the upstream receives. `set` can also have `host` and `authorization`.',
+      'Changes to the headers that the upstream receives. `set` can also have `host`, `authorization` and `x-forwarded-port`.',
     ),
     keepHeaders: z
-      .array(z.enum(keepableHeaders))
-      .default([])
+      .array(keptName)
+      .prefault([])
       .describe(
         'Headers that the upstream receives as the client sent them; `*_*` is all names with an underscore. Default: its own host, and no credentials.',
       ),
-    claimHeaders: z
-      .record(rewritableName, z.string().min(1).max(256))
+    claimHeaders: byHeaderName(rewritableName, z.string().min(1).max(256))
       .refine((claims) => Object.keys(claims).length <= maxClaimHeaders, `expected at most ${maxClaimHeaders} headers`)
-      .default({})
+      .prefault({})
       .describe(
         'Headers with claims of the token, such as {x-user-email: email}; percent-encoded. No route forwards these headers from clients.',
       ),

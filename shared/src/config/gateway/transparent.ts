@@ -23,8 +23,8 @@ export function withTransparentDefaults(written: unknown): unknown {
   const { data: route, success } = transparentRoute.safeParse(written);
   if (!success) return written;
   const { methods = allMethods, engine = 'proxy', scopes, requestHeaders } = route;
-  const canKeep = (name: string): boolean =>
-    requestHeaders?.set?.[name] === undefined && (name !== 'host' || engine === 'proxy');
+  const setNames = Object.keys(requestHeaders?.set ?? {}).map((name) => name.toLowerCase());
+  const canKeep = (name: string): boolean => !setNames.includes(name) && (name !== 'host' || engine === 'proxy');
   // Preflight requests would reach the service without a token, so a route with scopes has to ask for that itself.
   const leavesCors = scopes === 'public' && methods.includes('OPTIONS');
   return {

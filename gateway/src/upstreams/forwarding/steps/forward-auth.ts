@@ -2,27 +2,41 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ForwardAuthConfig } from '@grapevine/shared/config/gateway/route-schema.ts';
 import { underscoreNames } from '@grapevine/shared/config/gateway/transparent.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pathOf } from '@grapevine/shared/http/target-path.ts';
 import { noRules } from '@grapevine/shared/routes/route.ts';
 import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import { subrequestHeaders } from '../../../http/subrequest-headers.ts';
 import type { EdgeRequest, EdgeResponse, Step } from '../../../request/request-context.ts';
+import { discardBody } from '../../engines/discard-body.ts';
 import { ClientDisconnected } from '../../engines/failures.ts';
 import type { UpstreamResponse } from '../../engines/upstream-response.ts';
 import { deliverResponse } from '../deliver-response.ts';
 import { relayedHeaders } from '../forwarded-headers.ts';
 import type { Forwarder } from '../forwarder.ts';
+import { currentCookies, returnCookies } from '../refreshed-cookies.ts';
 
 /** The service gets these whatever the route keeps, because the credential that it checks can be in any of them. */
 const credentialHeaders = ['authorization', 'x-api-key', underscoreNames] as const;
 
+/** What a service is asked about a request. */
+interface Question {
+  /** The request's own method, or that of its override. */
+  readonly method: string;
+  /** Whether `X-Original-Uri` lacks the query, which two other headers have too. */
+  readonly isShortened: boolean;
+}
+
 /** Services that were written for Traefik or Caddy read the first two, and those for nginx the others. */
-const targetHeaders: Readonly<Record<string, (request: EdgeRequest, method: string) => string>> = {
-  'x-forwarded-method': (_request, method) => method,
+const targetHeaders: Readonly<Record<string, (request: EdgeRequest, question: Question) => string>> = {
+  'x-forwarded-method': (_request, { method }) => method,
   'x-forwarded-uri': ({ url }) => url,
-  'x-original-method': (_request, method) => method,
-  'x-original-uri': ({ url }) => url,
+  'x-original-method': (_request, { method }) => method,
+  'x-original-uri': ({ url }, { isShortened }) => (isShortened ? pathOf(url) : url),
   'x-original-url': ({ context, headers, url }) => `${context.scheme}://${headers.host ?? 'unknown.invalid'}${url}`,
 };
+
+/** RFC 6585 section 5. Authelia sends it for a head of more than 4 KiB. */
+const headersTooLarge = 431;
 
 /**
  * Admits a request only if each service of its verdict responds with 2xx. The client gets the first refusal or
@@ -34,6 +48,26 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
   // A service may exchange the client's key for another one, which it returns in the same header.
   dropped.delete('x-api-key');
 
+  /** Returns the response of a service. The body of a 2xx is discarded, which may take longer than the request. */
+  const ask = async (
+    request: EdgeRequest,
+    service: ForwardAuthConfig,
+    question: Question,
+  ): Promise<UpstreamResponse> => {
+    const { context, url } = request;
+    const { exchange, response } = forwarder.ask(request, service, headersFor(request, question, dropped));
+    let isDiscarding = false;
+    context.onFinished.push(() => isDiscarding || exchange.cancel());
+    // If the request ends here, the access log names this service.
+    context.tried = exchange.tried;
+    const received = await response;
+    if (context.finished) throw new ClientDisconnected('the client went away before it was admitted');
+    const canShorten = received.status === headersTooLarge && !question.isShortened && pathOf(url) !== url;
+    isDiscarding = admits(received) || canShorten;
+    if (isDiscarding) discardBody(received);
+    return canShorten ? ask(request, service, { ...question, isShortened: true }) : received;
+  };
+
   /** Returns undefined if all services admit the request. */
   const firstRefusal = async (
     request: EdgeRequest,
@@ -44,15 +78,9 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
     context.copiedHeaders = copied;
     const methods = [request.method].concat(context.verdict?.override?.method ?? []);
     for (const [service, method] of services.flatMap((one) => methods.map((method) => [one, method] as const))) {
-      const { exchange, response } = forwarder.ask(request, service, headersFor(request, method, dropped));
-      context.onFinished.push(() => exchange.cancel());
-      // If the request ends here, the access log names this service.
-      context.tried = exchange.tried;
-      const received = await response;
-      if (context.finished) throw new ClientDisconnected('the client went away before it was admitted');
-      if (received.status < 200 || received.status >= 300) return received;
-      // Nobody reads the rest of its body.
-      exchange.cancel();
+      const received = await ask(request, service, { method, isShortened: false });
+      if (!admits(received)) return received;
+      returnCookies(received.headers, context);
       for (const name of service.copyHeaders) {
         const value = received.headers[name];
         if (copied.has(name) && !isDeepStrictEqual(copied.get(name), value)) throw disputed(name);
@@ -87,10 +115,15 @@ function disputed(header: string): GrapevineError {
   );
 }
 
-function headersFor(request: EdgeRequest, method: string, dropped: ReadonlySet<string>): string[] {
+function admits({ status }: UpstreamResponse): boolean {
+  return status >= 200 && status < 300;
+}
+
+function headersFor(request: EdgeRequest, question: Question, dropped: ReadonlySet<string>): string[] {
+  const headers = { ...subrequestHeaders(request.headers), cookie: currentCookies(request) };
   return [
-    ...relayedHeaders(subrequestHeaders(request.headers), request.context, credentialHeaders, dropped),
-    ...Object.entries(targetHeaders).flatMap(([name, read]) => [name, read(request, method)]),
+    ...relayedHeaders(headers, request.context, credentialHeaders, dropped),
+    ...Object.entries(targetHeaders).flatMap(([name, read]) => [name, read(request, question)]),
   ];
 }
 

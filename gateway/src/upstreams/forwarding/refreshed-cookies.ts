@@ -1,0 +1,38 @@
+/** The cookies that services of forward auth set while they admit a request, such as that of a renewed session. */
+import type { IncomingHttpHeaders } from 'node:http';
+import { withoutOwnSetCookies } from '../../identify/sign-in/cookies.ts';
+import type { EdgeRequest, RequestContext } from '../../request/request-context.ts';
+
+/**
+ * Adds the cookies of a service's response to whatever response the client will get, also to an error: the service may
+ * no longer accept the old ones. They replace those with the same names from earlier responses.
+ */
+export function returnCookies(received: IncomingHttpHeaders, context: RequestContext): void {
+  const lines = withoutOwnSetCookies(received['set-cookie']);
+  if (lines.length === 0) return;
+  const client = context.composed ?? context;
+  const names = new Set(lines.map(nameOf));
+  const earlier = client.refreshedCookies?.filter((line) => !names.has(nameOf(line))) ?? [];
+  client.refreshedCookies = [...earlier, ...lines];
+  client.removeResponseHeader('set-cookie');
+  for (const line of client.refreshedCookies) client.responseHeaders.push('set-cookie', line);
+}
+
+/**
+ * Returns the `Cookie` header that the client would send after the responses so far. One request can lead to several
+ * questions, and with the old cookie, each would spend the same refresh token.
+ */
+export function currentCookies({ context, headers }: EdgeRequest): string | undefined {
+  const lines = (context.composed ?? context).refreshedCookies;
+  if (lines === undefined) return headers.cookie;
+  const names = new Set(lines.map(nameOf));
+  const kept = headers.cookie?.split(';').filter((pair) => !names.has(nameOf(pair))) ?? [];
+  // A line with an empty value removes its cookie.
+  const refreshed = lines.map((line) => line.replace(/;.*/, '')).filter((pair) => /=\s*\S/.test(pair));
+  return [...kept, ...refreshed].map((pair) => pair.trim()).join('; ') || undefined;
+}
+
+/** `cookie` is a line of `Set-Cookie`, or a pair of `Cookie`. */
+function nameOf(cookie: string): string {
+  return cookie.replace(/[=;].*/, '').trim();
+}
