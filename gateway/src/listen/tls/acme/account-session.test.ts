@@ -55,3 +55,14 @@ test('the signal ends a request that gets no response', async (t) => {
   const { name } = await outcomeOf(t, '/account', () => stopping.abort(), stopping.signal);
   assert.equal(name, 'AbortError');
 });
+
+test('each request names the program and its version', async (t) => {
+  for (const path of ['/account', '/nonce', '/']) {
+    const agents = [];
+    await outcomeOf(t, path, ({ headers }, response) => {
+      agents.push(headers['user-agent']);
+      response.writeHead(403).end();
+    });
+    assert.match(agents.join(), /^Grapevine\/\d+\.\d+\.\d+ node$/, path);
+  }
+});

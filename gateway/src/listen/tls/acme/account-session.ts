@@ -1,11 +1,23 @@
 import { CryptoKeyUtils } from '@fishballpkg/acme';
 import { jitteredBackoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { FlattenedSign } from 'jose';
+import { z } from 'zod';
 import type { Account } from './account.ts';
-import { type AuthorityPorts, type Directory, Refusal, type Reply, readDirectory, replyOf, send } from './authority.ts';
+import {
+  type AuthorityPorts,
+  type Directory,
+  decode,
+  Refusal,
+  type Reply,
+  readDirectory,
+  replyOf,
+  send,
+} from './authority.ts';
 
 /** A short fault of the authority should not cost an order that is half done. A longer one ends it. */
 const retries = { firstMs: 1_000, maxMs: 60_000, most: 4 };
+
+const accountSchema = z.object({ contact: z.array(z.string()).nullish() });
 
 /**
  * Signs and sends the requests of an account, one at a time (RFC 8555 section 6). The library's client is not used,
@@ -26,7 +38,7 @@ export class AccountSession {
     this.#ports = ports;
   }
 
-  /** Registers the account, which changes nothing if it exists. */
+  /** Registers the account. If it exists, only its address for notices can change. */
   static async open(account: Account, ports: AuthorityPorts): Promise<AccountSession> {
     if (account.keyProblem !== undefined) throw new Error(account.keyProblem);
     const directory = await readDirectory(account.directory, ports);
@@ -85,11 +97,25 @@ export class AccountSession {
         .setProtectedHeader({ alg: 'HS256', kid: external.keyId, url })
         .sign(external.key);
     this.#signer = { jwk };
-    const { location } = await this.post(url, {
+    const registered = await this.post(url, {
       termsOfServiceAgreed: true,
       contact: email === undefined ? [] : [`mailto:${email}`],
       externalAccountBinding: await binding,
     });
-    this.#signer = { kid: location };
+    this.#signer = { kid: registered.location };
+    if (email !== undefined) await this.#updateContact(registered, `mailto:${email}`);
+  }
+
+  /** The authority ignores the address in a registration of an existing account (RFC 8555 section 7.3.1). */
+  async #updateContact(registered: Reply, address: string): Promise<void> {
+    try {
+      const { contact } = decode(accountSchema, registered);
+      if (registered.location === undefined || contact?.includes(address) === true) return;
+      await this.post(registered.location, { contact: [address] });
+    } catch (err) {
+      // The certificate matters more than the notices.
+      this.#ports.signal.throwIfAborted();
+      this.#ports.logger.warn({ err }, "cannot change the account's address for notices");
+    }
   }
 }

@@ -2,6 +2,8 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { retryAfterMs } from '@grapevine/shared/http-client/retry-after.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { release } from '@grapevine/shared/process/release.ts';
+import type { Logger } from 'pino';
 import { z } from 'zod';
 
 /** The longest limits of Let's Encrypt count a week. A longer wait is a mistake. */
@@ -22,6 +24,7 @@ export type Directory = z.output<typeof directorySchema>;
 export interface AuthorityPorts {
   readonly clock: Clock;
   readonly random: Random;
+  readonly logger: Logger;
   /** Once it has aborted, no further request is sent. */
   readonly signal: AbortSignal;
 }
@@ -64,9 +67,11 @@ export function decode<Schema extends z.ZodType>(schema: Schema, { text }: Reply
   return parseInput(schema, JSON.parse(text), 'the response of the authority');
 }
 
-/** Sends a request, which ends with the signal or after a timeout. */
+/** Sends a request, which ends with the signal or after a timeout. It names the program (RFC 8555 section 6.1). */
 export function send(url: string, request: RequestInit, { signal }: AuthorityPorts): Promise<Response> {
-  return fetch(url, { ...request, signal: AbortSignal.any([signal, AbortSignal.timeout(responseMs)]) });
+  const headers = new Headers(request.headers);
+  headers.set('user-agent', `Grapevine/${release().version} node`);
+  return fetch(url, { ...request, headers, signal: AbortSignal.any([signal, AbortSignal.timeout(responseMs)]) });
 }
 
 /** Reads a resource that needs no account. */

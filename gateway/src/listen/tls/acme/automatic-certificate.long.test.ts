@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
@@ -31,8 +32,14 @@ async function setUp(t, pebbleOptions = {}, accountKey = newPrivateKey()) {
   const accountKeyFile = `${path}/account.key`;
   await writeFile(accountKeyFile, accountKey);
   const errors = [];
+  const warnings = [];
   const clock = new ManualClock(Date.now());
-  const logger = { info() {}, warn() {}, error: (line) => errors.push(line), child: () => logger };
+  const logger = {
+    info() {},
+    warn: (line) => warnings.push(line),
+    error: (line) => errors.push(line),
+    child: () => logger,
+  };
   const ports = { clock, logger, random: new SeededRandom(1), metrics: new Registry() };
   const acme = { domains: ['a.test'], directory: pebble.directory, folder: path, accountKeyFile };
   const { gateway } = configSchema.parse({ gateway: { httpPort, tls: { acme } } });
@@ -56,7 +63,7 @@ async function setUp(t, pebbleOptions = {}, accountKey = newPrivateKey()) {
     until(String(condition), async () => (await condition()) || clock.advance(stepMs));
   const ageTo = ({ validFromDate, validToDate }, share) =>
     clock.jumpWall(+validFromDate + share * (validToDate - validFromDate) - clock.wallMs());
-  return { path, pebble, accountKeyFile, errors, clock, open, intercept, runUntil, ageTo };
+  return { path, pebble, accountKeyFile, errors, warnings, clock, open, intercept, runUntil, ageTo };
 }
 
 const refusal = (status, headers = {}) => Response.json({ detail: 'not now' }, { status, headers });
@@ -170,7 +177,8 @@ test('each step waits as long as Retry-After says, and only a long wait is a fai
 });
 
 test('a certificate is replaced when the authority says so, even if the order may not name it', async (t) => {
-  const { pebble, errors, clock, open, intercept, runUntil } = await setUp(t);
+  const explanationURL = 'https://authority.test/incident';
+  const { pebble, errors, warnings, clock, open, intercept, runUntil } = await setUp(t);
   const replaced = new Set();
   const asked = [];
   intercept(async (path, send, payload) => {
@@ -181,7 +189,7 @@ test('a certificate is replaced when the authority says so, even if the order ma
     asked.push(path);
     const year = asked.length === 2 ? 2000 : 2999;
     const suggestedWindow = { start: `${year}-01-01T00:00:00Z`, end: `${year}-01-02T00:00:00Z` };
-    return Response.json({ suggestedWindow }, { headers: { 'retry-after': '120' } });
+    return Response.json({ suggestedWindow, explanationURL }, { headers: { 'retry-after': '120' } });
   });
   const { keep, stored, states } = await open('one');
   keep(['a.test']);
@@ -190,6 +198,7 @@ test('a certificate is replaced when the authority says so, even if the order ma
   clock.advance(hourMs);
   await runUntil(async () => certificateId((await stored())[0]) !== id, 10_000);
   assert.deepEqual([asked, [...replaced], errors], [[`/info/${id}`, `/info/${id}`], [id], []]);
+  assert.deepEqual(warnings, [{ domain: 'a.test', explanation: explanationURL }]);
 });
 
 test('an authority that requires an external account refuses a gateway without one', async (t) => {
@@ -263,4 +272,52 @@ test('orders become rarer if the authority calls each new certificate due', asyn
     await runUntil(() => askedAtMs[i], hourMs / 2);
     assert.ok(askedAtMs[i] - beganMs >= hours * hourMs, `a pause of ${hours} hours`);
   }
+});
+
+test('a chain that cannot be served, or that has more than certificates, is a failed order', async (t) => {
+  const { path, errors, open, intercept, runUntil } = await setUp(t);
+  const selfSigned = (bits, keyFile) => {
+    const names = ['-subj', '/CN=a.test', '-addext', 'subjectAltName=DNS:a.test'];
+    const args = ['req', '-x509', '-nodes', '-newkey', `rsa:${bits}`, '-keyout', keyFile, ...names];
+    return execFileSync('openssl', args, { encoding: 'utf8', stdio: 'pipe' });
+  };
+  const faults = [
+    [() => selfSigned(2_048, '-'), /expected only certificates/],
+    [(chain) => chain + selfSigned(2_048, '-'), /expected only certificates/],
+    [(chain) => chain + selfSigned(512, `${path}/weak.key`), /key too small/],
+    [(chain) => chain.slice(chain.lastIndexOf('-----BEGIN')), /has issued a certificate for/],
+  ];
+  intercept(async (path, send) => {
+    const response = await send();
+    if (!path.startsWith('/certZ/') || !response.ok) return response;
+    const [damage] = faults[errors.length];
+    return new Response(damage(await response.text()));
+  });
+  for (const [i, [, reason]] of faults.entries()) {
+    const { keep, stored } = await open(`gateway-${i}`);
+    keep(['a.test']);
+    const { err, retryInMinutes } = await runUntil(() => errors[i]);
+    keep([]);
+    assert.match(err.message, reason);
+    assert.ok(retryInMinutes >= 10);
+    assert.deepEqual(await stored(), []);
+  }
+});
+
+test('a changed address reaches the account with the next order, which does not depend on that', async (t) => {
+  const { errors, warnings, open, intercept, runUntil } = await setUp(t);
+  const known = [];
+  intercept(async (path, send, payload) => {
+    if (path.startsWith('/my-account/') && payload.contact[0].includes('refused')) return refusal(400);
+    const response = await send();
+    if (path === '/sign-me-up' && response.ok) known.push(...(await response.clone().json()).contact);
+    return response;
+  });
+  for (const [i, email] of ['old@a.test', 'new@a.test', 'refused@a.test', undefined, undefined].entries()) {
+    const { keep, states } = await open(`gateway-${i}`, { email });
+    keep(['a.test']);
+    await runUntil(() => states() === 'valid');
+  }
+  assert.deepEqual(known, [...Array(2).fill('mailto:old@a.test'), ...Array(3).fill('mailto:new@a.test')]);
+  assert.deepEqual([errors.length, warnings.length], [0, 1]);
 });

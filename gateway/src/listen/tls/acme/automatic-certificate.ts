@@ -6,8 +6,8 @@ import type { Logger } from 'pino';
 import type { Account } from './account.ts';
 import { type AuthorityPorts, Refusal } from './authority.ts';
 import type { CertificateStore } from './certificate-store.ts';
-import { readRenewalInfo } from './renewal-info.ts';
-import { dueMs, lifetimeMs, type RenewalWindow, stateAt } from './renewal-time.ts';
+import { type RenewalInfo, readRenewalInfo } from './renewal-info.ts';
+import { dueMs, lifetimeMs, stateAt } from './renewal-time.ts';
 
 const hourMs = 3_600_000;
 /** A check only reads the file, which may have been damaged or replaced. */
@@ -38,7 +38,7 @@ export interface CertificatePorts {
 interface Renewal {
   readonly certificate: X509Certificate;
   readonly jitter: number;
-  suggested?: RenewalWindow | undefined;
+  suggested?: RenewalInfo | undefined;
   /** By the monotonic clock. */
   askAtMs: number;
 }
@@ -116,7 +116,7 @@ export class AutomaticCertificate implements Disposable {
   #untilDueMs(): number {
     if (this.#renewal === undefined) return 0;
     const { certificate, suggested, jitter } = this.#renewal;
-    return dueMs(certificate, suggested, jitter) - this.#ports.clock.wallMs();
+    return dueMs(certificate, suggested?.window, jitter) - this.#ports.clock.wallMs();
   }
 
   async #askAuthority(renewal: Renewal): Promise<void> {
@@ -125,7 +125,11 @@ export class AutomaticCertificate implements Disposable {
     let waitMs: number;
     try {
       const info = await readRenewalInfo(this.#account.directory, renewal.certificate, this.#ports);
-      renewal.suggested = info?.window;
+      const explanation = info?.explanation;
+      if (explanation !== undefined && explanation !== renewal.suggested?.explanation) {
+        logger.warn({ domain: this.#domain, explanation }, 'the authority explains its time for a renewal');
+      }
+      renewal.suggested = info;
       waitMs = info?.waitMs ?? askEvery.usualMs;
     } catch (err) {
       waitMs = askedWaitMs(err) ?? hourMs;
@@ -140,7 +144,7 @@ export class AutomaticCertificate implements Disposable {
     let isPlaced = false;
     try {
       // A certificate that cannot be stored would still count against the authority's weekly limit.
-      await this.#store.requireWritable();
+      await this.#store.requireWritable(domain);
       // Loaded on demand, with its library.
       const { Order } = await import('./order.ts');
       const order = await Order.place(this.#account, domain, this.#renewal?.certificate, this.#ports);

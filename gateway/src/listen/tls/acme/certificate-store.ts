@@ -1,10 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { appendFile, mkdir, readFile, rm } from 'node:fs/promises';
+import { appendFile, mkdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import type { AcmeConfig } from '@grapevine/shared/config/gateway/edge-tls-schema.ts';
 import { writePrivateFile } from '@grapevine/shared/files/private-file.ts';
+import { maxFileBytes } from '@grapevine/shared/files/watched-files.ts';
 import { decodePem, requireCertificates, requireKeyPair } from '@grapevine/shared/http/pem.ts';
 
 export interface StoredCertificate {
@@ -34,14 +35,19 @@ export function certificatesIn(text: string, known: readonly StoredCertificate[]
     const unchanged = known.find((one) => one.pem === pem);
     if (unchanged !== undefined) return unchanged;
     try {
-      requireCertificates(pem);
-      requireKeyPair(pem, pem);
-      createSecureContext({ cert: pem, key: pem });
-      return { pem, certificate: new X509Certificate(pem) };
+      return storedCertificate(pem);
     } catch {
       return [];
     }
   });
+}
+
+/** Decodes a key with its chain. Throws if clients cannot be served with them. */
+export function storedCertificate(pem: string): StoredCertificate {
+  requireCertificates(pem);
+  requireKeyPair(pem, pem);
+  createSecureContext({ cert: pem, key: pem });
+  return { pem, certificate: new X509Certificate(pem) };
 }
 
 /** Returns the first of `stored` for each domain that has one. A certificate can serve several domains. */
@@ -61,34 +67,53 @@ function domainsOf({ certificate }: StoredCertificate): string[] {
   return certificate.subjectAltName?.match(/(?<=DNS:)[\w.*-]+/g) ?? [];
 }
 
-/** Reads and writes that file for the process that orders certificates. The processes that show them watch it. */
+function textOf({ pem }: StoredCertificate): string {
+  return `${pem.trim()}\n`;
+}
+
+function bytesOf(stored: readonly StoredCertificate[]): number {
+  return stored.reduce((sum, one) => sum + Buffer.byteLength(textOf(one)), 0);
+}
+
+/**
+ * Reads and writes that file for the process that orders certificates. The processes that show them watch it, so it
+ * never gets more than the `maxFileBytes` that they read.
+ */
 export class CertificateStore {
+  /** The domains in use. Their certificates are never dropped for lack of room. */
+  domains: readonly string[];
   readonly #path: string;
   #parsed = { text: '', stored: certificatesIn('') };
   #lastWrite: Promise<unknown> = Promise.resolve();
 
-  constructor(path: string) {
+  constructor(path: string, domains: readonly string[]) {
     this.#path = path;
+    this.domains = domains;
   }
 
-  /** Creates the file if it is missing. */
-  async create(): Promise<void> {
-    await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
-    await appendFile(this.#path, '', { mode: 0o600 });
+  /** Creates the file if it is missing, and shortens it if it is too large, as 0.7.0 may have left it. */
+  async open(): Promise<void> {
+    await this.#create();
+    if ((await stat(this.#path)).size > maxFileBytes) await this.#write(await this.#read());
   }
 
   async find(domain: string): Promise<X509Certificate | undefined> {
     return byDomain(await this.#read(), [domain]).get(domain)?.certificate;
   }
 
-  async requireWritable(): Promise<void> {
+  /** Throws if a new certificate for `domain` could not be stored. It will be about as large as the last one. */
+  async requireWritable(domain: string): Promise<void> {
+    const stored = await this.#read();
+    const others = byDomain(stored, this.domains);
+    others.delete(domain);
+    this.#roomBeside([...new Set(others.values()), ...stored.slice(0, 1)]);
     await writePrivateFile(`${this.#path}.check`, this.#parsed.text);
     await rm(`${this.#path}.check`, { force: true });
   }
 
   /**
-   * Drops the certificates that have been replaced or have expired. Those of other domains stay, because a domain may
-   * come back, or belong to another gateway with the same folder.
+   * Drops the certificates that have been replaced or have expired. Those of other domains stay while there is room,
+   * because a domain may come back, or belong to another gateway with the same folder.
    */
   add(newest: StoredCertificate): Promise<void> {
     const write = this.#lastWrite.then(async () => {
@@ -96,15 +121,40 @@ export class CertificateStore {
       const unexpired = (await this.#read()).filter(({ certificate }) => certificate.validToDate > validFromDate);
       const all = [newest, ...unexpired];
       const used = new Set(byDomain(all, all.flatMap(domainsOf)).values());
-      const texts = all.filter((one) => used.has(one)).map(({ pem }) => `${pem.trim()}\n`);
-      await writePrivateFile(this.#path, texts.join(''));
+      await this.#write(all.filter((one) => used.has(one)));
     });
     this.#lastWrite = write.catch(() => {});
     return write;
   }
 
+  /** Writes the certificates of the domains in use, and as many of the newest others as fit. */
+  async #write(stored: readonly StoredCertificate[]): Promise<void> {
+    const kept = new Set(byDomain(stored, this.domains).values());
+    let freeBytes = this.#roomBeside([...kept]);
+    for (const other of stored.filter((one) => !kept.has(one))) {
+      freeBytes -= bytesOf([other]);
+      if (freeBytes >= 0) kept.add(other);
+    }
+    const texts = stored.filter((one) => kept.has(one)).map(textOf);
+    await writePrivateFile(this.#path, texts.join(''));
+  }
+
+  /** Returns the bytes that the file has left beside these certificates. Throws if they do not fit. */
+  #roomBeside(needed: readonly StoredCertificate[]): number {
+    const bytes = bytesOf(needed);
+    if (bytes <= maxFileBytes) return maxFileBytes - bytes;
+    throw new Error(
+      `the certificates need ${bytes} bytes, but ${this.#path} holds at most ${maxFileBytes}; name fewer domains`,
+    );
+  }
+
+  async #create(): Promise<void> {
+    await mkdir(dirname(this.#path), { recursive: true, mode: 0o700 });
+    await appendFile(this.#path, '', { mode: 0o600 });
+  }
+
   async #read(): Promise<readonly StoredCertificate[]> {
-    await this.create();
+    await this.#create();
     const text = decodePem(await readFile(this.#path));
     if (text !== this.#parsed.text) this.#parsed = { text, stored: certificatesIn(text, this.#parsed.stored) };
     return this.#parsed.stored;

@@ -14,7 +14,12 @@ for (const [type, options] of [['ec', { namedCurve: 'P-384' }], ['ed25519'], ['r
   test(`an unusable ${type} account key does not stop the start, and is logged then and at each order`, async (t) => {
     const fetch = t.mock.method(globalThis, 'fetch', () => Promise.reject(new Error('no authority')));
     await using folder = await temporaryFolder();
-    const config = { directory: 'https://authority.test', folder: folder.path, accountKeyFile: `${folder.path}/key` };
+    const config = {
+      domains: [],
+      directory: 'https://authority.test',
+      folder: folder.path,
+      accountKeyFile: `${folder.path}/key`,
+    };
     const { privateKey } = generateKeyPairSync(type, options);
     await writeFile(config.accountKeyFile, privateKey.export({ type: 'pkcs8', format: 'pem' }));
     const lines = [];

@@ -21,7 +21,7 @@ export interface CertifiedDomains extends Disposable {
 /** Begins without domains. Creates the files that are missing, and throws `CONFIG_INVALID` if they cannot be used. */
 export async function openCertifiedDomains(config: AcmeConfig, ports: CertificatePorts): Promise<CertifiedDomains> {
   const certificates = new Map<string, AutomaticCertificate>();
-  const store = new CertificateStore(certificateFileOf(config));
+  const store = new CertificateStore(certificateFileOf(config), config.domains);
   const account = await openFiles(config, store);
   if (account.keyProblem !== undefined) {
     ports.logger.error({ reason: account.keyProblem }, 'the account key cannot order or renew certificates');
@@ -30,6 +30,7 @@ export async function openCertifiedDomains(config: AcmeConfig, ports: Certificat
     thumbprint: account.thumbprint,
     certificates,
     keep(domains) {
+      store.domains = domains;
       const wanted = new Set(domains);
       for (const [domain, certificate] of certificates) {
         if (wanted.has(domain)) continue;
@@ -49,7 +50,7 @@ export async function openCertifiedDomains(config: AcmeConfig, ports: Certificat
 async function openFiles(config: AcmeConfig, store: CertificateStore): Promise<Account> {
   try {
     await inheritCertificate(config);
-    await store.create();
+    await store.open();
     return await openAccount(config);
   } catch (cause) {
     const files = `the account of ${accountKeyFileOf(config)} and the folder ${config.folder}`;

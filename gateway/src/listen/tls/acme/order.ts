@@ -1,4 +1,4 @@
-import type { X509Certificate } from 'node:crypto';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { CryptoKeyUtils } from '@fishballpkg/acme';
 import { generateCSR } from '@fishballpkg/acme/generateCSR';
 import { requireCertificates } from '@grapevine/shared/http/pem.ts';
@@ -7,7 +7,7 @@ import { z } from 'zod';
 import type { Account } from './account.ts';
 import { AccountSession } from './account-session.ts';
 import { type AuthorityPorts, decode, Refusal, type Reply } from './authority.ts';
-import { certificatesIn, type StoredCertificate } from './certificate-store.ts';
+import { type StoredCertificate, storedCertificate } from './certificate-store.ts';
 import { certificateId } from './renewal-info.ts';
 
 /** Authorities usually take a few seconds for a step, and some take minutes. */
@@ -67,11 +67,10 @@ export class Order {
     const { certificate: url } = await this.#stateAfter('processing');
     if (url === undefined) throw new Error('the authority has ended the order without a certificate');
     const { text: chain } = await this.#session.post(url);
-    requireCertificates(chain);
+    const issued = firstOfChain(chain, this.#domain);
     // Only the key in the certificate tells whose request came first.
-    const [issued] = certificatesIn(`${privateKey}\n${chain}`);
-    if (issued === undefined || issued.certificate.checkHost(this.#domain) !== undefined) return issued;
-    throw new Error(`the authority has issued a certificate for ${issued.certificate.subjectAltName}`);
+    if (!issued.checkPrivateKey(createPrivateKey(privateKey))) return undefined;
+    return storedCertificate(`${privateKey}\n${chain}`);
   }
 
   async #prove(url: string): Promise<void> {
@@ -128,6 +127,19 @@ export class Order {
     }
     return `the order is invalid: ${JSON.stringify(error ?? 'the authority gives no reason')}`;
   }
+}
+
+/**
+ * Returns the certificate that the authority has issued. Throws unless it is for `domain`, and the chain has nothing but
+ * certificates: a private key in it would take the place of ours (RFC 8555 section 11.4).
+ */
+function firstOfChain(chain: string, domain: string): X509Certificate {
+  if (/-----BEGIN(?! CERTIFICATE-----)/.test(chain))
+    throw new Error("expected only certificates in the authority's chain");
+  requireCertificates(chain);
+  const first = new X509Certificate(chain);
+  if (first.checkHost(domain) !== undefined) return first;
+  throw new Error(`the authority has issued a certificate for ${first.subjectAltName ?? 'no domain'}`);
 }
 
 /** Whether the authority has refused a request without asking for a pause. */

@@ -8,6 +8,7 @@ const infoSchema = z.object({
   suggestedWindow: z
     .object({ start: time, end: time })
     .refine(({ start, end }) => start < end, 'expected an end after the start'),
+  explanationURL: z.string().optional().catch(undefined),
 });
 
 /**
@@ -26,16 +27,24 @@ export function certificateId({ raw, serialNumber }: X509Certificate): string | 
   return parts.map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.');
 }
 
-/** Asks the authority when to renew a certificate, and when to ask again. Undefined if it does not offer that. */
+export interface RenewalInfo {
+  readonly window: RenewalWindow;
+  /** The URL of a page on which the authority gives its reason, such as a revocation. */
+  readonly explanation: string | undefined;
+  /** When to ask again. */
+  readonly waitMs: number | undefined;
+}
+
+/** Asks the authority when to renew a certificate. Undefined if it does not offer that. */
 export async function readRenewalInfo(
   directory: string,
   certificate: X509Certificate,
   ports: AuthorityPorts,
-): Promise<{ readonly window: RenewalWindow; readonly waitMs: number | undefined } | undefined> {
+): Promise<RenewalInfo | undefined> {
   const { renewalInfo } = await readDirectory(directory, ports);
   const id = certificateId(certificate);
   if (renewalInfo === undefined || id === undefined) return undefined;
   const reply = await get(`${renewalInfo.replace(/\/$/, '')}/${id}`, ports);
-  const { start, end } = decode(infoSchema, reply).suggestedWindow;
-  return { window: { startMs: start, endMs: end }, waitMs: reply.waitMs };
+  const { suggestedWindow, explanationURL: explanation } = decode(infoSchema, reply);
+  return { window: { startMs: suggestedWindow.start, endMs: suggestedWindow.end }, explanation, waitMs: reply.waitMs };
 }
