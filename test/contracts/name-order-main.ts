@@ -10,8 +10,8 @@ const everywhere = ['api', 'api.dev', 'api.dev.svc'].flatMap((name) => [
   `${name}.own.test`,
   `${name}.other.test`,
 ]);
-const zone = [...everywhere, 'public.example', 'late.dev.other.test'];
-const names = ['api', 'api.dev', 'api.dev.', 'api.dev.svc', 'public.example', 'late.dev', 'only-here', 'absent'];
+const zone = [...everywhere, 'public.example', 'late.dev.other.test', 'top'];
+const names = ['api', 'api.dev', 'api.dev.', 'api.dev.svc', 'public.example', 'late.dev', 'top', 'only-here', 'absent'];
 
 await using server = await DnsServer.open(53);
 server.zone = new Map(zone.map((name, i) => [name, [`127.0.0.${i + 2}`]]));

@@ -41,7 +41,9 @@ const minPauseMs = 1_000;
 export class DnsRegistry implements PeerRegistry {
   readonly name = 'DNS registry';
   readonly #options: DnsRegistryOptions;
-  readonly #resolver = new Resolver(queryLimits);
+  #resolver = new Resolver(queryLimits);
+  /** The system's name servers at the time when `#resolver` was created. */
+  #systemServers = this.#resolver.getServers().join();
   readonly #listeners = new Set<PeersListener>();
   #peers: readonly PeerAddress[] = [];
   #timer: NodeJS.Timeout | undefined;
@@ -121,10 +123,14 @@ export class DnsRegistry implements PeerRegistry {
     return distinctPeers(peers.sort(inOrder), this.#options.name);
   }
 
-  /** Returns the peers of the first name that has records. If none has, it throws the error of the name as written. */
+  /**
+   * Returns the peers of the first name that has records. If none has, it throws the error of the name as written, or
+   * the first error if that name was not tried.
+   */
   async #search(): Promise<PeerAddress[]> {
     const { name, port, servers, environment = {}, searchRules = () => systemSearchRules(environment) } = this.#options;
     if (port !== undefined && servers === undefined && (await isInHostsFile(name))) return this.#askSystem(port);
+    if (servers === undefined) this.#followSystemServers();
     const errors = new Map<string, unknown>();
     for (const candidate of searchOrder(name, await searchRules())) {
       if (this.#stopped) break;
@@ -137,7 +143,19 @@ export class DnsRegistry implements PeerRegistry {
         errors.set(candidate, error);
       }
     }
-    throw errors.get(name);
+    throw errors.get(name) ?? errors.values().next().value;
+  }
+
+  /**
+   * A resolver reads the system's name servers only when it is created. It is kept while they are the same, because it
+   * remembers which of them do not respond.
+   */
+  #followSystemServers(): void {
+    const resolver = new Resolver(queryLimits);
+    const servers = resolver.getServers().join();
+    if (servers === this.#systemServers) return;
+    this.#resolver = resolver;
+    this.#systemServers = servers;
   }
 
   /** Whether the search must end, because `name` may exist. A later name can belong to another service. */

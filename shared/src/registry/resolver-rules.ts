@@ -9,6 +9,8 @@ export interface SearchRules {
   readonly domains: readonly string[];
   /** A name with fewer dots is tried in the domains first. */
   readonly ndots: number;
+  /** Whether a name without a dot is not tried as written after the domains. */
+  readonly noTldQuery: boolean;
 }
 
 /** The number of domains that resolvers use. */
@@ -17,29 +19,38 @@ const maxDomains = 32;
 const maxNdots = 15;
 
 /** Returns the complete names that `name` may stand for, in the order in which the system's resolver tries them. */
-export function searchOrder(name: string, { domains, ndots }: SearchRules): readonly string[] {
+export function searchOrder(name: string, { domains, ndots, noTldQuery }: SearchRules): readonly string[] {
   if (name.endsWith('.')) return [name];
   const completed = domains.map((domain) => (domain === '' ? name : `${name}.${domain}`));
   const dots = name.split('.').length - 1;
-  return [...new Set(dots < ndots ? [...completed, name] : [name, ...completed])];
+  if (dots >= ndots) return [...new Set([name, ...completed])];
+  const isOnlyCompleted = noTldQuery && dots === 0 && completed.length > 0;
+  return [...new Set(isOnlyCompleted ? completed : [...completed, name])];
 }
 
 /**
- * Reads the rules from the text of resolv.conf. The last `search` or `domain` line applies, and without one the domain
- * of `host`. The variables `LOCALDOMAIN` and `RES_OPTIONS` override the file.
+ * Reads the rules from the text of resolv.conf, as the GNU C library does. The last `search` or `domain` line applies,
+ * and without one the domain of `host`. The variables `LOCALDOMAIN` and `RES_OPTIONS` override the file.
  */
 export function parseSearchRules(text: string, host: string, environment: Environment): SearchRules {
   const { LOCALDOMAIN: localDomain, RES_OPTIONS: moreOptions = '' } = environment;
-  const overrides = [`options ${moreOptions}`, ...(localDomain === undefined ? [] : [`search ${localDomain}`])];
-  const lines = [...text.split('\n'), ...overrides].map(wordsOf);
-  const listed = lines.findLast(([keyword]) => keyword === 'search' || keyword === 'domain')?.slice(1);
+  // A line counts only if it begins with its keyword and has a value. A `#` later in the line begins no comment.
+  const lines = [...text.split('\n'), `options ${moreOptions}`].filter((line) => /^\w+\s+\S/.test(line)).map(wordsOf);
+  const listed = localDomain === undefined ? listedDomains(lines) : wordsOf(localDomain);
   const domains = listed ?? (host.includes('.') ? [host.slice(host.indexOf('.') + 1)] : []);
   const options = lines.filter(([keyword]) => keyword === 'options').flat();
-  const ndots = options.flatMap((option) => /^ndots:(\d+)/.exec(option)?.[1] ?? []).at(-1) ?? 1;
+  const ndots = options.flatMap((option) => /^ndots:(\d*)/.exec(option)?.[1] ?? []).at(-1) ?? 1;
   return {
-    domains: domains.slice(0, maxDomains).map((domain) => domain.replace(/\.$/, '')),
+    domains: domains.slice(0, maxDomains).map((domain) => domain.replace(/^\.|\.$/g, '')),
     ndots: Math.min(Number(ndots), maxNdots),
+    noTldQuery: options.some((option) => /^no[-_]tld[-_]query/.test(option)),
   };
+}
+
+/** Returns the domains of the last line that names any. `domain` takes only one. */
+function listedDomains(lines: readonly (readonly string[])[]): readonly string[] | undefined {
+  const last = lines.findLast(([keyword]) => keyword === 'search' || keyword === 'domain');
+  return last?.[0] === 'domain' ? last.slice(1, 2) : last?.slice(1);
 }
 
 /** Returns the system's current rules. */
@@ -51,12 +62,11 @@ export async function systemSearchRules(environment: Environment): Promise<Searc
 export async function isInHostsFile(name: string): Promise<boolean> {
   const lines = (await textOf('/etc/hosts')).toLowerCase().split('\n');
   const wanted = name.toLowerCase();
-  return lines.some((line) => line.includes(wanted) && wordsOf(line).includes(wanted, 1));
+  return lines.some((line) => line.includes(wanted) && wordsOf(line.replace(/#.*/, '')).includes(wanted, 1));
 }
 
-/** Returns the words before a comment. */
 function wordsOf(line: string): string[] {
-  return line.replace(/#.*/, '').trim().split(/\s+/);
+  return line.trim().split(/\s+/);
 }
 
 /** Resolvers take a file that they cannot read as empty. */
