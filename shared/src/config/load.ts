@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { z } from 'zod';
+import { relevantIssues } from '../contracts/input/zod-messages.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
 import { type ParsedYaml, parseYaml, type TextPosition } from '../files/parse-yaml.ts';
@@ -92,7 +93,8 @@ export function checkConfig(sources: ConfigSources): CheckedConfig {
   const parsed = parseWritten(configSchema, tree);
   if (parsed.success) return { config: parsed.data, problems: [], text, options: tree };
   const placeOf = (path: readonly PropertyKey[]): string => placeIn(sources, yaml, overrides, path);
-  return { text, options: tree, problems: parsed.error.issues.flatMap((issue) => explain(issue, placeOf)) };
+  const issues = relevantIssues(parsed.error.issues);
+  return { text, options: tree, problems: issues.flatMap((issue) => explain(issue, placeOf)) };
 }
 
 /** Returns where an option is set. `overrides`: the environment variables by the paths that they set. */

@@ -47,3 +47,21 @@ test('a text with a bracket that lacks its quotes is one problem, which suggests
     );
   }
 });
+
+test('a no-break space that causes a syntax error is named with its place', () => {
+  const text = 'a:\n  b: 1\n  c: [x, y]\n  d:\n    - e: {f: 1, g: "h"}\n      i: "j"\n    - k\nl: 2\n';
+  let syntaxErrors = 0;
+  for (const { index } of text.matchAll(/ /g)) {
+    const { problems, document, positionOf } = parseYaml(`${text.slice(0, index)}\u00a0${text.slice(index + 1)}`);
+    if (document.errors.length === 0) continue;
+    syntaxErrors++;
+    const { line, column } = problems.find(({ message }) => message.includes('no-break space')) ?? {};
+    assert.deepEqual({ line, column }, positionOf(index), JSON.stringify(problems));
+  }
+  assert.ok(syntaxErrors > 10);
+});
+
+test('a no-break space in a text, or far from a syntax error, is no problem', () => {
+  assert.deepEqual(parseYaml('a: Erreur:\u00a0x\n').problems, []);
+  assert.equal(parseYaml('a: 1\u00a0km\nb: 1\nc: 1\nc: 2\n').problems.length, 1);
+});

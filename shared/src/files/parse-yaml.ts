@@ -39,6 +39,10 @@ const messages: Readonly<Record<string, string>> = {
   TAG_RESOLVE_FAILED: 'tags are not supported; put a text that begins with ! in quotes',
 };
 
+/** White space that YAML takes for a letter. Text that was copied from a web page often has it. */
+const unusualSpace = /[^\S \t\r\n]/;
+const unusualSpaceMessage = 'found a no-break space or a similar character; use ordinary spaces';
+
 /**
  * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error, it
  * reports valid YAML that silently gives another value than the one that was typed. Numbers under the keys in
@@ -60,6 +64,8 @@ export function parseYaml(text: string, textKeys: readonly string[] = []): Parse
   };
   // After a syntax error, the parser can report every further word of the text.
   const mistakes = [...document.errors.slice(0, 1), ...document.warnings].map((error) => mistakeOf(error, text));
+  const [syntaxError] = document.errors;
+  if (syntaxError !== undefined) mistakes.push(...unusualSpaceAt(syntaxError, text));
   let value: unknown;
   try {
     keepTexts(document, text, textKeys);
@@ -88,6 +94,18 @@ function mistakeOf({ pos: [offset], code, message }: YAMLError, text: string): M
     return { offset, message: 'brackets begin a map or a list here; put a text with { or [ in quotes' };
   }
   return { offset, message: messages[code] ?? message };
+}
+
+/**
+ * Returns the first unusual space in the lines of an error, or in the line before, whose wrong indentation shows only
+ * later. Such a space is the likely cause, and nobody can see it.
+ */
+function unusualSpaceAt({ pos: [from, to] }: YAMLError, text: string): Mistake[] {
+  const lineBreakBefore = text.lastIndexOf('\n', from - 1);
+  const start = text.lastIndexOf('\n', lineBreakBefore - 1) + 1;
+  const end = text.indexOf('\n', to);
+  const index = text.slice(start, end === -1 ? undefined : end).search(unusualSpace);
+  return index === -1 ? [] : [{ offset: start + index, message: unusualSpaceMessage }];
 }
 
 function mistakesIn(document: Document, text: string): Mistake[] {
@@ -127,7 +145,7 @@ function mistakeInUnquoted(scalar: Scalar, text: string): string | undefined {
     return `YAML reads this as the number ${value}; write a finite number without leading zeros, or a text in quotes`;
   }
   if (/^[“”„‘’].*[“”‘’]$/s.test(source)) return 'these are typographic quotes; use " or \'';
-  if (/^\s|\s$/.test(source)) return 'found a no-break space or a similar character; use ordinary spaces';
+  if (/^\s|\s$/.test(source)) return unusualSpaceMessage;
   if (/\n\s*- /.test(source)) return 'an item of a list continues this text; check the indentation of the next lines';
   return undefined;
 }

@@ -88,3 +88,14 @@ test('an error message measures a value as its limit does', () => {
   for (const [schema, input, message] of refused)
     assert.throws(() => parseInput(schema, input, 'input'), { message: `input: ${message}.` });
 });
+
+test('a value of the wrong type is not also measured against the limits of the right one', () => {
+  const schema = z.object({ list: z.array(z.string()).max(2), text: z.string().min(2), other: z.string().max(1) });
+  const input = { list: 'abc', text: ['a'], other: 'ab' };
+  const expected = [
+    'list: expected a list, found a string',
+    'text: expected a string, found a list',
+    'other: expected at most 1 character, found 2',
+  ];
+  assert.throws(() => parseInput(schema, input, 'input'), { message: `input: ${expected.join('; ')}.` });
+});

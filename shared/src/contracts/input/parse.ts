@@ -2,7 +2,7 @@ import type { z } from 'zod';
 import type { ErrorCode } from '../../errors/catalogue.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { safeParse } from './safe-parse.ts';
-import { issueMessage } from './zod-messages.ts';
+import { issueMessage, relevantIssues } from './zod-messages.ts';
 
 /** Number of problems that a message lists; further ones are only counted. */
 const shownProblems = 10;
@@ -27,12 +27,13 @@ export function parseInput<Schema extends z.ZodType>(
   throw new GrapevineError(typeof code === 'string' ? code : code(issues), `${what}: ${describeIssues(issues)}.`);
 }
 
-/** Returns all issues in one line: `messages.0.topic: expected 1 to 200 characters …; acks: …`. */
+/** Returns the issues in one line: `messages.0.topic: expected 1 to 200 characters …; acks: …`. */
 export function describeIssues(issues: readonly z.core.$ZodIssue[]): string {
-  const shown = issues.slice(0, shownProblems).map((issue) => {
+  const relevant = relevantIssues(issues);
+  const shown = relevant.slice(0, shownProblems).map((issue) => {
     const path = issue.path.map(String).join('.');
     return path === '' ? issue.message : `${path}: ${issue.message}`;
   });
-  const hidden = issues.length - shown.length;
+  const hidden = relevant.length - shown.length;
   return shown.join('; ').slice(0, maxExplanation) + (hidden > 0 ? `; and ${hidden} more` : '');
 }

@@ -47,6 +47,16 @@ export function issueMessage(issue: RawIssue): string | undefined {
 }
 
 /**
+ * Leaves out the other issues of a value that has the wrong type. zod checks the length of anything that has one, so a
+ * text in the place of a list would also be measured against the list's limits.
+ */
+export function relevantIssues(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue[] {
+  const placeOf = ({ path }: z.core.$ZodIssue): string => JSON.stringify(path);
+  const mistyped = new Set(issues.filter(({ code }) => code === 'invalid_type').map(placeOf));
+  return issues.filter((issue) => issue.code === 'invalid_type' || !mistyped.has(placeOf(issue)));
+}
+
+/**
  * Returns the message for a value that matches no alternative of a union. If one alternative has the right type, the
  * message says what is wrong inside it; otherwise it lists what each alternative expects. undefined keeps zod's
  * message.
