@@ -15,6 +15,15 @@ import { fileURLToPath } from 'node:url';
 const isSingle = process.argv.includes('--single');
 const commandLine = new URL(`../dist/cli/src/${isSingle ? 'single-main' : 'main'}.js`, import.meta.url);
 
+/**
+ * The oldest Node on which the server works. Up to 26.6, a client of TLS 1.2 can get the certificate of another domain
+ * (nodejs/node#54235). The libraries need less, so `engines` in package.json does not name this version.
+ */
+const oldestNode = { major: 26, minor: 7 };
+
+/** Bun and Deno also claim a version of Node. */
+const isNode = !('bun' in process.versions || 'deno' in process.versions);
+
 /** Interval of progress dots, in milliseconds. */
 const progressMs = 3_000;
 /** Number of lines of npm's output to show when it fails. */
@@ -23,9 +32,7 @@ const shownLines = 15;
 export async function runInstalled() {
   const { packageName, version } = wantedRuntime();
   const cache = cacheFolder();
-  // Bun and Deno also claim a version of Node.
-  const isNode = !('bun' in process.versions || 'deno' in process.versions);
-  if (isNode && isRecentEnough(process.versions.node, version)) {
+  if (isNode && isRecentEnough(process.versions.node)) {
     requireBuilt();
     (await import('../shared/src/process/generated-code.js')).forbidGeneratedCode(process);
     if (isSingle) (await import('./single-process.js')).saveMemory();
@@ -36,7 +43,9 @@ export async function runInstalled() {
     await import(commandLine.href);
     return;
   }
-  if (cache === undefined) fail('this user has no home folder to install Node into. Set GRAPEVINE_CACHE_DIR.');
+  if (cache === undefined) {
+    fail(`this user has no home folder to install Node into. Set GRAPEVINE_CACHE_DIR.\n${upgradeAdvice()}`);
+  }
   const folder = join(cache, `${packageName}-${version}`);
   const runtime = join(folder, 'node_modules', packageName, 'bin/node');
   if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, folder, runtime);
@@ -62,9 +71,14 @@ function wantedRuntime() {
   return { packageName: found[0], version: found[1] };
 }
 
-/** Whether `found` has the same major version as the pinned one, or a later one. */
-function isRecentEnough(found, wanted) {
-  return Number.parseInt(found, 10) >= Number.parseInt(wanted, 10);
+function isRecentEnough(version) {
+  const [major, minor] = version.split('.').map(Number);
+  return major === oldestNode.major ? minor >= oldestNode.minor : major > oldestNode.major;
+}
+
+function upgradeAdvice() {
+  const found = isNode ? `This machine has Node ${process.versions.node}.` : 'This program is not Node.';
+  return `${found} With Node ${oldestNode.major}.${oldestNode.minor} or newer, nothing has to be installed.`;
 }
 
 /** An absolute path, because npm runs in another folder. Undefined if there is none. */
@@ -110,7 +124,7 @@ async function install(specifier, cache, folder, runtime) {
   fail(
     `cannot install the Node version that it needs: ${failure.message}\n` +
       'Check that npm is installed and reaches the registry in your .npmrc, or set GRAPEVINE_CACHE_DIR to a folder ' +
-      'that can be written to. With Node 26 or newer, nothing has to be installed.',
+      `that can be written to.\n${upgradeAdvice()}`,
   );
 }
 

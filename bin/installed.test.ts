@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync } from 'node:fs';
-import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -27,8 +27,19 @@ async function installUnbuilt(folder: string): Promise<string> {
   return bin;
 }
 
-function runCommand(bin: string, home: string) {
-  const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, HOME: home, XDG_CACHE_HOME: home };
+/** Returns the variables with which this Node claims another version. */
+function posingAs(version: string) {
+  const code = `Object.defineProperty(process.versions,'node',{value:'${version}'})`;
+  return { NODE_OPTIONS: `--import=data:text/javascript,${code}` };
+}
+
+function runCommand(bin: string, home: string, variables = {}) {
+  const env = {
+    PATH: `${dirname(process.execPath)}:${process.env.PATH}`,
+    HOME: home,
+    XDG_CACHE_HOME: home,
+    ...variables,
+  };
   return promisify(execFile)(process.execPath, [join(bin, 'grapevine.js'), '--version'], { cwd: home, env });
 }
 
@@ -51,15 +62,16 @@ test("the first start asks the project's registry for Node, with its token, from
   await once(registry.listen(0, '127.0.0.1'), 'listening');
   const address = `//127.0.0.1:${registry.address().port}/`;
   const bin = await installUnbuilt(project.path);
-  const runtime = join(bin, 'runtime/package.json');
-  await writeFile(runtime, (await readFile(runtime, 'utf8')).replaceAll(/"\d\d\./g, '"999.'));
   await writeFile(join(project.path, '.npmrc'), `registry=http:${address}\n${address}:_authToken=secret\n`);
   const devEngines = { packageManager: { name: 'pnpm', onFail: 'download' } };
   await writeFile(join(project.path, 'package.json'), JSON.stringify({ devEngines }));
   const ofUser = `registry=http://127.0.0.1:${await lastingPort()}/\nfetch-retries=0\nupdate-notifier=false\n`;
   await writeFile(join(home.path, '.npmrc'), ofUser);
 
-  await assert.rejects(runCommand(bin, home.path), { code: 1, stderr: /cannot install the Node version.*\.npmrc/s });
+  await assert.rejects(runCommand(bin, home.path, posingAs('26.6.0')), {
+    code: 1,
+    stderr: /cannot install the Node version.*\.npmrc.*has Node 26\.6\.0.*Node 26\.7 or newer/s,
+  });
   assert.match(requests.join('\n'), /^\/node-\S+ Bearer secret$/m);
   assert.deepEqual(await readdir(join(home.path, 'grapevine')), [], 'a failed installation leaves nothing');
 });
@@ -72,14 +84,18 @@ bin="$3/node_modules/\${last%@*}/bin"
 mkdir -p "$bin" && printf '#!/bin/sh\\necho started\\n' > "$bin/node" && chmod +x "$bin/node"
 `;
 
-/** Returns a function that runs a package which needs a newer Node, in the folder `home` outside its project. */
+/** Returns a function that runs a package under an old Node, in the folder `home` outside its project. */
 async function needingNewerNode(project: string, home: string) {
   const bin = await installUnbuilt(project);
-  const runtime = join(bin, 'runtime/package.json');
-  await writeFile(runtime, (await readFile(runtime, 'utf8')).replaceAll(/"\d\d\./g, '"999.'));
   await writeFile(join(project, 'npm'), fakeNpm, { mode: 0o755 });
   return async (variables = {}) => {
-    const env = { PATH: `${project}:${process.env.PATH}`, HOME: home, XDG_CACHE_HOME: home, ...variables };
+    const env = {
+      PATH: `${project}:${process.env.PATH}`,
+      HOME: home,
+      XDG_CACHE_HOME: home,
+      ...posingAs('24.0.0'),
+      ...variables,
+    };
     return (await promisify(execFile)(process.execPath, [join(bin, 'grapevine.js')], { cwd: home, env })).stdout;
   };
 }
@@ -107,24 +123,40 @@ test('a user without a home folder needs a cache folder only to install Node', a
   await using home = await temporaryFolder();
   const preload = join(home.path, 'no-home.cjs');
   await writeFile(preload, "require('node:os').homedir = () => { throw new Error('uv_os_homedir returned ENOENT'); };");
-  const homeless = { NODE_OPTIONS: `--require=${preload}`, XDG_CACHE_HOME: '' };
+  const homeless = (version) => ({
+    NODE_OPTIONS: `--require=${preload} ${posingAs(version).NODE_OPTIONS}`,
+    XDG_CACHE_HOME: '',
+  });
   const run = await needingNewerNode(project.path, home.path);
-  assert.equal(await run({ ...homeless, GRAPEVINE_CACHE_DIR: 'cache' }), 'started\n');
-  await assert.rejects(run(homeless), { code: 1, stderr: /^grapevine: .*GRAPEVINE_CACHE_DIR/ });
+  assert.equal(await run({ ...homeless('26.6.0'), GRAPEVINE_CACHE_DIR: 'cache' }), 'started\n');
+  await assert.rejects(run(homeless('26.6.0')), {
+    code: 1,
+    stderr: /^grapevine: .*GRAPEVINE_CACHE_DIR.*Node 26\.7 or newer/s,
+  });
   const bin = await installUnbuilt(project.path);
   await mkdir(join(bin, '../dist/cli/src'), { recursive: true });
   await writeFile(join(bin, '../dist/cli/src/main.js'), "console.log('built');");
-  assert.equal(await run(homeless), 'built\n');
+  assert.equal(await run(homeless(process.versions.node)), 'built\n');
 });
 
 test('Bun and Deno do not pass for Node', async () => {
   await using project = await temporaryFolder();
   await using home = await temporaryFolder();
   const run = await needingNewerNode(project.path, home.path);
-  // The pinned Node is recent enough again.
-  await installUnbuilt(project.path);
   for (const name of ['bun', 'deno']) {
     const NODE_OPTIONS = `--import=data:text/javascript,process.versions.${name}=1`;
     assert.equal(await run({ NODE_OPTIONS }), 'started\n');
   }
+});
+
+test("the machine's Node is used from 26.7 on", async () => {
+  await using project = await temporaryFolder();
+  await using home = await temporaryFolder();
+  const run = await needingNewerNode(project.path, home.path);
+  const built = join(project.path, 'node_modules/grapevine/dist/cli/src');
+  await mkdir(built, { recursive: true });
+  await writeFile(join(built, 'main.js'), "console.log('built');");
+  for (const version of ['25.9.0', '26.0.0', '26.6.9'])
+    assert.equal(await run(posingAs(version)), 'started\n', version);
+  for (const version of ['26.7.0', '26.10.0', '27.0.0']) assert.equal(await run(posingAs(version)), 'built\n', version);
 });
