@@ -55,13 +55,13 @@ test('a no-break space that causes a syntax error is named with its place', () =
     const { problems, document, positionOf } = parseYaml(`${text.slice(0, index)}\u00a0${text.slice(index + 1)}`);
     if (document.errors.length === 0) continue;
     syntaxErrors++;
-    const { line, column } = problems.find(({ message }) => message.includes('no-break space')) ?? {};
-    assert.deepEqual({ line, column }, positionOf(index), JSON.stringify(problems));
+    const { line, column } = positionOf(index);
+    assert.match(problems[0].message, new RegExp(`; in line ${line}, column ${column}, found a no-break space`));
   }
   assert.ok(syntaxErrors > 10);
 });
 
 test('a no-break space in a text, or far from a syntax error, is no problem', () => {
   assert.deepEqual(parseYaml('a: Erreur:\u00a0x\n').problems, []);
-  assert.equal(parseYaml('a: 1\u00a0km\nb: 1\nc: 1\nc: 2\n').problems.length, 1);
+  assert.equal(parseYaml('a: 1\u00a0km\nb: 1\nb: 2\n').problems[0].message, 'Map keys must be unique');
 });

@@ -63,9 +63,13 @@ export function parseYaml(text: string, textKeys: readonly string[] = []): Parse
     return { line, column: col };
   };
   // After a syntax error, the parser can report every further word of the text.
-  const mistakes = [...document.errors.slice(0, 1), ...document.warnings].map((error) => mistakeOf(error, text));
-  const [syntaxError] = document.errors;
-  if (syntaxError !== undefined) mistakes.push(...unusualSpaceAt(syntaxError, text));
+  const mistakes = [...document.errors.slice(0, 1), ...document.warnings].map((error) => {
+    const { offset, message } = mistakeOf(error, text);
+    const space = unusualSpaceNear(error, text);
+    if (space === undefined) return { offset, message };
+    const { line, column } = positionOf(space);
+    return { offset, message: `${message}; in line ${line}, column ${column}, ${unusualSpaceMessage}` };
+  });
   let value: unknown;
   try {
     keepTexts(document, text, textKeys);
@@ -97,15 +101,15 @@ function mistakeOf({ pos: [offset], code, message }: YAMLError, text: string): M
 }
 
 /**
- * Returns the first unusual space in the lines of an error, or in the line before, whose wrong indentation shows only
- * later. Such a space is the likely cause, and nobody can see it.
+ * Returns the offset of the first unusual space in the lines of an error, or in the line before, whose wrong
+ * indentation shows only later. Such a space is the likely cause, and nobody can see it.
  */
-function unusualSpaceAt({ pos: [from, to] }: YAMLError, text: string): Mistake[] {
+function unusualSpaceNear({ pos: [from, to] }: YAMLError, text: string): number | undefined {
   const lineBreakBefore = text.lastIndexOf('\n', from - 1);
   const start = text.lastIndexOf('\n', lineBreakBefore - 1) + 1;
   const end = text.indexOf('\n', to);
   const index = text.slice(start, end === -1 ? undefined : end).search(unusualSpace);
-  return index === -1 ? [] : [{ offset: start + index, message: unusualSpaceMessage }];
+  return index === -1 ? undefined : start + index;
 }
 
 function mistakesIn(document: Document, text: string): Mistake[] {
