@@ -50,12 +50,12 @@ for (const [system, settings] of Object.entries({
   'a hosts file': { lines: [search], hosts: '127.0.1.1 first API.dev # api\n127.0.1.2 only-here\n' },
 })) {
   test(`with ${system}, DNS discovery finds the addresses that the system's resolver finds`, async () => {
-    const { bySystem, byRegistry } = await runIsolated('name-order-main.ts', settings);
+    const { bySystem, byRegistry } = await runIsolated('./name-order-main.ts', settings);
     assert.notDeepEqual(bySystem['api.dev'], []);
     assert.deepEqual(byRegistry, bySystem);
   });
 }
 
 test('DNS discovery follows the system to another name server', async () => {
-  assert.deepEqual(await runIsolated('new-name-server-main.ts'), ['127.0.1.1', '127.0.1.2']);
+  assert.deepEqual(await runIsolated('./new-name-server-main.ts'), ['127.0.1.1', '127.0.1.2']);
 });

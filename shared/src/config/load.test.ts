@@ -37,6 +37,11 @@ test('all problems are reported at once, each with its line and column, also ins
   assert.match(problems.join('\n'), /gateway\.upstreams\.web\.1: expected scheme, host and port only/);
 });
 
+test('a text in the place of a list is one problem, however long it is', () => {
+  const text = `gateway: {tls: {acme: {domains: ${'a'.repeat(101)}}}}`;
+  assert.match(problemsOf(text).join('\n'), /^\S+ gateway\.tls\.acme\.domains: expected a list, found a string$/);
+});
+
 test('the error for an unknown upstream lists the configured ones', () => {
   const text = 'gateway:\n  routes:\n    - {name: a, path: /, upstream: wbe, scopes: public}\n';
   assert.deepEqual(problemsOf(text), [
