@@ -15,6 +15,8 @@ export class ChangeChecker {
   readonly #epochs = new Map<QueueNode, number>();
   /** The epoch in which each definition was made. */
   readonly #madeIn = new Map<Definition, number>();
+  /** The definition that the owner had when it made each one. */
+  readonly #replaced = new Map<Definition, Definition>();
   /** The last epoch in which an owner served workers under each definition. */
   readonly #servedIn = new Map<Definition, number>();
   #lastServedEpoch = 0;
@@ -37,7 +39,10 @@ export class ChangeChecker {
     if (record.kind === 'claim' && record.claim.slot === slotOf(this.#group))
       this.#epochs.set(node, record.claim.epoch);
     if (record.kind === 'define' && record.group === this.#group) {
-      this.#madeIn.getOrInsert(definitionOf(record.rules), record.token.epoch);
+      const definition = definitionOf(record.rules);
+      const before = node.queues?.state(this.#group)?.rules;
+      this.#madeIn.getOrInsert(definition, record.token.epoch);
+      if (before !== undefined) this.#replaced.getOrInsert(definition, definitionOf(before));
     }
   }
 
@@ -56,8 +61,8 @@ export class ChangeChecker {
     const madeIn = this.#madeIn.get(definition) ?? 0;
     for (const [other, servedIn] of this.#servedIn) {
       // An owner serves by its own change before that is confirmed, so its successor may return to the definition
-      // before.
-      const isReturn = this.#servedIn.has(definition) && this.#madeIn.get(other) === servedIn;
+      // that the change has replaced, even if no worker was served by that one.
+      const isReturn = this.#replaced.get(other) === definition && this.#madeIn.get(other) === servedIn;
       if (other === definition || servedIn <= madeIn || isReturn) continue;
       throw new BrokenPromise(
         'Q8',

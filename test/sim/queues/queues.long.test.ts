@@ -13,6 +13,10 @@ describe('work queues under faults', () => {
       assert.ok(world.checker.counts.settled > 50 && world.results.counts.shown > 50);
     });
   }
+
+  it('may return from an unconfirmed change to a definition by which no worker was served', () => {
+    assert.equal(runQueues(36).error, undefined);
+  });
 });
 
 /** Restarts one node after another with another list of voters, and then calls back. */
