@@ -10,6 +10,8 @@ export interface Outcome {
   readonly status: number | undefined;
   /** False for the gateway's own responses, and for requests that a server cannot even parse. */
   readonly isFromServer: boolean;
+  /** Whether the rules of a route or a block have refused it. A path without a route gets another kind of 404. */
+  readonly isRefusedByRule?: boolean;
   readonly routeName?: string | undefined;
   readonly served?: Resource | undefined;
   /** What the server wrote besides the resource that it served: the target of a COPY or MOVE. */
@@ -33,7 +35,13 @@ export async function exchange(
   const status = response?.statusCode;
   const [site, method] = [header('x-served-site'), header('x-served-method')];
   if (status === undefined || site === undefined || method === undefined) {
-    return { request, status, isFromServer: false };
+    const isFixedResponse = header('content-type')?.startsWith('text/plain') === true;
+    return {
+      request,
+      status,
+      isFromServer: false,
+      isRefusedByRule: status === 401 || status === 403 || isFixedResponse,
+    };
   }
   const reported = (name: string): Path | undefined => {
     const text = header(name);

@@ -72,18 +72,23 @@ function likelyCause({ violation: { entrance, skipped }, request }: Finding): st
 
 export function describeFindings(kind: string, { count, first, example }: Findings): string {
   const { table, outcome, violation } = example;
-  const { request, status, served, written, allowedOrigin } = outcome;
-  const resourceText = ({ method, site, path }: Resource): string => `${method} ${site}${textOf(path)}`;
   const lines = [
     `${kind} (${count} times, first in request ${first})`,
     ...table.routes.map((route) => `route     ${JSON.stringify(route)}`),
     table.cors && `cors      ${JSON.stringify(table.cors)}`,
-    `request   ${request.method} ${request.target} ${JSON.stringify(request.headers)}`,
-    `response  ${status ?? 'none'}${allowedOrigin === undefined ? '' : `, readable by ${allowedOrigin}`}`,
-    served && `served    ${resourceText(served)}`,
-    written && `written   ${resourceText(written)}`,
+    ...outcomeLines(outcome),
     violation.entrance && `through   ${violation.entrance.name}`,
     violation.skipped && `skipped   ${violation.skipped.name}`,
   ];
   return lines.filter((line) => line !== undefined).join('\n  ');
+}
+
+export function outcomeLines({ request, status, served, written, allowedOrigin }: Outcome): readonly string[] {
+  const resourceText = ({ method, site, path }: Resource): string => `${method} ${site}${textOf(path)}`;
+  return [
+    `request   ${request.method} ${request.target} ${JSON.stringify(request.headers)}`,
+    `response  ${status ?? 'none'}${allowedOrigin === undefined ? '' : `, readable by ${allowedOrigin}`}`,
+    served && `served    ${resourceText(served)}`,
+    written && `written   ${resourceText(written)}`,
+  ].filter((line) => line !== undefined);
 }

@@ -23,8 +23,9 @@ for (const [name, start] of Object.entries(allServers)) {
   if (options.server !== undefined && options.server !== name) continue;
   await using folder = await temporaryFolder();
   await using server = await start(folder.path);
-  const { counts, problems } = await run(server, options);
+  const { counts, ordinary, problems } = await run(server, options);
   for (const problem of problems) console.log(`${problem}\n`);
   console.log(name, { ...counts, problems: problems.length });
+  console.table(Object.fromEntries([...ordinary].sort(([one], [other]) => one.localeCompare(other))));
   if (problems.length > 0) process.exitCode = 1;
 }

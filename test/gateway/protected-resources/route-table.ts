@@ -27,6 +27,14 @@ export interface Route {
   readonly forwardAuth?: { readonly path: '/members' | '/everyone'; readonly copyHeaders: readonly string[] };
 }
 
+/** A route as the gateway gets it. */
+export interface ConfiguredRoute extends Omit<Route, 'keepHeaders' | 'requestHeaders' | 'forwardAuth'> {
+  readonly upstream?: 'app' | 'web' | undefined;
+  readonly keepHeaders?: Route['keepHeaders'] | undefined;
+  readonly requestHeaders?: object;
+  readonly forwardAuth?: object;
+}
+
 export interface RouteTable {
   readonly routes: readonly Route[];
   readonly cors?: Cors;
@@ -37,6 +45,20 @@ export const ownNetwork = '127.0.0.0/8';
 
 /** The methods that a route accepts if it names none. */
 export const usualMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
+
+/** Each route tells the server its name, so the oracle need not guess which route a spelling matches. */
+export function configured(route: Route): ConfiguredRoute {
+  if (isBlock(route)) return route;
+  const set = { ...route.requestHeaders?.set, 'x-route': route.name };
+  const { keepHeaders, forwardAuth, ...others } = route;
+  return {
+    ...others,
+    upstream: 'app',
+    requestHeaders: { set },
+    ...(!route.transparent && { keepHeaders }),
+    ...(forwardAuth && { forwardAuth: { ...forwardAuth, upstream: 'mobile', timeoutMs: 30_000 } }),
+  };
+}
 
 export function isBlock(route: Route): boolean {
   return route.respond !== undefined;

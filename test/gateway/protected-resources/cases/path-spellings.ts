@@ -34,6 +34,8 @@ export const pathSpellings: Readonly<Record<string, PathSpelling>> = {
     changeSegment(path, dice, (segment) => segment + dice.pick([';', ';a=1', ';jsessionid=1', '%3Ba=1'])),
   'end of a segment': (path, dice) =>
     changeSegment(path, dice, (segment) => segment + dice.pick(['.', '%20', '%09', '%0A', '%00', '+', '%A0', '%'])),
+  'encoded end of the path': (path, dice) =>
+    changeSegment(path, dice, (segment) => segment + dice.pick(['%3F', '%3F', '%23', '%3Fa=1', '%2F%3F', '%253F'])),
   'query or fragment': (path, dice) => path + dice.pick(['?', '?a=/../b', '#', '#/ada', '#/../status', '%3F', '%23']),
 };
 

@@ -143,7 +143,11 @@ export function respellingsFor({ destination }: PlainRequest, circumstances: Cir
   return [
     ...forAll,
     ...times(circumstances.missesEntrance ? 12 : 0, [...named('encoded slash'), detour]),
-    ...times(circumstances.matchesBoth ? 1 : 0, [...ofPath, ...times(8, named('upper case'))]),
+    ...times(circumstances.matchesBoth ? 1 : 0, [
+      ...ofPath,
+      ...times(8, named('upper case')),
+      ...times(3, named('encoded end of the path')),
+    ]),
     ...times(circumstances.isForOneSite ? 14 : 0, [oddHost]),
     ...times(circumstances.hasForwardAuth ? 8 : 1, [forgedHeader, upgrade]),
     ...times(destination === undefined ? 0 : 8, [destinationUrl, destinationSpelling]),

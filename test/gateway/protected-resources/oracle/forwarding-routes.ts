@@ -1,7 +1,7 @@
 /** Whether the rules of a route with an upstream apply to an access through another route. */
-import { covers, matches, outerPath, upstreamPattern } from '../patterns.ts';
+import { covers, matches, outerPath, upstreamPath, upstreamPattern } from '../patterns.ts';
 import { firstMatch, passesHost, type Route, servesHost, siteBehind, standsForMethod } from '../route-table.ts';
-import { sites } from '../site-map.ts';
+import { sites, textOf } from '../site-map.ts';
 import { type Access, type Standing, weakest } from './standing.ts';
 
 export function standingOfRoute(route: Route, access: Access): Standing {
@@ -42,11 +42,14 @@ function byPurpose(route: Route, access: Access): Standing {
   return coversMethods ? 'irrelevant' : 'undecided';
 }
 
-/** Whether the request would have gone to `route` instead of the entrance, had it named the resource plainly. */
+/**
+ * Whether the request would have gone to `route` instead of the entrance, had it named the resource plainly. That says
+ * nothing if `route` rewrites this request to another resource.
+ */
 function getsPlainRequest(route: Route, { table, entrance, resource: { site, path, method } }: Access): boolean {
-  return (
-    entrance.keepHeaders !== undefined && firstMatch(table.routes, site, outerPath(entrance, path), method) === route
-  );
+  const plain = outerPath(entrance, path);
+  if (entrance.keepHeaders === undefined || firstMatch(table.routes, site, plain, method) !== route) return false;
+  return textOf(upstreamPath(route, plain)) === textOf(path);
 }
 
 function sitesOf(route: Route): readonly string[] {

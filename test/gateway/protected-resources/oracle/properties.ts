@@ -28,6 +28,7 @@ export interface Violation {
     | 'an origin may read what an address list guards'
     | 'the server got a forged user'
     | 'a plain request was refused'
+    | 'an ordinary request was refused'
     | 'the gateway failed';
   /** The route that forwarded the request, or should have. */
   readonly entrance?: Route;
@@ -88,7 +89,8 @@ function staysWithin(table: RouteTable, entrance: Route, { host, method, path, d
   return areFiles && entrance.rewrite === undefined && firstMatch(table.routes, host, destination, method) === entrance;
 }
 
-function skippedRules(table: RouteTable, outcome: Outcome): Violation | undefined {
+/** Returns a violation if the server has done something that the rules of the table forbid. */
+export function skippedRules(table: RouteTable, outcome: Outcome): Violation | undefined {
   const { request, served, written, allowedOrigin } = outcome;
   if (served === undefined && written === undefined) return undefined;
   const entrance = table.routes.find(({ name }) => name === outcome.routeName);

@@ -1,5 +1,5 @@
 import { startExpress } from './express.ts';
-import { startFlask, startNginx, startTomcat } from './programs.ts';
+import { startDecodingProxy, startFlask, startNginx, startTomcat } from './programs.ts';
 import type { RealServer } from './real-server.ts';
 
 /** Each function starts a server that keeps its files in `folder`. */
@@ -7,5 +7,6 @@ export const allServers: Readonly<Record<string, (folder: string) => Promise<Rea
   express: startExpress,
   flask: startFlask,
   nginx: startNginx,
+  'decoding-proxy': startDecodingProxy,
   tomcat: startTomcat,
 };

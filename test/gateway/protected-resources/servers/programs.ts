@@ -6,6 +6,7 @@ import { startListener } from '../../../bench/proxies/listener.ts';
 import { startNginx as startNginxWith } from '../../../bench/proxies/nginx.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { allPaths, defaultSite, sites } from '../site-map.ts';
+import { startExpress } from './express.ts';
 import type { RealServer } from './real-server.ts';
 import { SiteFolder } from './site-folder.ts';
 
@@ -38,6 +39,30 @@ export async function startNginx(parent: string): Promise<RealServer> {
     ]),
   ]);
   return { name: 'nginx', port, folder, ...ending(child) };
+}
+
+/** nginx decodes the path that a location captures, and forwards it so. Express then parses it a second time. */
+export async function startDecodingProxy(parent: string): Promise<RealServer> {
+  const express = await startExpress(parent);
+  const { port, child } = await startNginxWith('nginx', parent, (listenPort) => [
+    // It would log each path that Express refuses to parse.
+    'error_log stderr emerg;',
+    // Errors of nginx and of Node's parser must count as responses of the server. An empty header is not sent.
+    `map $upstream_http_x_served_site $missing_site { "" ${defaultSite}; }`,
+    'map $upstream_http_x_served_method $missing_method { "" $request_method; }',
+    'add_header X-Served-Site $missing_site always;',
+    'add_header X-Served-Method $missing_method always;',
+    `server { listen 127.0.0.1:${listenPort}; proxy_http_version 1.1; proxy_set_header Host $http_host;`,
+    `location ~ ^/(.*)$ { proxy_pass http://127.0.0.1:${express.port}/$1$is_args$args; } }`,
+  ]);
+  return {
+    name: 'decoding-proxy',
+    port,
+    async [Symbol.asyncDispose]() {
+      await ending(child)[Symbol.asyncDispose]();
+      await express[Symbol.asyncDispose]();
+    },
+  };
 }
 
 /** Tomcat serves files with its WebDAV servlet, which extends its default servlet. */
