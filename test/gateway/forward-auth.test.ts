@@ -274,22 +274,31 @@ test('a body that ends after the request keeps its connection, and an endless on
   }
 });
 
-test('a service that finds the head too large is asked again, with one query less', async (t) => {
+test('a service that finds the head too large is asked again, with the query in one header at a time', async (t) => {
   const gateway = await start(t, [{ path: '/**', ...asking() }]);
   gateway.mobile.respondWith(({ rawHeaders }, response) =>
     response.writeHead(rawHeaders.join().length > 4_096 ? 431 : 200).end(),
   );
   const withQuery = (length) => '/a?'.padEnd(length, 'x');
-  for (const [target, status, originalUris] of [
-    [withQuery(100), 200, [withQuery(100)]],
-    [withQuery(1_500), 200, [withQuery(1_500), '/a']],
-    [withQuery(3_000), 431, [withQuery(3_000), '/a']],
-    ['/'.padEnd(1_500, 'x'), 431, ['/'.padEnd(1_500, 'x')]],
+  for (const [target, status, questions] of [
+    [withQuery(100), 200, 1],
+    [withQuery(1_500), 200, 4],
+    [withQuery(3_000), 200, 4],
+    [withQuery(5_000), 431, 2],
+    ['/'.padEnd(1_500, 'x'), 431, 1],
   ]) {
-    assert.equal(await gateway.status(target), status);
-    assert.deepEqual(
-      gateway.mobile.received.splice(0).map(({ headers }) => [headers['x-forwarded-uri'], headers['x-original-uri']]),
-      originalUris.map((uri) => [target, uri]),
-    );
+    assert.deepEqual([await gateway.status(target), gateway.mobile.received.splice(0).length], [status, questions]);
+  }
+});
+
+test('a long URL does not hide its query from a service, whichever header that reads', async (t) => {
+  const gateway = await start(t, [{ path: '/**', ...asking() }]);
+  const padded = (query) => `/a?${query}&pad=`.padEnd(1_500, 'x');
+  for (const name of ['x-forwarded-uri', 'x-original-uri', 'x-original-url']) {
+    gateway.mobile.respondWith(({ headers, rawHeaders }, response) => {
+      if (rawHeaders.join().length > 4_096) response.writeHead(431).end();
+      else response.writeHead(headers[name].includes('?delete') ? 403 : 200).end();
+    });
+    assert.deepEqual([await gateway.status(padded('read')), await gateway.status(padded('delete'))], [200, 403], name);
   }
 });

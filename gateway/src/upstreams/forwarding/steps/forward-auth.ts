@@ -18,22 +18,18 @@ import { currentCookies, returnCookies } from '../refreshed-cookies.ts';
 /** The service gets these whatever the route keeps, because the credential that it checks can be in any of them. */
 const credentialHeaders = ['authorization', 'x-api-key', underscoreNames] as const;
 
+/** Services that were written for Traefik or Caddy read `X-Forwarded-*`, and those for nginx `X-Original-*`. */
+const methodHeaders = ['x-forwarded-method', 'x-original-method'];
+const urlHeaders = ['x-forwarded-uri', 'x-original-uri', 'x-original-url'];
+
 /** What a service is asked about a request. */
 interface Question {
+  readonly service: ForwardAuthConfig;
   /** The request's own method, or that of its override. */
   readonly method: string;
-  /** Whether `X-Original-Uri` lacks the query, which two other headers have too. */
-  readonly isShortened: boolean;
+  /** The only one of the `urlHeaders` that has the query. Default: all have it. */
+  readonly queryHeader?: string;
 }
-
-/** Services that were written for Traefik or Caddy read the first two, and those for nginx the others. */
-const targetHeaders: Readonly<Record<string, (request: EdgeRequest, question: Question) => string>> = {
-  'x-forwarded-method': (_request, { method }) => method,
-  'x-forwarded-uri': ({ url }) => url,
-  'x-original-method': (_request, { method }) => method,
-  'x-original-uri': ({ url }, { isShortened }) => (isShortened ? pathOf(url) : url),
-  'x-original-url': ({ context, headers, url }) => `${context.scheme}://${headers.host ?? 'unknown.invalid'}${url}`,
-};
 
 /** RFC 6585 section 5. Authelia sends it for a head of more than 4 KiB. */
 const headersTooLarge = 431;
@@ -44,28 +40,23 @@ const headersTooLarge = 431;
  */
 export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Forwarder): Step | undefined {
   if (routes.every(({ config }) => config.forwardAuth === undefined)) return undefined;
-  const dropped = new Set([...callerHeaders, ...Object.keys(targetHeaders)]);
+  const dropped = new Set([...callerHeaders, ...methodHeaders, ...urlHeaders]);
   // A service may exchange the client's key for another one, which it returns in the same header.
   dropped.delete('x-api-key');
 
-  /** Returns the response of a service. The body of a 2xx is discarded, which may take longer than the request. */
-  const ask = async (
-    request: EdgeRequest,
-    service: ForwardAuthConfig,
-    question: Question,
-  ): Promise<UpstreamResponse> => {
-    const { context, url } = request;
-    const { exchange, response } = forwarder.ask(request, service, headersFor(request, question, dropped));
+  /** Returns the response of a service. Unless it refuses, its body is discarded, which may outlast the request. */
+  const ask = async (request: EdgeRequest, question: Question): Promise<UpstreamResponse> => {
+    const { context } = request;
+    const { exchange, response } = forwarder.ask(request, question.service, headersFor(request, question, dropped));
     let isDiscarding = false;
     context.onFinished.push(() => isDiscarding || exchange.cancel());
     // If the request ends here, the access log names this service.
     context.tried = exchange.tried;
     const received = await response;
     if (context.finished) throw new ClientDisconnected('the client went away before it was admitted');
-    const canShorten = received.status === headersTooLarge && !question.isShortened && pathOf(url) !== url;
-    isDiscarding = admits(received) || canShorten;
+    isDiscarding = admits(received) || canShorten(question, request, received);
     if (isDiscarding) discardBody(received);
-    return canShorten ? ask(request, service, { ...question, isShortened: true }) : received;
+    return received;
   };
 
   /** Returns undefined if all services admit the request. */
@@ -77,11 +68,16 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
     const copied = new Map<string, string | string[] | undefined>();
     context.copiedHeaders = copied;
     const methods = [request.method].concat(context.verdict?.override?.method ?? []);
-    for (const [service, method] of services.flatMap((one) => methods.map((method) => [one, method] as const))) {
-      const received = await ask(request, service, { method, isShortened: false });
+    const questions: Question[] = services.flatMap((service) => methods.map((method) => ({ service, method })));
+    for (let question = questions.shift(); question !== undefined; question = questions.shift()) {
+      const received = await ask(request, question);
+      if (canShorten(question, request, received)) {
+        questions.unshift(...shorterQuestions(question));
+        continue;
+      }
       if (!admits(received)) return received;
       returnCookies(received.headers, context);
-      for (const name of service.copyHeaders) {
+      for (const name of question.service.copyHeaders) {
         const value = received.headers[name];
         if (copied.has(name) && !isDeepStrictEqual(copied.get(name), value)) throw disputed(name);
         copied.set(name, value);
@@ -119,11 +115,31 @@ function admits({ status }: UpstreamResponse): boolean {
   return status >= 200 && status < 300;
 }
 
-function headersFor(request: EdgeRequest, question: Question, dropped: ReadonlySet<string>): string[] {
+function canShorten({ queryHeader }: Question, { url }: EdgeRequest, { status }: UpstreamResponse): boolean {
+  return status === headersTooLarge && queryHeader === undefined && pathOf(url) !== url;
+}
+
+/**
+ * The gateway does not know which header a service reads, so each has the query in one of these questions. Otherwise a
+ * client could hide its query from the service by making it long.
+ */
+function shorterQuestions(question: Question): Question[] {
+  return urlHeaders.map((queryHeader) => ({ ...question, queryHeader }));
+}
+
+function headersFor(request: EdgeRequest, { method, queryHeader }: Question, dropped: ReadonlySet<string>): string[] {
+  const { context, url } = request;
   const headers = { ...subrequestHeaders(request.headers), cookie: currentCookies(request) };
+  const urlIn = (name: string): string => {
+    const target = queryHeader === undefined || queryHeader === name ? url : pathOf(url);
+    return name === 'x-original-url'
+      ? `${context.scheme}://${request.headers.host ?? 'unknown.invalid'}${target}`
+      : target;
+  };
   return [
-    ...relayedHeaders(headers, request.context, credentialHeaders, dropped),
-    ...Object.entries(targetHeaders).flatMap(([name, read]) => [name, read(request, question)]),
+    ...relayedHeaders(headers, context, credentialHeaders, dropped),
+    ...methodHeaders.flatMap((name) => [name, method]),
+    ...urlHeaders.flatMap((name) => [name, urlIn(name)]),
   ];
 }
 
