@@ -84,6 +84,14 @@ test('the cookies of the upstream come last, and the service cannot set those of
   assert.deepEqual((await gateway.raw('/')).headers['set-cookie'], [...ofService, 'id=; Max-Age=0']);
 });
 
+test('an error of the gateway keeps the bytes of a cookie', async (t) => {
+  const gateway = await start(t, [{ path: '/', ...asking() }]);
+  gateway.mobile.respondWith((_request, response) => response.writeHead(200, { 'set-cookie': 'name=Ã©' }).end());
+  gateway.web.respondWith(({ socket }) => socket.destroy());
+  const { statusCode, headers } = await gateway.raw('/');
+  assert.deepEqual([statusCode, headers['set-cookie']], [502, ['name=Ã©']]);
+});
+
 test('a later question has the cookies that an earlier one has set, and not those that it has removed', async (t) => {
   const gateway = await start(t, [{ path: '/', transparent: true, ...asking() }]);
   const lines = ['id=; Max-Age=0', 'id_0=a=; Path=/', 'id_1=b'];

@@ -448,6 +448,28 @@ test('a Location below an exact route, or beside a route without a rewrite, foll
   }
 });
 
+test('a Location below an exact route loses its address, also if another upstream serves that path', async (t) => {
+  const gateway = await start(t, [
+    { path: '/carts/{user}', rewrite: '/users/{user}/cart' },
+    { path: '/carts/{user}/items/**', upstream: 'mobile' },
+  ]);
+  const location = `${gateway.web.url}/users/ada/cart/items/3`;
+  gateway.web.respondWith((_request, response) => response.writeHead(303, { location }).end());
+  assert.equal((await gateway.raw('/carts/ada')).headers.location, '/carts/ada/items/3');
+});
+
+test('no rule for headers hides that a response depends on Origin', async (t) => {
+  const origin = 'https://app.example';
+  const routes = [
+    { path: '/set', answerHeaders: { set: { vary: 'accept-language' } } },
+    { path: '/removed', answerHeaders: { remove: ['vary'] } },
+  ];
+  const gateway = await start(t, routes, { cors: { origins: [origin] } });
+  gateway.web.respondWith((_request, response) => response.writeHead(200, { vary: 'accept' }).end());
+  assert.equal((await gateway.raw('/set', { origin })).headers.vary, 'origin, accept-language');
+  assert.equal((await gateway.raw('/removed', { origin })).headers.vary, 'origin');
+});
+
 test('a redirect can lead to another host', async (t) => {
   const redirect = 'https://docs.example:8443/a?b#c';
   const gateway = await start(t, [{ path: '/docs/**', upstream: undefined, redirect }]);

@@ -15,7 +15,7 @@ export function requestIdOf(request: Pick<IncomingMessage, 'headers'>): string |
 export interface ProblemResponse<Headers = Record<string, string>> {
   readonly headersSent: boolean;
   writeHead(status: number, headers: Headers): unknown;
-  end(body?: string): unknown;
+  end(body?: Buffer): unknown;
   destroy(): unknown;
 }
 
@@ -43,8 +43,9 @@ export function sendProblem(
     response.destroy();
     return;
   }
-  const body = JSON.stringify(problemOf(error, requestIdOf(request)));
-  const own = { ...problemHeaders(error), 'content-length': String(Buffer.byteLength(body)) };
+  // With a string, Node would also encode the headers as UTF-8, and so change the bytes of a cookie.
+  const body = Buffer.from(JSON.stringify(problemOf(error, requestIdOf(request))));
+  const own = { ...problemHeaders(error), 'content-length': String(body.length) };
   // `writeHead` with a list would discard headers that were set before.
   if (headers.length === 0) response.writeHead(error.status, own);
   else response.writeHead(error.status, [...headers, ...Object.entries(own).flat()]);

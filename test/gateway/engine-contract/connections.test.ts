@@ -16,7 +16,7 @@ import { until } from '../../fixtures/until.ts';
 const empty = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
 const connect = connector({ timeoutMs: 30_000 });
 const engines = {
-  proxy: (url, connect) => new ProxyUpstream(url, connect),
+  proxy: (url, connect) => new ProxyUpstream(url, connect, 4_000),
   dispatch: (url, connect) => new HttpClient(url, { connect }),
 };
 

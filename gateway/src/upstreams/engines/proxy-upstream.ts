@@ -21,11 +21,11 @@ export class ProxyUpstream implements Upstream {
   readonly #agent: HttpAgent;
   readonly #proxy: RequestHandler<ProxiedRequest>;
 
-  /** Only the origin of `url` is used. */
-  constructor(url: string, connect: buildConnector.connector) {
+  /** Only the origin of `url` is used. An idle connection is closed after `idleMs`. */
+  constructor(url: string, connect: buildConnector.connector, idleMs: number) {
     const target = new URL('/', url);
     this.#host = target.host;
-    this.#agent = agentFor(target, connect);
+    this.#agent = agentFor(target, connect, idleMs);
     this.#proxy = createProxyMiddleware<ProxiedRequest>({
       target,
       agent: this.#agent,

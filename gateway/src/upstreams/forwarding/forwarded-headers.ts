@@ -176,7 +176,9 @@ export function returnedHeaders(
     const value = gatewayHeaders[index + 1];
     // `Vary` and `Link` may have several lines, which are combined.
     const isMissing = headers[name] === undefined || isWithheld(name, rules) || name === 'vary' || name === 'link';
-    if (isMissing && rules?.dropped.has(name) !== true) append(returned, name, value);
+    // Without the gateway's `Vary`, a cache would give one origin the CORS headers for another.
+    const isDropped = name !== 'vary' && rules?.dropped.has(name) === true;
+    if (isMissing && !isDropped) append(returned, name, value);
   }
   if (rules !== undefined) returned.push(...rules.set);
   // Last, because Node decodes a `Content-Disposition` that follows it as UTF-8.

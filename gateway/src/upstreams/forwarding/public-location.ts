@@ -22,11 +22,7 @@ export function withPublicLocation(
   const url = tried.map((instance) => urlAt(new URL(instance.url), location)).find((one) => one !== undefined);
   if (url === undefined) return response;
   const target = url.pathname + url.search;
-  const path =
-    targetOn(route, target, request, response) ??
-    routes.sourceOf(route.upstream, target, request.headers) ??
-    // A service whose paths are not rewritten can also name those of another service behind the gateway.
-    (route.rewrite === undefined ? target : undefined);
+  const path = publicTarget(route, routes, target, request, response);
   // The gateway cannot serve it, but the client may be able to reach the service itself.
   if (path === undefined) return response;
   // Browsers would take the start of `//name/` for a host.
@@ -34,22 +30,26 @@ export function withPublicLocation(
   return { ...response, headers: { ...response.headers, location: corrected + url.hash } };
 }
 
-/** Returns the client's form of an upstream's target; undefined if the route does not lead there. */
-function targetOn(
+/** Returns the client's form of an upstream's target; undefined if the gateway knows none. */
+function publicTarget(
   route: Route,
+  routes: RouteTable,
   target: string,
-  { url }: EdgeRequest,
+  { url, headers }: EdgeRequest,
   { status }: UpstreamResponse,
 ): string | undefined {
   const { rewrite } = route;
-  if (rewrite === undefined) return route.matchesTarget(target) ? target : undefined;
-  // A service may have added the prefix, or have paths of that name. We can tell only when it has created a member of
-  // the collection that it was asked for.
-  const asked = rewrite.apply(url);
-  const isOwnPath = status === 201 && rewrite.hasPrefix(asked) && isMemberOf(asked, target);
-  if (rewrite.hasPrefix(target) && !isOwnPath) return target;
-  const source = rewrite.sourceOf(target);
-  return source !== undefined && route.matchesTarget(source) ? source : undefined;
+  if (rewrite?.hasPrefix(target) === true) {
+    // A service may have added the prefix, or have paths of that name. We can tell only when it has created a member
+    // of the collection that it was asked for.
+    const asked = rewrite.apply(url);
+    const isOwnPath = status === 201 && rewrite.hasPrefix(asked) && isMemberOf(asked, target);
+    if (!isOwnPath) return target;
+  }
+  const source = rewrite === undefined ? target : rewrite.sourceOf(target);
+  if (source !== undefined && route.matchesTarget(source)) return source;
+  // If no route to this upstream serves it, the service may have named a path of another service behind the gateway.
+  return routes.sourceOf(route.upstream, target, headers) ?? source;
 }
 
 function isMemberOf(collection: string, target: string): boolean {

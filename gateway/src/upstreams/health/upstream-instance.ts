@@ -14,7 +14,7 @@ import type { Breaker, BreakerState } from '@grapevine/shared/resilience/breaker
 import type { Logger } from 'pino';
 import type { RequestContext } from '../../request/request-context.ts';
 import type { Attempt, AttemptedRequest, AttemptOwner } from '../engines/attempt.ts';
-import { agentFor, idleSocketMs } from '../engines/connecting-agent.ts';
+import { agentFor } from '../engines/connecting-agent.ts';
 import type { Exchange, ExchangeOptions } from '../engines/exchange.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { outcomeOf } from '../engines/grpc-status.ts';
@@ -64,6 +64,14 @@ export interface InstancePorts {
 
 /** Where errors are common, single requests turn an instance suspect and sound. The log follows that only so often. */
 const suspectLogMs = 10_000;
+
+/**
+ * The gateway closes an idle connection before common servers do: gunicorn does so after 2 s without announcing it, and
+ * Node after 5 s. A POST that is sent on a closing connection is lost.
+ */
+const serviceIdleMs = 1_500;
+/** A BFF keeps idle connections for longer, so short pauses need not cost new connections and handshakes of TLS. */
+const bffIdleMs = 4_000;
 
 /** What is open at one process, under all configurations together. */
 export interface InstanceLoad {
@@ -150,12 +158,13 @@ export class UpstreamInstance implements AttemptOwner {
     const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup, onEnd });
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
     const { host, life } = this;
+    const idleMs = signIdentity === undefined ? serviceIdleMs : bffIdleMs;
     this.links =
       signIdentity &&
-      new InstanceLinks(url, { clock, host, life, signIdentity, agent: agentFor(new URL(url), connect) });
+      new InstanceLinks(url, { clock, host, life, signIdentity, agent: agentFor(new URL(url), connect, idleMs) });
     this.#engines = {
-      dispatch: new HttpClient(url, { connect, idleMs: idleSocketMs }),
-      proxy: new ProxyUpstream(url, connect),
+      dispatch: new HttpClient(url, { connect, idleMs }),
+      proxy: new ProxyUpstream(url, connect, idleMs),
       http2: this.http2,
     };
   }
