@@ -100,7 +100,7 @@ test('explains why a request is refused', async () => {
   for (const [args, expected] of [
     [
       ['--url', '/api/METRICS'],
-      /route +api.*\n.*path \/METRICS\nguard +metrics.*\nresult +403, the fixed response of metrics/,
+      /route +api.*\n.*path \/METRICS\nguard +metrics, responds with 403.*\nresult +403, the fixed response of metrics/,
     ],
     [['--url', '/api/wiki'], /route +api.*\n.*\nguard +wiki, needs forward auth by app.*\nresult +403 FORBIDDEN/],
     [['--url', 'http://wiki.test/api/wiki'], /guard +wiki.*\nresult +forwarded/],

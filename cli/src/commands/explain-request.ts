@@ -1,4 +1,4 @@
-/** Says what the gateway's routes would do with one request. The answer comes from the table that judges requests. */
+/** Says what the gateway's routes would do with one request. It asks the same table that judges real requests. */
 import { addedRules } from '@grapevine/shared/config/gateway/reach/guard-warnings.ts';
 import { formatPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
@@ -29,6 +29,8 @@ export interface Explanation {
 interface ExplainedGuard {
   readonly route: string;
   readonly needs: readonly string[];
+  /** The status of its fixed response, if the request gets that. */
+  readonly responds: number | undefined;
   readonly reason: string;
 }
 
@@ -77,10 +79,14 @@ export function explainRequest(
 export function explanationLines({ route, needs = [], upstream, guards, result }: Explanation): readonly string[] {
   const withNeeds = (name: string, all: readonly string[]): string =>
     `${name}, needs ${all.join(' and ') || 'nothing'}`;
+  const effectOf = (guard: ExplainedGuard): string =>
+    guard.responds === undefined
+      ? withNeeds(guard.route, guard.needs)
+      : `${guard.route}, responds with ${guard.responds}`;
   return [
     ...(route === undefined ? [] : [`route     ${withNeeds(route, needs)}`]),
     ...(upstream === undefined ? [] : [`upstream  ${upstream.name}, path ${upstream.path}`]),
-    ...guards.map((guard) => `guard     ${withNeeds(guard.route, guard.needs)}: ${guard.reason}`),
+    ...guards.map((guard) => `guard     ${effectOf(guard)}: ${guard.reason}`),
     `result    ${result}`,
   ];
 }
@@ -98,6 +104,7 @@ function explain(request: RoutedRequest, handler: Route, checks: readonly Check[
     guards: [...byGuard].map(([guard, own]) => ({
       route: guard.name,
       needs: [...needsOf(own), ...furtherRules(guard, entry)],
+      responds: guard === handler ? guard.config.respond?.status : undefined,
       reason: [...new Set(own.map((check) => reasonOf(check, request)))].join('; '),
     })),
     result,
