@@ -5,6 +5,7 @@ import type {
   SetSchemaRequest,
   SetSchemaResponse,
 } from '@grapevine/shared/contracts/messages/message-schema.ts';
+import { sealedType } from '@grapevine/shared/contracts/messages/sealed-type.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
@@ -180,7 +181,7 @@ function requireCompatible(compiler: Compiler, current: JsonSchema | undefined, 
 
 /** An encrypted body is a JSON string, and readers recognise it by its content type (docs/build/encryption.md). */
 function isSealed({ body, contentType }: Draft): boolean {
-  return contentType === 'application/vnd.grapevine.sealed' && body.startsWith('"');
+  return contentType === sealedType && body.startsWith('"');
 }
 
 /** `1234` and `true` are both JSON and base64, and the header makes readers decode the latter. */

@@ -13,10 +13,13 @@ const job = { topic: 'jobs', key: 'report', body: 'old', headers: cron };
 const publishedMs = (seq) => hlcMs(startHlc) + seq * 100_000;
 
 /** A node with `job`, and later messages with its key. */
-async function storeWith(...later) {
+const storeWith = (...later) => storeOf(job, ...later);
+
+/** A node with messages that differ from `job` in the given fields. */
+async function storeOf(...messages) {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
-  for (const [seq, message] of [job, ...later].entries()) {
+  for (const [seq, message] of messages.entries()) {
     await log.commit([origin.segment([{ ...job, ...message }], packHlc(publishedMs(seq), 0))]);
   }
   return {
@@ -39,6 +42,12 @@ test('a changed message also replaces runs that are due', async () => {
   for (const change of [{ body: 'new' }, { body: '', headers: {} }, { headers: { ...cron, colour: 'red' } }]) {
     assert.equal((await storeWith({}, change)).isGone('jobs', publishedMs(0)), true);
   }
+});
+
+test('an encrypted message counts as unchanged if its body has the same length', async () => {
+  const sealed = (text) => ({ contentType: 'application/vnd.grapevine.sealed', body: `"gv1:a:${text}"` });
+  const isGoneAfter = async (text) => (await storeOf(sealed('AAAA'), sealed(text))).isGone('jobs', publishedMs(0));
+  assert.deepEqual([await isGoneAfter('BBBB'), await isGoneAfter('BBBBBBBB')], [false, true]);
 });
 
 test('a repeated message stays replaced or ended when the later ones are erased', async () => {

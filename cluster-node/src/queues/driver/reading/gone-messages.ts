@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { sealedType } from '@grapevine/shared/contracts/messages/sealed-type.ts';
 import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
@@ -59,12 +60,12 @@ function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntr
 }
 
 /**
- * Whether two messages have the same content. Of an archived body, only the length is known here. Bodies of equal
- * length then count as equal, so that in doubt a run that was due takes place.
+ * Whether two messages have the same content. Of an archived or encrypted body, only the length is known here. Bodies
+ * of equal length then count as equal, so that in doubt a run that was due takes place.
  */
 function isUnchanged(a: LocalEntry, b: LocalEntry): boolean {
   const lengthOf = (entry: LocalEntry): number => (entry.body === undefined ? entry.bodyLength : entry.body.length);
-  const isSameBody =
-    a.body === undefined || b.body === undefined ? lengthOf(a) === lengthOf(b) : equalBytes(a.body, b.body);
+  const isReadable = a.body !== undefined && b.body !== undefined && a.contentType !== sealedType;
+  const isSameBody = isReadable ? equalBytes(a.body, b.body) : lengthOf(a) === lengthOf(b);
   return isSameBody && a.contentType === b.contentType && isDeepStrictEqual(a.headers, b.headers);
 }
