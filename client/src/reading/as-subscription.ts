@@ -3,11 +3,20 @@ import type { StreamEnd } from '../transport/cut-offs.ts';
 /**
  * Gives a generator its `ready`, and lets `return` abort `ended` at once: a generator would wait for its next item
  * first.
+ *
+ * A loop is one use of the subscription, by whoever begins it. If each of its items counted, a loop over a busy topic
+ * would seem to belong to every job that runs meanwhile.
  */
 export function asSubscription<Item>(items: AsyncGenerator<Item, void>, ready: Promise<void>, ended: StreamEnd) {
+  let hasLoop = false;
+  items[Symbol.asyncIterator] = () => {
+    ended.noteUse();
+    hasLoop = true;
+    return items;
+  };
   const read = items.next.bind(items);
   items.next = () => {
-    ended.noteRead();
+    if (!hasLoop) ended.noteUse();
     return read();
   };
   const finish = items.return.bind(items);

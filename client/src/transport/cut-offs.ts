@@ -1,6 +1,6 @@
 /**
  * Notes what `close()` has cut off, for all clients together, because a job can use any of them. Nothing says which job
- * reads a stream, so a stream counts for all jobs that were running when it was opened or last read.
+ * reads a stream, so a stream counts for all jobs that were running when it was opened or last used.
  */
 import { endedBy, whenAborted } from './when-aborted.ts';
 
@@ -10,8 +10,8 @@ let lastUse = 0;
 let lastCutOff = 0;
 
 export interface StreamEnd extends AbortController {
-  /** Call this whenever the application asks for an item. */
-  noteRead(): void;
+  /** Call this when the application begins a loop over the stream, or asks for an item outside a loop. */
+  noteUse(): void;
 }
 
 /** Like `endedBy`, for a stream that ends without an error when `closing` is aborted. */
@@ -23,11 +23,11 @@ export function untilClosed(closing: AbortSignal, signal?: AbortSignal): StreamE
     isCutOff = closing.aborted;
     if (isCutOff) lastCutOff = Math.max(lastCutOff, use);
   });
-  const noteRead = (): void => {
+  const noteUse = (): void => {
     use = ++lastUse;
     if (isCutOff) lastCutOff = use;
   };
-  return Object.assign(ended, { noteRead });
+  return Object.assign(ended, { noteUse });
 }
 
 /** Returns a function that tells whether `close()` has cut off a stream that was used after this call. */
