@@ -53,25 +53,38 @@ test('a retry erases all versions after a failure, even if it names an old one',
 });
 
 const job = { headers: { 'keep-result': 'true' } };
-for (const [name, drafts, group, rules, erasesEarlier] of [
-  ['jobs that ask for results', [job, job], undefined, {}, false],
-  ['a message that follows such a job', [job, {}], undefined, {}, false],
-  ['a group with the name of the topic', [{}, {}], 'news', {}, false],
-  ['an ordered group', [{}, {}], 'billing', { isOrdered: true }, false],
-  ['a group that keeps results', [{}, {}], 'previews', { keepsResults: true }, false],
-  ['no group', [{}, {}], undefined, {}, true],
-  ['a group that moderates', [{}, {}], 'moderation', {}, true],
-  ['a route of the bridge', [{}, {}], 'bridge/out', { isOrdered: true }, true],
-  ['an ordered webhook', [{}, {}], 'webhooks/crm', { isOrdered: true }, true],
-]) {
-  test(`with ${name}, an author erases ${erasesEarlier ? 'the earlier versions too' : 'one message'}`, async () => {
-    assert.deepEqual(await eraseLast(drafts, group, rules), erasesEarlier ? [0, 1, 'those at other nodes'] : [1]);
-  });
+const edit = { headers: { 'edit-of': '2030-01-31T08:00:00Z' } };
+const withEarlier = [0, 1, 'those at other nodes'];
+
+test('without a group, an author erases the earlier versions too, unless one of the two asks for a result', async () => {
+  assert.deepEqual(await eraseLast([{}, {}]), withEarlier);
+  for (const drafts of [
+    [job, job],
+    [job, {}],
+    [job, edit],
+    [{}, job],
+  ]) {
+    assert.deepEqual(await eraseLast(drafts), [1]);
+  }
+});
+
+for (const group of ['news', 'billing', 'bridge/out', 'webhooks/crm']) {
+  for (const rules of [{ isOrdered: false }, { isOrdered: true }]) {
+    const name = `the ${rules.isOrdered ? 'ordered' : 'unordered'} group ${group}`;
+    test(`an author erases the earlier messages that ${name} has settled, and none that waits`, async () => {
+      assert.deepEqual(await eraseLast([{}, {}], group, rules), [1]);
+      assert.deepEqual(await eraseLast([{}, {}, {}, {}], group, rules, 2), [1, 0, 3]);
+    });
+
+    test(`an author erases an edit with the earlier texts that ${name} has not settled`, async () => {
+      assert.deepEqual(await eraseLast([{}, edit], group, rules), withEarlier);
+    });
+  }
 }
 
-test('an author erases the earlier versions that an ordered group has settled, and none that waits', async () => {
-  assert.deepEqual(await eraseLast([{}, {}, {}, {}], 'search', { isOrdered: true }, 2), [1, 0, 3]);
-  assert.deepEqual(await eraseLast([{}, {}], 'search', { keepsResults: true }, 2), [1]);
+test('a message is erased alone if a group keeps its result', async () => {
+  for (const last of [{}, edit])
+    assert.deepEqual(await eraseLast([{}, last], 'search', { keepsResults: true }, 2), [1]);
 });
 
 for (const count of [2, 150]) {

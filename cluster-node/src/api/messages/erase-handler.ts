@@ -13,7 +13,8 @@ import type { TopicPlace } from '../../storage/views/postings.ts';
 import { type KeyOfTopic, keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { Handlers } from '../dispatcher.ts';
-import { getsResult, isNeededAsJob, isQueueOf } from './job-keys.ts';
+import { isEdit } from './edits.ts';
+import { getsResult, isNeededAsJob } from './job-keys.ts';
 
 /** What a request with `allVersions` erases. */
 interface Plan {
@@ -89,12 +90,13 @@ async function eraseEarlier(
     const versions = versionsBefore(entry);
     if (versions === undefined) continue;
     const groups = (await requests?.groupsReading(entry.topic)) ?? [];
-    const queues = groups.filter((state) => isQueueOf(entry.topic, state));
-    if (getsResult(entry, queues)) continue;
-    let mayHaveJobs = queues.length > 0;
+    if (getsResult(entry, groups)) continue;
+    // An edit has replaced the earlier texts, so no group may keep them: they would stay, and return to the state.
+    const groupsWithJobs = isEdit(entry) ? [] : groups;
+    let mayHaveJobs = groupsWithJobs.length > 0;
     const node = sparing(service, (id) => {
       const earlier = views.message(id)?.entry;
-      const isJob = earlier !== undefined && isNeededAsJob(earlier, queues);
+      const isJob = earlier !== undefined && isNeededAsJob(earlier, groupsWithJobs);
       mayHaveJobs ||= isJob;
       return isJob || named.includes(id);
     });

@@ -2,9 +2,8 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ExaminedCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Views } from '../../storage/views/views.ts';
+import { isEdit } from './edits.ts';
 
-/** The header that `useMessages` sets on an edit. */
-const editHeader = 'edit-of';
 /** Messages that one count reads: far more than a room has edits between 99 new messages. */
 const maxExamined = 1_000;
 /** Passing this many read messages in the index takes as long as examining one. Callers pay for both. */
@@ -39,7 +38,7 @@ export function countUnreadMessages(
     const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
     const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
     if (entry.key !== undefined && bodyLength === 0) ended.add(name);
-    if (!ended.has(name) && entry.author !== reader && entry.headers[editHeader] === undefined) unread.add(name);
+    if (!ended.has(name) && entry.author !== reader && !isEdit(entry)) unread.add(name);
     if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false, examined: work() };
   }
   return { count: unread.size, exact: true, examined: work() };
