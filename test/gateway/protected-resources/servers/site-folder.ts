@@ -31,7 +31,13 @@ export class SiteFolder {
       (content === null ? rmdirSync : unlinkSync)(this.#fileOf(site, name));
     }
     this.#create(site, changed);
-    const others = changed.map(segmentsOf).filter((path) => served === undefined || !beginsWith(path, served));
+    // nginx creates the missing parents of what it writes. The target is then the file, and not its new folder.
+    const isNewParent = (name: string): boolean =>
+      !original.has(name) && changed.some((other) => other.startsWith(`${name}/`));
+    const others = changed
+      .filter((name) => !isNewParent(name))
+      .map(segmentsOf)
+      .filter((path) => served === undefined || !beginsWith(path, served));
     return others.length === 0 ? undefined : others.reduce(commonBeginning);
   }
 
