@@ -12,7 +12,6 @@
 import { isToken, requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
-import { endedBy } from './transport/when-aborted.ts';
 import { untilClosed } from './transport/cut-offs.ts';
 import { isBlob } from './json-text.ts';
 import { retryForMs } from './transport/retry.ts';
@@ -397,13 +396,9 @@ export class Grapevine {
     copies: MessageCopies,
     { since, signal }: Pick<SubscribeOptions, 'since' | 'signal'> = {},
   ): AsyncGenerator<readonly string[], void> {
-    return this.#expirations(topic, copies, since, untilClosed(this.#closing, signal));
-  }
-
-  #expirations(topic: string, copies: MessageCopies, since: string | undefined, ended: AbortController) {
     if (since && isToken(since)) this.#api.coverage.add(since);
     const read = (page: PageOptions) => this.messages(topic, page);
-    return followExpirations(this.transports, topic, read, copies, ended);
+    return followExpirations(this.transports, topic, read, copies, untilClosed(this.#closing, signal));
   }
 
   /**
@@ -512,8 +507,7 @@ export class Grapevine {
       page: (page) => this.messages<Body, Name>(topic, page),
       messages: (from) => this.subscribe<Body, Name>(topic, from),
       erasures: (from) => this.erasures(topic, from),
-      // Without `untilClosed`: a state opens this stream again by itself, which is no use by a job.
-      expirations: (copies, { since, signal }) => this.#expirations(topic, copies, since, endedBy(signal)),
+      expirations: (copies, from) => this.expirations(topic, copies, from),
       closing: this.#closing,
     };
     return new TopicState(source, options.snapshot ?? (await readState(source.page, options.signal)));

@@ -8,16 +8,15 @@ import type { StreamEnd } from '../transport/cut-offs.ts';
  * would seem to belong to every job that runs meanwhile.
  */
 export function asSubscription<Item>(items: AsyncGenerator<Item, void>, ready: Promise<void>, ended: StreamEnd) {
-  let hasLoop = false;
-  items[Symbol.asyncIterator] = () => {
-    ended.noteUse();
-    hasLoop = true;
-    return items;
-  };
   const read = items.next.bind(items);
   items.next = () => {
-    if (!hasLoop) ended.noteUse();
+    ended.noteUse();
     return read();
+  };
+  items[Symbol.asyncIterator] = () => {
+    ended.noteUse();
+    items.next = read;
+    return items;
   };
   const finish = items.return.bind(items);
   items.return = (value) => {

@@ -20,7 +20,8 @@ export function untilClosed(closing: AbortSignal, signal?: AbortSignal): StreamE
   let isCutOff = false;
   const ended = endedBy(closing, signal);
   whenAborted(ended.signal, () => {
-    isCutOff = closing.aborted;
+    // A state ends its inner streams by `signal`. It opens them again by itself, which is no use by a job.
+    isCutOff = closing.aborted && !signal?.aborted;
     if (isCutOff) lastCutOff = Math.max(lastCutOff, use);
   });
   const noteUse = (): void => {
