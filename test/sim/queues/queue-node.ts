@@ -137,6 +137,7 @@ export class QueueNode {
       {
         reader: {
           read: (...query) => this.disk.read(...query),
+          hiddenIn: (logs) => this.disk.hiddenIn(logs),
           find: (...query) => this.disk.find(...query),
           before: (wallMs) => this.disk.before(wallMs),
           nextRunMs: this.disk.nextRunMs,

@@ -31,10 +31,7 @@ export interface GroupPorts extends ResultPorts {
   /** Monotonic time at which this owner first read each damaged message. */
   readonly damageFoundMs: PlaceMap<number>;
   readonly rates: DeliveryRates;
-  /**
-   * Whether a message was erased, is a hidden duplicate, or is repeated but has no runs from `runMs` on. Reads from the
-   * disk.
-   */
+  /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
   readonly isGone: (place: Place, runMs: number) => boolean;
   /**
    * Whether a dead letter of the message can be written in this step. False while the message is damaged, or its body

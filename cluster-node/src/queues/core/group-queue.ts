@@ -27,7 +27,7 @@ const maxWants = 1_000;
  * Delivers the messages of a group to the workers that wait for them. A message is read into the `backlog`, is
  * `waiting` until its turn, and is then `inFlight` until its worker `reports` or its lease ends.
  *
- * Only ordered groups write their deliveries down. If the owner of an unordered group dies, the next owner delivers the
+ * Only ordered groups write all deliveries down. If the owner of an unordered group dies, the next owner delivers the
  * messages in flight again, except those that were settled, have failed or had their leases extended.
  */
 export class GroupQueue {
@@ -148,8 +148,9 @@ export class GroupQueue {
   /** Returns why a message is not delivered now, or undefined if it is settled or does not belong to the group. */
   explain(place: Place, now: Now): WaitingReason | undefined {
     if (this.state.isSettled(place)) return undefined;
-    const message = this.backlog.get(place);
-    if (message === undefined) return this.backlog.find(place) && { kind: 'backlog' };
+    const message = this.backlog.find(place);
+    if (message === undefined) return undefined;
+    if (this.backlog.get(message.position) === undefined) return { kind: 'backlog' };
     if (message.state === 'deciding') return { kind: 'recording' };
     if (message.state === 'leased') {
       const { untilMs = 0, progress } = message.lease ?? {};
@@ -194,7 +195,9 @@ export class GroupQueue {
       }
       if (messages.length === 0) return;
       this.#wants.shift();
-      if (this.state.rules.isOrdered) this.#promise(want.ticket, messages, now);
+      // The next owner has to know which copy of a job its worker has got.
+      const needsRecord = this.state.rules.isOrdered || messages.some(({ copies }) => copies !== undefined);
+      if (needsRecord) this.#promise(want.ticket, messages, now);
       else this.#hand(want.ticket, messages, now);
     }
   }

@@ -1,7 +1,7 @@
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
-import type { Place, Token } from './records/records.ts';
+import type { LogRanges, Place, Token } from './records/records.ts';
 
 /** 0 is delivered first, 1 is usual. */
 export type Priority = 0 | 1 | 2;
@@ -31,6 +31,8 @@ export interface MessagePosition extends Place {
   readonly from: number;
   /** The message cannot be read until it is repaired, so only its place is known. */
   readonly isDamaged?: boolean;
+  /** The other messages of its topic with its author and idempotency key. Undefined if it has none: see `JobCopies`. */
+  readonly copies?: readonly MessagePosition[];
 }
 
 /**
@@ -58,8 +60,13 @@ export interface MessageReader {
   nextRunMs(repetition: Repetition, afterMs: number): number;
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
-  /** Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. */
+  /**
+   * Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. Unlike
+   * `read`, it also finds a hidden copy.
+   */
   find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;
+  /** Returns the hidden copies of any topic in these ranges, those of each log in ascending order. */
+  hiddenIn(logs: readonly LogRanges[]): Place[];
 }
 
 export interface Lease {
@@ -104,10 +111,15 @@ export interface Message {
   retryMs: number;
   /** The last one. It stays when the message waits again, and then shows that this owner has delivered it. */
   lease: Lease | undefined;
+  /** Like `MessagePosition.copies`, with those that have arrived since the message was read. */
+  copies: readonly MessagePosition[] | undefined;
 }
 
 /** Topic order. */
-export function isEarlier({ position: a }: Message, { position: b }: Message): boolean {
+export function isEarlier(
+  { position: a }: Pick<Message, 'position'>,
+  { position: b }: Pick<Message, 'position'>,
+): boolean {
   if (a.hlc !== b.hlc) return a.hlc < b.hlc;
   return a.origin === b.origin ? a.seq < b.seq : a.origin < b.origin;
 }

@@ -221,7 +221,8 @@ export class OwnedSlot {
       // These results were accepted before, and are written once more for each owner.
       write: (records) => this.#write(state, records, [], () => {}, 'work'),
     };
-    this.#jobs.read(ports, jobs, now, (states) => {
+    const chosen = jobs.map((job) => (job.copies ? { ...job, ...queue.backlog.copies.chosenOf(job.copies) } : job));
+    this.#jobs.read(ports, chosen, now, (states) => {
       if (states === undefined) this.#ports.effects.refuse(ticket, 'not-confirmed');
       else this.#ports.effects.emit({ type: 'jobs', ticket, states });
     });

@@ -11,7 +11,8 @@ import type { KeyReader } from './plans/conditions.ts';
 import type { StoredPlan } from './plans/plan.ts';
 import { planIn } from './plans/plan-bytes.ts';
 import { decodeRecord } from './records/record-bytes.ts';
-import type { Place, PlacedRecord, QueueRecord } from './records/records.ts';
+import type { LogRanges, Place, PlacedRecord, QueueRecord } from './records/records.ts';
+import { isAt } from './waiting/job-copies.ts';
 
 export interface SimMessage {
   readonly kind: 'message';
@@ -26,6 +27,8 @@ export interface SimMessage {
   readonly repetition?: Repetition;
   readonly onlyGroup?: string;
   readonly keepsResult?: boolean;
+  /** Messages with the same one are copies of one publish. */
+  readonly idempotencyKey?: string;
 }
 
 /** A plan, or a message of which the key matters. */
@@ -176,7 +179,7 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     for (const [origin, log] of this.#logs) {
       for (let seq = after.get(origin) ?? 0; seq < log.length; seq++) {
         const position = this.find(topics, { origin, seq }, filter);
-        if (position !== undefined) unread.push(position);
+        if (position !== undefined && !this.#isHidden(position)) unread.push(position);
       }
     }
     unread.sort((a, b) => (a.hlc === b.hlc ? (a.origin < b.origin ? -1 : 1) : a.hlc < b.hlc ? -1 : 1));
@@ -206,14 +209,43 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     return new Map(Array.from(this.#logs, ([origin, log]) => [origin, log.findLastIndex(isEarlier) + 1]));
   }
 
-  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
+  find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined {
+    const position = this.#describe(topics, place, filter);
+    const copies = this.#copiesAt(place)
+      .filter((copy) => !isAt(copy, place))
+      .flatMap((copy) => this.#describe(topics, copy, filter) ?? []);
+    return position === undefined || copies.length === 0 ? position : { ...position, copies };
+  }
+
+  hiddenIn(logs: readonly LogRanges[]): Place[] {
+    const places = logs.flatMap(({ origin, ranges }) =>
+      ranges.flatMap(([from, end]) => Array.from({ length: end - from }, (_, i) => ({ origin, seq: from + i }))),
+    );
+    return places.filter((place) => this.#isHidden(place));
+  }
+
+  /** In topic order. Empty for a message without an idempotency key. */
+  #copiesAt({ origin, seq }: Place): Place[] {
+    const entry = this.#logs.get(origin)?.[seq];
+    if (entry?.kind !== 'message' || entry.idempotencyKey === undefined) return [];
+    return this.messages()
+      .filter(({ message }) => message.idempotencyKey === entry.idempotencyKey)
+      .map(({ place, message }) => ({ ...place, hlc: message.hlc }))
+      .sort(compareMessages);
+  }
+
+  #isHidden(place: Place): boolean {
+    return !isAt(this.#copiesAt(place)[0] ?? place, place);
+  }
+
+  #describe(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
     const log = this.#logs.get(origin) ?? [];
     const isOurs = (entry: SimEntry | undefined): entry is SimMessage =>
       entry?.kind === 'message' && topics.includes(entry.topic);
     const entry = log[seq];
     if (!isOurs(entry)) return undefined;
     let from = seq;
-    while (from > 0 && !isOurs(log[from - 1])) from--;
+    while (from > 0 && (!isOurs(log[from - 1]) || this.#isHidden({ origin, seq: from - 1 }))) from--;
     const { hlc, key, author = '', priority, deliverAtMs, repetition, onlyGroup, keepsResult = false } = entry;
     if (this.damaged.has(entry.id))
       return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };

@@ -6,7 +6,7 @@ import { entryOf, QueueDisk, type SimEntry, type SimMessage } from './queue-disk
 import { Queues } from './queues.ts';
 import type { GroupRules } from './records/records.ts';
 
-const origin = 'a';
+const ownOrigin = 'a';
 
 /** The queues of a single node that is its own voter. Its disk writes at once, and time passes only in `wait`. */
 export class SingleNode {
@@ -35,7 +35,7 @@ export class SingleNode {
   /** Crashes, starts again, and waits until it delivers. */
   restart(): void {
     this.queues = this.#newQueues();
-    const sizes = [{ origin, size: this.disk.size(origin) }];
+    const sizes = Array.from(this.disk.vector(), ([origin, size]) => ({ origin, size }));
     this.step({ type: 'flushed', sizes, records: this.disk.records(new Map()), topics: [], written: [] });
     this.step({ type: 'nodes', available: ['node-1'] });
     this.wait(3_000);
@@ -139,8 +139,13 @@ export class SingleNode {
     }
   }
 
-  /** Flushes entries. Returns the size of the log. */
+  /** Flushes entries of its own log. Returns the size of the log. */
   append(entries: readonly SimEntry[], writeId?: number): number {
+    return this.receive(ownOrigin, entries, writeId);
+  }
+
+  /** Like `append`, for any log. */
+  receive(origin: string, entries: readonly SimEntry[], writeId?: number): number {
     const before = this.disk.vector();
     this.disk.append(origin, this.disk.size(origin), entries);
     const size = this.disk.size(origin);
@@ -155,7 +160,7 @@ export class SingleNode {
   }
 
   #newQueues(): Queues {
-    const options = { name: 'node-1', origin, boot: ++this.#boot, voters: ['node-1'], hasLostData: false };
+    const options = { name: 'node-1', origin: ownOrigin, boot: ++this.#boot, voters: ['node-1'], hasLostData: false };
     const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
     return new Queues(
       { ...options, ...times, checkpointEvery: this.#checkpointEvery },

@@ -386,7 +386,9 @@ describe('a work queue', () => {
   it('summarizes its records, and then allows the earlier ones to be erased', () => {
     const node = new SingleNode(4);
     const ofGroup = () => node.disk.records(new Map()).filter(({ record }) => 'group' in record);
-    const left = () => ofGroup().filter((record) => !node.queues.known.isObsolete(record)).length;
+    const needed = () => ofGroup().filter((record) => !node.queues.known.isObsolete(record));
+    const count = (isCounted) => needed().filter(({ record }) => isCounted(record.kind)).length;
+    const left = () => count((kind) => kind !== 'finish');
     node.publish(...Array.from({ length: 40 }, () => ({})));
     const deliveries = node.lease(40);
     for (const [i, delivery] of deliveries.entries()) {
@@ -395,6 +397,7 @@ describe('a work queue', () => {
       node.settle(delivery);
       if (i === 4) assert.ok(left() >= 4, 'the records before it are still needed');
       assert.ok(left() < 10, `${left()} records are left after ${i + 1} settlements`);
+      assert.ok(count((kind) => kind === 'finish') <= count((kind) => kind === 'settle'));
     }
     node.disk.erase((record) => node.queues.known.isObsolete(record));
     const state = new GroupState('jobs');

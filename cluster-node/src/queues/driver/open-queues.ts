@@ -15,7 +15,7 @@ import type { EntryReader } from '../../storage/views/stored-entry.ts';
 import { BacklogFigures } from './backlog/backlog-figures.ts';
 import { NewQueues } from './backlog/new-queues.ts';
 import { QueueDriver, type QueueNode } from './queue-driver.ts';
-import { MessagePositions } from './reading/message-positions.ts';
+import { type CopyReader, MessagePositions } from './reading/message-positions.ts';
 import { RecentMessages } from './reading/recent-messages.ts';
 import { storedKeys } from './reading/stored-keys.ts';
 import { StoredResults } from './reading/stored-results.ts';
@@ -83,6 +83,7 @@ export function openQueues({
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),
+    awaitedSize: () => node.replica.awaitedSize,
     endorsementOf: (origin) => node.replica.endorsementOf(origin),
     append: (drafts, kind, window) => node.append(drafts, kind, window),
     suspect: (damage) => node.suspect(damage),
@@ -94,7 +95,8 @@ export function openQueues({
   store.erasures.onForgotten = () => recent.clear();
   const keys = storedKeys(views, queueNode.suspect);
   const readEntry: EntryReader = (origin, firstSeq, seq) => views.entryInSegment(origin, firstSeq, seq)?.entry;
-  const reader = new MessagePositions(store.log.flushed, readEntry, recent, queueNode.suspect);
+  const readCopies: CopyReader = (entry) => views.copiesOfEntry(entry).map((copy) => copy.entry);
+  const reader = new MessagePositions(store.log.flushed, readEntry, recent, queueNode.suspect, readCopies);
   const driver = new QueueDriver({
     options: {
       name,

@@ -30,9 +30,10 @@ import { planIn } from '../core/plans/plan-bytes.ts';
 import { refusalDrafts } from '../core/plans/refusals.ts';
 import { Queues, type QueuesPorts } from '../core/queues.ts';
 import { decodeRecord, encodeRecord } from '../core/records/record-bytes.ts';
-import type { PlacedRecord } from '../core/records/records.ts';
+import type { Place, PlacedRecord } from '../core/records/records.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 import { JobChanges } from './job-changes.ts';
+import { MajorityWait } from './majority-wait.ts';
 import { type NewFailure, newFailuresIn } from './new-failures.ts';
 import { QueueCounts } from './queue-counts.ts';
 import { isGone } from './reading/gone-messages.ts';
@@ -67,6 +68,8 @@ export interface QueueNode {
   /** How many entries of this node's log the member with this origin has on disk. */
   heldBy(origin: string): number;
   endorsementOf(origin: string): Endorsement | undefined;
+  /** The size of this node's log up to the last entry whose writer has asked for copies. */
+  awaitedSize(): number;
   /**
    * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes
    * them. Rejects with `DISK_FULL` if there is no room for their `kind`.
@@ -145,6 +148,7 @@ export class QueueDriver {
   onFailure: ((failure: NewFailure) => void) | undefined;
   readonly #parts: QueueDriverParts;
   readonly #deadLetters: DeadLetterDrafts;
+  readonly #majorityWait: MajorityWait;
   readonly #ownSizeAtStart: number;
   /** Decided once, when this node has joined. After that, its own writes make its log grow. */
   #wasRestored: boolean | undefined;
@@ -186,6 +190,7 @@ export class QueueDriver {
     this.clock = parts.clock;
     this.jobChanges = new JobChanges(parts.clock, parts.random);
     this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, parts.clock, (damage) => node.suspect(damage));
+    this.#majorityWait = new MajorityWait(() => this.#heldByMajority(), parts.clock);
     this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
     this.voters = new Voters({
       name: options.name,
@@ -272,6 +277,7 @@ export class QueueDriver {
   /** Call this after every step of the node. It costs next to nothing while no records wait for voters. */
   review(): void {
     if (this.#stop.signal.aborted) return;
+    this.#majorityWait.review();
     if (this.#queues?.isConfirming === true || this.progress.isWaiting) this.#noteHolders();
     const nowMs = this.clock.monotonicMs();
     if (this.#queues === undefined) {
@@ -382,6 +388,17 @@ export class QueueDriver {
     return promise.finally(() => {
       for (const signal of signals) signal.removeEventListener('abort', cancel);
     });
+  }
+
+  /**
+   * Resolves with whether a majority of the voters has the jobs that this node has stored for publishers who wait for
+   * copies. Until then, no worker may get them: a publisher that gets no copies tries another node, and the next owner
+   * would deliver that copy under another id. It gives up when the voters' agreement to this owner would have lapsed.
+   */
+  awaitCopiesOf(jobs: readonly Place[]): Promise<boolean> {
+    const { options, node } = this.#parts;
+    const awaited = jobs.filter(({ origin, seq }) => origin === options.origin && seq < node.awaitedSize());
+    return this.#majorityWait.until(Math.max(0, ...awaited.map(({ seq }) => seq + 1)), voteMs);
   }
 
   /**
@@ -587,6 +604,11 @@ export class QueueDriver {
     });
     this.#step({ type: 'erased', messages });
     this.jobChanges.noteErased(messages);
+  }
+
+  #heldByMajority(): number {
+    this.#noteHolders();
+    return this.queues.heldByMajority;
   }
 
   #noteHolders(): void {

@@ -178,6 +178,11 @@ export class Replica {
     return this.#gossip.knowledge.heldBy(origin);
   }
 
+  /** The size of this node's own log up to the last entry whose writer has asked for copies. */
+  get awaitedSize(): number {
+    return this.#gossip.awaitedSize;
+  }
+
   /** The latest endorsement of this node's own log by the member with this origin. */
   endorsementOf(origin: string): Endorsement | undefined {
     return this.#gossip.knowledge.endorsementOf(origin);

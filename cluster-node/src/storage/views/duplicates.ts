@@ -1,9 +1,9 @@
-import type { LocalEntry } from '../../log/archived-record.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { type DataDamage, damaged, unlessDamaged } from '../store/damage.ts';
 import { originAt } from '../store/head-record.ts';
 import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { seqKey } from '../store/keys.ts';
+import { everything, seqKey, seqOfKey } from '../store/keys.ts';
 import { type FoundEntry, findEntry } from '../store/stored-log.ts';
 import { compareMessages } from './postings.ts';
 
@@ -25,8 +25,18 @@ export function ownerOf(
 }
 
 /** Whether the entry is hidden because another message owns its idempotency key. */
-export function isHidden(reader: KeyValueReader, { origin, seq }: LocalEntry): boolean {
+export function isHidden(reader: KeyValueReader, { origin, seq }: LogPosition): boolean {
   return reader.get('hidden', seqKey(origin, seq)) !== undefined;
+}
+
+export function hasHidden(reader: KeyValueReader): boolean {
+  return Iterator.from(reader.range('hidden', everything)).some(() => true);
+}
+
+/** The sequence numbers of the hidden entries of a log, from `from` up to, but not including, `end`. */
+export function hiddenBetween(reader: KeyValueReader, origin: string, from: number, end: number): number[] {
+  const marks = reader.range('hidden', { from: seqKey(origin, from), to: seqKey(origin, end) });
+  return Array.from(marks, ([key]) => seqOfKey(key));
 }
 
 /** The first message in topic order. */

@@ -12,13 +12,12 @@ import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
 import type { SpentKey } from '../store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, listedTopic, successor, topicKey } from '../store/keys.ts';
-import { checkedIdAt } from '../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
 import { EntryLookup } from './entry-lookup.ts';
 import { firstSpentKey, spentKeyOf } from './erasure/erased-publishes.ts';
 import type { RequestedErasures } from './erasure/requested-erasures.ts';
 import { type EntriesSince, LogSync } from './log-sync.ts';
-import type { TopicPlace } from './postings.ts';
+import { compareMessages, type TopicPlace } from './postings.ts';
 import { locate } from './reading/locate.ts';
 import { type Clocks, ReadProgress } from './reading/read-progress.ts';
 import type { SegmentCache } from './reading/segment-cache.ts';
@@ -169,18 +168,28 @@ export class Views {
     return entry !== undefined && isInternalTopic(entry.topic) && entry.body?.[0] === recordMark;
   }
 
-  /**
-   * The ids of all messages in this message's topic that have its author and idempotency key, hidden ones too: two
-   * nodes can store one message when a client retries. Only `id` itself if the message has no key or cannot be read.
-   * Throws `DataDamage` if a copy is damaged.
-   */
+  /** The ids of `copiesOfEntry`. Only `id` itself if the message cannot be read. */
   copiesOf(id: string): readonly string[] {
-    const { topic, author, idempotencyKey } = this.message(id)?.entry ?? {};
-    if (author === undefined || idempotencyKey === undefined) return [id];
-    return carriersOf(this.#reader, this.#indexes, author, idempotencyKey, rethrow)
+    const entry = this.message(id)?.entry;
+    const copies = entry === undefined ? [] : this.copiesOfEntry(entry);
+    return copies.length === 0 ? [id] : copies.map((copy) => copy.id);
+  }
+
+  /**
+   * All readable messages in this message's topic that have its author and idempotency key, hidden ones too, in topic
+   * order: two nodes can store one message when a client retries. Empty if the index knows no second one. Throws
+   * `DataDamage` if a copy is damaged.
+   */
+  copiesOfEntry({ topic, author, idempotencyKey }: LocalEntry): StoredEntry[] {
+    if (idempotencyKey === undefined) return [];
+    if (this.#indexes.keys.find(this.#reader, hashOfKey(author, idempotencyKey)).length < 2) return [];
+    const copies = carriersOf(this.#reader, this.#indexes, author, idempotencyKey, rethrow)
       .filter(({ entry }) => entry.topic === topic)
-      .map(({ entry }) => checkedIdAt(this.#reader, entry))
-      .toArray();
+      .map(({ entry, segment }) => this.#entries.readable(entry.origin, entry.seq, segment.firstSeq))
+      .filter((copy) => copy !== undefined);
+    // The index can lead to one message twice.
+    const distinct = new Map(copies.map((copy) => [copy.id, copy]));
+    return [...distinct.values()].sort((a, b) => compareMessages(a.entry, b.entry));
   }
 
   /**

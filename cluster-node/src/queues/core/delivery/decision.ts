@@ -1,9 +1,9 @@
 import type { Now } from '../../../replication/core/ports.ts';
-import { RangeSet } from '../collections/range-set.ts';
 import type { DeadLetter, DeliveryOutcome } from '../events.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { Message } from '../message.ts';
-import type { Failure, GroupRecord, GroupRules, LogRanges } from '../records/records.ts';
+import type { Failure, GroupRecord, GroupRules } from '../records/records.ts';
+import type { JobCopies } from '../waiting/job-copies.ts';
 import { maxRetryDelayMs } from '../waiting/retry-delay.ts';
 
 /**
@@ -62,7 +62,7 @@ export interface Decision {
   readonly deadLetters: readonly DeadLetter[];
 }
 
-export function decide(ports: GroupPorts, { gone, done, failed }: Ended, now: Now): Decision {
+export function decide(ports: GroupPorts, copies: JobCopies, { gone, done, failed }: Ended, now: Now): Decision {
   const { group, rules, replay } = ports.state;
   const settled = [...gone];
   const retried: { message: Message; failure: Failure }[] = [];
@@ -90,8 +90,7 @@ export function decide(ports: GroupPorts, { gone, done, failed }: Ended, now: No
       retried.push({ message, failure: { origin, seq, runMs: message.runMs, attempts, retryAtMs, reason } });
     }
   }
-  const records: GroupRecord[] = [];
-  if (settled.length > 0) records.push({ kind: 'settle', group, replay, settled: rangesOf(settled) });
+  const records = copies.settlementOf(settled);
   if (retried.length > 0)
     records.push({ kind: 'retry', group, replay, failures: retried.map(({ failure }) => failure) });
   return { settled, retried, records, deadLetters };
@@ -102,13 +101,4 @@ function nextRunMs({ reader, isGone }: GroupPorts, { position, runMs }: Message,
   if (position.repetition === undefined) return Number.POSITIVE_INFINITY;
   const nextMs = reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
   return isGone(position, nextMs) ? Number.POSITIVE_INFINITY : nextMs;
-}
-
-/** Consecutive messages of the group give one range, whatever lies between them in the log. */
-function rangesOf(messages: readonly Message[]): LogRanges[] {
-  const logs = new Map<string, RangeSet>();
-  for (const { position } of messages) {
-    logs.getOrInsertComputed(position.origin, () => new RangeSet()).add([position.from, position.seq + 1]);
-  }
-  return [...logs].map(([origin, ranges]) => ({ origin, ranges: ranges.ranges() }));
 }

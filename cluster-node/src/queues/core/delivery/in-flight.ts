@@ -150,7 +150,7 @@ export class InFlight {
     }
     const { state } = this.#ports;
     const { replay } = state;
-    const decision = decide(this.#ports, { gone, done, failed }, now);
+    const decision = decide(this.#ports, this.#backlog.copies, { gone, done, failed }, now);
     const { settled, retried, deadLetters } = decision;
     const holdEnds = failed.flatMap(({ message, isPostponed }) =>
       isPostponed === true ? this.#holdEnd(message, now) : [],

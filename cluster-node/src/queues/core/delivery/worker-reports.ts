@@ -6,6 +6,7 @@ import type { Confirmed } from '../ownership/confirmations.ts';
 import { holdOf } from '../records/lease-records.ts';
 import { compareTokens, type Hold } from '../records/records.ts';
 import type { Backlog } from '../waiting/backlog.ts';
+import { isAt } from '../waiting/job-copies.ts';
 import { rereadMs } from '../waiting/repair-wait.ts';
 import { asReported, type FailedMessage } from './decision.ts';
 import type { InFlight } from './in-flight.ts';
@@ -151,10 +152,11 @@ export class WorkerReports {
     return this.#resume(this.#backlog.find(receipt), receipt, failure.attempts, now);
   }
 
-  /** Gives a waiting message to the worker with the receipt, unless the receipt is for another run of the message. */
+  /** Gives a waiting message to the worker with the receipt, unless the receipt is for another run or copy. */
   #resume(message: Message | undefined, receipt: Receipt, failures: number, now: Now): Message | undefined {
     // A damaged message may be a repeated one, and would then be settled for good.
     if (message?.state !== 'waiting' || message.position.isDamaged === true) return undefined;
+    if (!isAt(message.position, receipt)) return undefined;
     const { state, inherited } = this.#ports;
     const runMs = state.failure(receipt)?.runMs ?? message.runMs;
     if (message.position.repetition !== undefined && receipt.runMs !== runMs) return undefined;

@@ -45,6 +45,8 @@ export class GroupState {
   readonly usualRules: GroupRules;
   #defined: { readonly token: Token; readonly rules: GroupRules } | undefined;
   readonly #settled = new PlaceSet();
+  /** What the records `finish` name. A replay takes nothing away from it. */
+  readonly #finished = new PlaceSet();
   readonly #failures = new PlaceMap<Known<Failure>>();
   readonly #holds = new PlaceMap<Known<Hold>>();
   /**
@@ -116,7 +118,8 @@ export class GroupState {
   }
 
   apply(record: GroupRecord): void {
-    this.#records++;
+    // A `finish` only accompanies a settlement, and the two count as one.
+    if (record.kind !== 'finish') this.#records++;
     switch (record.kind) {
       case 'define':
         if (this.#defined === undefined || compareTokens(record.token, this.#defined.token) > 0) this.#defined = record;
@@ -124,6 +127,9 @@ export class GroupState {
       case 'settle':
         this.#settled.add(record.settled);
         this.#replays.settle(record.replay, record.settled);
+        break;
+      case 'finish':
+        this.#finished.add(record.finished);
         break;
       case 'retry':
         for (const item of record.failures)
@@ -151,6 +157,16 @@ export class GroupState {
 
   isSettled(place: Place): boolean {
     return this.#settled.has(place) && !this.#replays.isUnsettled(place);
+  }
+
+  /** Whether the message was settled as a job. False if it was only covered, and if a node of release 0.7.0 settled it. */
+  hasFinished(place: Place): boolean {
+    return this.#finished.has(place) && this.isSettled(place);
+  }
+
+  /** Whether a record shows that an unsettled message was delivered, now or before a replay. */
+  hasBegun(place: Place): boolean {
+    return this.#finished.has(place) || this.#failures.has(place) || this.#holds.has(place);
   }
 
   /** Returns the first entry of a log, from a place on, that is not settled. */
@@ -230,6 +246,7 @@ export class GroupState {
     const { group } = this;
     const records: readonly GroupRecord[] = [
       ...(this.#defined === undefined ? [] : [{ kind: 'define', group, ...this.#defined } as const]),
+      { kind: 'finish', group, finished: this.#finished.ranges() },
       { kind: 'settle', group, replay: noReplay, settled: this.#settled.ranges() },
       ...this.#replays.all().flatMap(({ token, places, settled }): GroupRecord[] => [
         { kind: 'settle', group, replay: token, settled: settled.ranges() },
@@ -315,6 +332,7 @@ function byReplay<Item extends Place>(all: PlaceMap<Known<Item>>): (readonly [To
 function isVoid(record: GroupRecord): boolean {
   return (
     (record.kind === 'settle' && record.settled.length === 0) ||
+    (record.kind === 'finish' && record.finished.length === 0) ||
     (record.kind === 'replay' && record.places.length === 0)
   );
 }

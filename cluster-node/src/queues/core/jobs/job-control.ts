@@ -3,7 +3,6 @@ import type { Now } from '../../../replication/core/ports.ts';
 import { decide } from '../delivery/decision.ts';
 import { leaseMsOf } from '../delivery/leases.ts';
 import type { QueueEvent } from '../events.ts';
-import type { GroupPorts } from '../group-ports.ts';
 import type { GroupQueue } from '../group-queue.ts';
 import type { Message } from '../message.ts';
 import type { GroupRecord } from '../records/records.ts';
@@ -14,19 +13,20 @@ import { type JobResult, resultOf } from './job-result.ts';
  * reports or the lease ends, but can neither extend it nor change the result.
  */
 export function cancelJob(
-  { ports, waiting, inFlight }: GroupQueue,
+  queue: GroupQueue,
   { ticket, place }: Extract<QueueEvent, { type: 'cancel-job' }>,
   now: Now,
 ): void {
+  const { ports, waiting, inFlight } = queue;
   const { state, inherited, nextToken, effects } = ports;
   const message = waiting.lookUp(place, now);
   // Workers may have messages from an earlier owner that has not written that down.
   const mayRun = message?.state === 'leased' || now.monotonicMs < inherited.endOf(leaseMsOf(ports));
   const respond = (): void => effects.emit({ type: 'job-cancelled', ticket, token: mayRun ? nextToken() : undefined });
   if (message?.state === 'deciding') effects.refuse(ticket, 'not-confirmed');
-  else if (message === undefined || state.isSettled(place)) respond();
+  else if (message === undefined || state.isSettled(message.position)) respond();
   else {
-    inFlight.withdraw(message, cancellationRecords(ports, message, now), (confirmation) => {
+    inFlight.withdraw(message, cancellationRecords(queue, message, now), (confirmation) => {
       if (confirmation === 'held') respond();
       else effects.refuse(ticket, confirmation === 'lost' ? 'no-owner' : 'store-failed');
     });
@@ -46,9 +46,13 @@ export function leaseJob(
   else effects.refuse(ticket, message.state === 'leased' ? 'in-use' : 'not-confirmed');
 }
 
-function cancellationRecords(ports: GroupPorts, message: Message, now: Now): readonly (GroupRecord | JobResult)[] {
+function cancellationRecords(
+  { ports, backlog }: GroupQueue,
+  message: Message,
+  now: Now,
+): readonly (GroupRecord | JobResult)[] {
   const { position, failures: attempts } = message;
-  const { records } = decide(ports, { gone: [message], done: [], failed: [] }, now);
+  const { records } = decide(ports, backlog.copies, { gone: [message], done: [], failed: [] }, now);
   if (ports.results.isErased(position)) return records;
   return [resultOf(ports, position, { state: 'cancelled', attempts }), ...records];
 }

@@ -45,7 +45,7 @@ test('a result comes before its settlement in the log', () => {
   const size = node.disk.size('a');
   node.settle(job);
   const kinds = node.disk.from('a', size, 9).map((entry) => entry.record?.kind ?? entry.kind);
-  assert.deepEqual(kinds, ['result', 'settle']);
+  assert.deepEqual(kinds, ['result', 'finish', 'settle']);
 });
 
 test('a replayed job waits again, and then has the ending of its new run', () => {
@@ -80,26 +80,4 @@ test('a job that was settled without a result ends after a wait for it, and stay
   const token = { epoch: 0, counter: 9 };
   node.append([{ kind: 'result', group: 'jobs', origin, seq, token, state: 'done', attempts: 0, value: '1' }]);
   assert.equal(read(node, 0), 'done');
-});
-
-test('a publish that was stored twice follows its original, and is not delivered once it has shown that result', () => {
-  const node = new SingleNode();
-  node.publish({ keepsResult: true }, { keepsResult: true });
-  const original = { ...placeOf(node, 0), keepsResult: true };
-  const [job] = node.lease();
-  assert.equal(read(node, 1, { original }), 'open in-flight');
-  node.settle(job, { kind: 'done', result: '1' });
-  assert.equal(read(node, 1, { original }), 'done 1');
-  assert.deepEqual(node.lease(), []);
-});
-
-test('a publish that was stored twice keeps its own result if it ran before its original arrived', () => {
-  const node = new SingleNode();
-  node.publish({ keepsResult: true }, { keepsResult: true });
-  const original = { ...placeOf(node, 0), keepsResult: true };
-  const [first, second] = node.lease(2);
-  node.settle(first, { kind: 'done', result: '1' });
-  assert.equal(read(node, 1, { original }), 'open in-flight');
-  node.settle(second, { kind: 'done', result: '2' });
-  assert.equal(read(node, 1, { original }), 'done 2');
 });

@@ -10,8 +10,8 @@ import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-r
 export interface JobQuery extends Place {
   /** Whether its message asks for a result. */
   readonly keepsResult: boolean;
-  /** The message that is delivered in its place, if a repeated publish was stored twice. */
-  readonly original?: JobQuery | undefined;
+  /** If a repeated publish was stored twice: all its copies in topic order, this one included. */
+  readonly copies?: readonly JobQuery[] | undefined;
 }
 
 export type JobState =
@@ -107,21 +107,23 @@ export class JobStates {
   #stateOf(ports: JobStatePorts, job: JobQuery, now: Now, restated: JobResult[]): JobState {
     const { state } = ports;
     if (ports.results.isErased(job)) return { state: 'erased' };
-    if (this.#unconfirmed.has(job)) return recording;
+    const { copies = [job] } = job;
+    if (copies.some((copy) => this.#unconfirmed.has(copy))) return recording;
     const why = state.isSettled(job) ? undefined : (ports.explain(job, now) ?? { kind: 'backlog' as const });
-    const isDelivered = why?.kind === 'in-flight' || why?.kind === 'recording';
-    if (why !== undefined && (job.original === undefined || isDelivered)) {
+    if (why !== undefined) {
       const { attempts = 0, reason } = state.failure(job) ?? {};
       return { state: 'open', attempts, reason: reason || undefined, why };
     }
-    const results = ports.results.resultsOf(state.group, job, ports.epoch);
-    if (results === 'damaged') return recording;
-    const latest = results.toSorted((a, b) => compareTokens(a.token, b.token)).at(-1);
+    const results = copies.map((copy) => ports.results.resultsOf(state.group, copy, ports.epoch));
+    if (!results.every((result) => result !== 'damaged')) return recording;
+    const latest = results
+      .flat()
+      .toSorted((a, b) => compareTokens(a.token, b.token))
+      .at(-1);
     if (latest?.token.epoch === ports.epoch) return latest;
     const isAsked = job.keepsResult || state.rules.keepsResults === true;
     const found =
       latest ??
-      (job.original && this.#stateOf(ports, job.original, now, restated)) ??
       ports.results.deadLetterOf(state.group, job) ??
       (isAsked ? this.#awaited(job, now) : { state: 'done', attempts: 0 });
     if (found.state === 'open' || found.state === 'erased' || (latest === undefined && !isAsked)) return found;

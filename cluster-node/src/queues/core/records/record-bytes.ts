@@ -16,6 +16,7 @@
  * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
  * 12 refusals   time in ms since 1970 u48 · u16 × (author 6 · call 12)
  * 13 define     group · token · rules as JSON, up to the end; see named-rules.ts
+ * 14 finish     group · ranges
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
  * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII);
@@ -67,6 +68,7 @@ const kinds = [
   'call',
   'refusals',
   'named define',
+  'finish',
 ] as const;
 
 const callBytes = 8;
@@ -131,6 +133,9 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark):
       writeToken(writer, record.replay);
       writeRanges(writer, record.settled);
       break;
+    case 'finish':
+      writeRanges(writer, record.finished);
+      break;
     case 'retry':
       writeToken(writer, record.replay);
       writeFailures(writer, record.failures);
@@ -166,6 +171,8 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
       return { kind: 'define', group, token: readToken(reader), rules: parseRules(reader.utf8(reader.remaining)) };
     case 'settle':
       return { kind, group, replay: readToken(reader), settled: readRanges(reader) };
+    case 'finish':
+      return { kind, group, finished: readRanges(reader) };
     case 'retry':
       return { kind, group, replay: readToken(reader), failures: readFailures(reader) };
     case 'hold':
@@ -336,6 +343,8 @@ function partsOf(record: QueueRecord): QueueRecord[] {
   switch (record.kind) {
     case 'settle':
       return rangeParts(record.settled).map((settled) => ({ ...record, settled }));
+    case 'finish':
+      return rangeParts(record.finished).map((finished) => ({ ...record, finished }));
     case 'retry':
       return chunksOf(record.failures).map((failures) => ({ ...record, failures }));
     case 'hold':

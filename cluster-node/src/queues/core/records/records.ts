@@ -131,6 +131,8 @@ export type GroupRecord =
       readonly replay: Token;
       readonly settled: readonly LogRanges[];
     }
+  /** The jobs in these ranges were themselves settled, and not merely covered by a settlement: see `JobCopies`. */
+  | { readonly kind: 'finish'; readonly group: string; readonly finished: readonly LogRanges[] }
   | { readonly kind: 'retry'; readonly group: string; readonly replay: Token; readonly failures: readonly Failure[] }
   | { readonly kind: 'hold'; readonly group: string; readonly replay: Token; readonly holds: readonly Hold[] }
   /**

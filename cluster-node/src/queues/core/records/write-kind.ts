@@ -16,5 +16,5 @@ function isWork(record: GroupRecord | JobResult): boolean {
   if (record.kind === 'result') return record.value === undefined;
   // A repeated job that is done gets its next run by a failure without attempts.
   if (record.kind === 'retry') return record.failures.every(({ reason, attempts }) => reason === '' && attempts === 0);
-  return record.kind === 'settle' || record.kind === 'hold' || record.kind === 'call';
+  return ['settle', 'finish', 'hold', 'call'].includes(record.kind);
 }

@@ -5,6 +5,7 @@ import type { GroupState } from '../groups/group-state.ts';
 import { keyInGroup } from '../groups/key-in-group.ts';
 import { isEarlier, type Lane, type Message, type MessagePosition, type MessageReader } from '../message.ts';
 import type { Place } from '../records/records.ts';
+import { isAt, JobCopies } from './job-copies.ts';
 import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { Schedule } from './schedule.ts';
 
@@ -39,6 +40,7 @@ interface LaneProgress {
 export class Backlog {
   /** The order in which they are delivered. */
   readonly schedule: Schedule;
+  readonly copies: JobCopies;
   readonly #state: GroupState;
   readonly #reader: MessageReader;
   readonly #messages = new PlaceMap<Message>();
@@ -55,6 +57,7 @@ export class Backlog {
 
   constructor(state: GroupState, reader: MessageReader) {
     this.schedule = new Schedule(state.rules.isOrdered);
+    this.copies = new JobCopies(state, reader, (place) => this.#messages.has(place));
     this.#state = state;
     this.#reader = reader;
     // The order by key needs all messages in one sequence.
@@ -68,22 +71,26 @@ export class Backlog {
     return this.#messages.get(place);
   }
 
-  /** Returns the message at a position, from disk if necessary, if it belongs to the group. */
+  /**
+   * Returns the job of the message at a position, from disk if necessary, if it belongs to the group. The job can be
+   * another copy of the message, in another place.
+   */
   find(place: Place): Message | undefined {
     const loaded = this.#messages.get(place);
     if (loaded !== undefined) return loaded;
     const position = this.#findOnDisk(place);
-    return position && messageAt(position, laneOf(position, this.#lanes));
+    return position && (this.#messages.get(position) ?? messageAt(position, laneOf(position, this.#lanes)));
   }
 
   /**
-   * Reads a damaged message again. Returns the same object if it is still damaged, a new one if it was repaired, or
-   * undefined if it was erased.
+   * Reads a damaged message again. Returns the same object if it is still damaged or a copy of it is in progress, a new
+   * one if it was repaired, or undefined if it was erased.
    */
   reread(damaged: Message): Message | undefined {
     const position = this.#findOnDisk(damaged.position);
     if (position === undefined) return undefined;
-    if (position.isDamaged === true) return damaged;
+    const isCopyLoaded = !isAt(position, damaged.position) && this.#messages.has(position);
+    if (position.isDamaged === true || isCopyLoaded) return damaged;
     // The schedule can have it twice, and must not deliver the repaired message once more.
     damaged.state = 'gone';
     this.#delete(damaged);
@@ -156,6 +163,9 @@ export class Backlog {
   remove(message: Message, now: Now): void {
     this.#delete(message);
     this.schedule.remove(message, now);
+    // A copy that arrived while the settlement was being written has to be read again, and is then settled too.
+    const hasOpenCopy = message.copies?.some((copy) => !this.#state.isSettled(copy)) === true;
+    if (hasOpenCopy && this.#state.isSettled(message.position)) this.restart();
   }
 
   messages(): Iterable<Message> {
@@ -220,23 +230,27 @@ export class Backlog {
   #readAfter(after: Vector): ReturnType<MessageReader['read']> {
     const { topics, filter } = this.#state.rules;
     const read = this.#reader.read(topics, after, readSize, (place) => this.#state.settledUntil(place), filter);
-    return { ...read, positions: read.positions.map((position) => this.#withGroupKey(position)) };
+    return { ...read, positions: read.positions.map((position) => this.#jobOf(position)) };
   }
 
   #findOnDisk(place: Place): MessagePosition | undefined {
     const { topics, filter } = this.#state.rules;
     const position = this.#reader.find(topics, place, filter);
-    return position && this.#withGroupKey(position);
+    return position && this.#jobOf(position);
   }
 
-  #withGroupKey(position: MessagePosition): MessagePosition {
+  /** Returns the chosen copy of a message, with the key that counts in this group. */
+  #jobOf(read: MessagePosition): MessagePosition {
+    const position = this.copies.jobOf(read);
     const key = keyInGroup(this.#state.rules, position.key);
     return key === position.key ? position : { ...position, key };
   }
 
   /** Returns whether the message is new and not settled. */
   #take(position: MessagePosition, lane: Lane, loaded: Message[]): boolean {
-    if (this.#messages.has(position) || this.#state.isSettled(position)) return false;
+    const known = this.#messages.get(position);
+    if (known !== undefined && position.copies !== undefined) known.copies = position.copies;
+    if (known !== undefined || this.#state.isSettled(position)) return false;
     const message = messageAt(position, lane);
     this.#add(message);
     loaded.push(message);
@@ -323,6 +337,7 @@ function messageAt(position: MessagePosition, lane: Lane): Message {
     failures: 0,
     retryMs: 0,
     lease: undefined,
+    copies: position.copies,
   };
 }
 

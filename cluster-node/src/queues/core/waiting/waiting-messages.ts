@@ -7,13 +7,14 @@ import type { Confirmed } from '../ownership/confirmations.ts';
 import type { Place } from '../records/records.ts';
 import { settlementOf } from '../records/settlement.ts';
 import type { Backlog } from './backlog.ts';
+import { isAt } from './job-copies.ts';
 import { RepairWait, rereadMs } from './repair-wait.ts';
 import { applyFailure } from './retry-delay.ts';
 import type { WaitingReason } from './waiting-reason.ts';
 
 /**
  * The messages of a group from the disk to their delivery. Schedules them with what the records say about them, and
- * settles those that no worker will get: skipped, erased, replaced and expired ones.
+ * settles those that no worker will get: skipped, erased, replaced and expired ones, and copies of finished jobs.
  */
 export class WaitingMessages {
   readonly #ports: GroupPorts;
@@ -76,30 +77,34 @@ export class WaitingMessages {
     return awaitsRepair ? { kind: 'repair', untilMs: reason.atMs } : reason;
   }
 
-  /** Returns a message of the group, and reads it if it is not in memory or settled. */
+  /** Returns the job of a message of the group, and reads it if it is not in memory or settled. */
   lookUp(place: Place, now: Now): Message | undefined {
     this.load(now);
-    const loaded = this.#backlog.get(place);
-    if (loaded !== undefined || this.#ports.state.isSettled(place)) return loaded;
     const message = this.#backlog.find(place);
-    if (message === undefined) return undefined;
+    if (message === undefined || this.#backlog.get(message.position) !== undefined) return message;
+    if (this.#ports.state.isSettled(message.position)) return undefined;
     this.#backlog.adopt(message);
     this.#admit([message], now);
     return message;
   }
 
-  /** Moves those of the messages that no worker has to the dead-letter topic. Hidden duplicates are only settled. */
+  /** Moves those of the messages that no worker has to the dead-letter topic. Each job gets one letter. */
   expire(ticket: number, places: readonly Place[], now: Now): void {
     const { state, isGone, canCopy, effects, write } = this.#ports;
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
-    const hidden: Place[] = [];
-    for (const place of places) {
-      if (state.isSettled(place)) continue;
-      const message = this.#backlog.get(place) ?? this.#readUnheld(place, now);
-      if (message === undefined && this.#backlog.find(place) === undefined && isGone(place, 0)) hidden.push(place);
-      if (message === undefined || message.position.isDamaged === true) continue;
-      const needsLetter = !this.#isForeign(message) && !isGone(place, message.runMs);
+    /** Erased messages and hidden copies, behind which no open job stands. */
+    const jobless: Place[] = [];
+    for (const named of places) {
+      if (state.isSettled(named)) continue;
+      const message = this.#backlog.find(named);
+      if (message === undefined ? this.#isOutOfSight(named) : this.#isOver(message)) {
+        jobless.push(named);
+        continue;
+      }
+      if (message === undefined || message.position.isDamaged === true || !this.#prepare(message, now)) continue;
+      const place = message.position;
+      const needsLetter = !this.#needsNoWorker(message) && !isGone(place, message.runMs);
       if ((needsLetter && !canCopy(place)) || !this.#withhold(message)) continue;
       const attempts = state.failure(place)?.attempts ?? 0;
       if (!needsLetter) gone.push(message);
@@ -109,11 +114,12 @@ export class WaitingMessages {
     const confirmed: Confirmed = (confirmation, then) => {
       // The expired messages have left the memory, where later ones with their keys must not stay without them.
       if (confirmation === 'failed') this.#backlog.readAgain(then);
-      effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? decided + hidden.length : 0 });
+      effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? decided + jobless.length : 0 });
     };
     // The last of the two writes responds.
-    if (hidden.length > 0) write([settlementOf(state, hidden)], [], decided > 0 ? () => {} : confirmed, 'freeing');
-    if (decided > 0 || hidden.length === 0) this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
+    if (jobless.length > 0) write([settlementOf(state, jobless)], [], decided > 0 ? () => {} : confirmed, 'freeing');
+    if (decided > 0 || jobless.length === 0)
+      this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
   }
 
   /** Settles an erased message at once. If it waited for its time first, it would keep others with its key waiting. */
@@ -122,14 +128,27 @@ export class WaitingMessages {
     if (message?.state === 'waiting') this.#drop([message], now);
   }
 
-  /** Reads a message without scheduling it. Returns undefined if a worker still has it from an earlier owner. */
-  #readUnheld(place: Place, now: Now): Message | undefined {
+  #isOutOfSight(place: Place): boolean {
+    const { isGone, reader } = this.#ports;
+    const { origin, seq } = place;
+    return isGone(place, 0) || reader.hiddenIn([{ origin, ranges: [[seq, seq + 1]] }]).length > 0;
+  }
+
+  #isOver({ position }: Message): boolean {
+    return this.#ports.state.isSettled(position);
+  }
+
+  /**
+   * Gives a message that is not in memory its failures, without scheduling it. Returns false if a worker still has it
+   * from an earlier owner.
+   */
+  #prepare(message: Message, now: Now): boolean {
     const { state, inherited } = this.#ports;
-    if (inherited.leaseOf(state.hold(place), now.monotonicMs) !== undefined) return undefined;
-    const message = this.#backlog.find(place);
-    const failure = state.failure(place);
-    if (message !== undefined && failure !== undefined) applyFailure(message, failure, now);
-    return message;
+    const { position } = message;
+    if (this.#backlog.get(position) !== undefined) return true;
+    const failure = state.failure(position);
+    if (failure !== undefined) applyFailure(message, failure, now);
+    return inherited.leaseOf(state.hold(position), now.monotonicMs) === undefined;
   }
 
   /** Keeps a message from workers, unless one has it or a record about it is being written. Returns whether it did. */
@@ -152,8 +171,8 @@ export class WaitingMessages {
   #loadHeld(now: Now): void {
     const { state, inherited } = this.#ports;
     for (const hold of state.holds()) {
-      const message = this.#backlog.get(hold) === undefined ? this.#backlog.find(hold) : undefined;
-      if (message === undefined || inherited.leaseOf(hold, now.monotonicMs) === undefined) continue;
+      const message = inherited.leaseOf(hold, now.monotonicMs) && this.#backlog.find(hold);
+      if (message === undefined || !isAt(message.position, hold) || this.#backlog.get(hold) !== undefined) continue;
       this.#backlog.adopt(message);
       this.#schedule(message, now);
     }
@@ -161,9 +180,9 @@ export class WaitingMessages {
 
   /** Schedules messages that were just read, and settles those that no worker will get. */
   #admit(loaded: readonly Message[], now: Now): void {
-    const foreign = loaded.filter((message) => this.#isForeign(message));
-    for (const message of loaded) if (!this.#isForeign(message)) this.#schedule(message, now);
-    this.#drop(foreign, now);
+    const unwanted = loaded.filter((message) => this.#needsNoWorker(message));
+    for (const message of loaded) if (!this.#needsNoWorker(message)) this.#schedule(message, now);
+    this.#drop(unwanted, now);
     const isReplaced = ({ state, position, runMs }: Message): boolean =>
       state === 'waiting' && this.#ports.isGone(position, runMs);
     this.#drop(this.#backlog.repeatedWithKeysOf(loaded).filter(isReplaced), now);
@@ -206,9 +225,13 @@ export class WaitingMessages {
     this.load(now);
   }
 
-  /** Whether the filter skips the message, or it was published for another group that reads the same topic. */
-  #isForeign({ position: { isSkipped, onlyGroup } }: Message): boolean {
-    return isSkipped === true || (onlyGroup !== undefined && onlyGroup !== this.#ports.state.group);
+  /**
+   * Whether the filter skips the message, it was published for another group that reads the same topic, or its job has
+   * finished as another copy.
+   */
+  #needsNoWorker(message: Message): boolean {
+    const { isSkipped, onlyGroup = this.#ports.state.group } = message.position;
+    return isSkipped === true || onlyGroup !== this.#ports.state.group || this.#backlog.copies.isSuperseded(message);
   }
 
   #drop(gone: readonly Message[], now: Now): void {

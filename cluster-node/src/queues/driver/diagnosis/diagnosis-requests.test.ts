@@ -7,7 +7,7 @@ import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.
 import { DiagnosisRequests } from './diagnosis-requests.ts';
 import { encodeStack } from './stack-bytes.ts';
 
-test('the second id of a job that a retry has stored twice has the stacks of both copies, newest first', async () => {
+test('either id of a job that a retry has stored twice has the stacks of both copies, newest first', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const logs = [new OriginLog('a'), new OriginLog('b', startHlc + 10_000n)];
   await log.commit(logs.map((origin) => origin.segment([{ topic: 'jobs', idempotencyKey: 'order-1' }])));
@@ -26,7 +26,7 @@ test('the second id of a job that a retry has stored twice has the stacks of bot
   });
   const stacksOf = async (id, isVisible) =>
     (await requests.failedAttempts('jobs', id, () => isVisible)).map(({ stack }) => stack);
-  assert.deepEqual(await stacksOf(first, true), ['stack 2', 'stack 1']);
+  assert.deepEqual(await stacksOf(first, true), ['stack 2', 'stack 1', 'stack 0']);
   assert.deepEqual(await stacksOf(second, true), ['stack 2', 'stack 1', 'stack 0']);
   assert.deepEqual(await stacksOf(second, false), []);
 });

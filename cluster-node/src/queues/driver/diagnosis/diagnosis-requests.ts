@@ -8,10 +8,9 @@ import type {
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
-import type { JobQuery } from '../../core/jobs/job-states.ts';
 import type { JobFilter } from '../access-filters.ts';
 import type { QueueDriver } from '../queue-driver.ts';
-import { findJob } from '../requests/job-statuses.ts';
+import { type FoundJob, findJob } from '../requests/job-statuses.ts';
 import type { OwnerRequests } from '../requests/owner-requests.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { finishedJobs } from './finished-jobs.ts';
@@ -39,10 +38,7 @@ export class DiagnosisRequests {
   async failedAttempts(group: string, id: string, isVisible: JobFilter): Promise<FailedAttempt[]> {
     const job = this.#find(await this.#stateOf(group), id, isVisible);
     if (job === undefined) return [];
-    // A repeated publish may have stored the job twice, and either copy may have run.
-    const { original } = job;
-    const originalId = original && unlessDamaged(() => this.#parts.views.entry(original.origin, original.seq)?.id);
-    return [id, ...(originalId === undefined ? [] : [originalId])]
+    return job.ids
       .flatMap((one) => stacksOf(this.#parts, group, one))
       .sort((a, b) => b.failedMs - a.failedMs)
       .map(({ group: _group, token: _token, ...attempt }) => attempt);
@@ -73,7 +69,7 @@ export class DiagnosisRequests {
   }
 
   /** A group that was removed and defined again may have results of topics that it does not read any more. */
-  #find({ group, rules }: GroupState, id: string, isVisible: JobFilter): JobQuery | undefined {
+  #find({ group, rules }: GroupState, id: string, isVisible: JobFilter): FoundJob | undefined {
     const job = unlessDamaged(() => findJob(this.#parts, group, rules, id, isVisible));
     return typeof job === 'object' ? job : undefined;
   }

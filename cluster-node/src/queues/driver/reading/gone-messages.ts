@@ -6,7 +6,6 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
 import { unlessDamaged } from '../../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { isHidden } from '../../../storage/views/duplicates.ts';
 import { compareMessages } from '../../../storage/views/postings.ts';
 import { keyOfTopic } from '../../../storage/views/state-records.ts';
 import { walkKey } from '../../../storage/views/topic-state.ts';
@@ -25,15 +24,10 @@ interface Stored {
  */
 const maxNewer = 1_000;
 
-/**
- * Whether a message was erased, is a hidden duplicate, or is repeated but has no runs from the time `runMs` on. False
- * while it is damaged.
- */
+/** Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is damaged. */
 export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
   const found = unlessDamaged(() => stored.views.entry(origin, seq) ?? 'erased');
   if (found === undefined || found === 'erased') return found === 'erased';
-  // Another message owns its idempotency key, and is delivered instead.
-  if (isHidden(stored.store, found.entry)) return true;
   if (repetitionOf(found.entry.headers) === undefined) return false;
   return stored.views.hasEnded(found.id, group) || isReplaced(stored, group, found.entry, runMs);
 }

@@ -190,6 +190,7 @@ describe('the messages of a group', () => {
   it('are the same from memory as from the disk', async () => {
     const { log } = await MemoryLogStore.open(nodeTreeHash);
     const recent = new RecentMessages(() => false);
+    const readCopies = (entry) => log.views.copiesOfEntry(entry).map((copy) => copy.entry);
     let reads = 0;
     const reader = new MessagePositions(
       log.flushed,
@@ -198,6 +199,8 @@ describe('the messages of a group', () => {
         return log.views.entryInSegment(...at)?.entry;
       },
       recent,
+      assert.ifError,
+      readCopies,
     );
     const topics = ['jobs', 'more'];
     const [c, d] = [new OriginLog('c'), new OriginLog('d', startHlc + 2n)];
@@ -222,6 +225,8 @@ describe('the messages of a group', () => {
         log.flushed,
         (...at) => log.views.entryInSegment(...at)?.entry,
         new RecentMessages(() => false),
+        assert.ifError,
+        readCopies,
       );
       const expected = onDisk.read(topics, after, 100, ({ seq }) => seq);
       reads = 0;

@@ -15,12 +15,12 @@ import { type DataDamage, orDamaged, unlessDamaged } from '../../../storage/stor
 import { readHeads } from '../../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import { datedSegmentAt } from '../../../storage/store/stored-log.ts';
-import { isHidden } from '../../../storage/views/duplicates.ts';
+import { hasHidden, hiddenBetween, isHidden } from '../../../storage/views/duplicates.ts';
 import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../../storage/views/postings.ts';
 import type { EntryReader } from '../../../storage/views/stored-entry.ts';
 import { isSkippedBy } from '../../core/groups/job-filter.ts';
 import type { MessagePosition, MessageReader } from '../../core/message.ts';
-import type { Place } from '../../core/records/records.ts';
+import type { LogRanges, Place } from '../../core/records/records.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-walk.ts';
 
@@ -29,6 +29,9 @@ import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-wa
  * would cost more than the one range that it saves: see `MessagePosition.from`.
  */
 const maxLookBack = 4_096;
+
+/** Returns all copies of a message, as `Views.copiesOfEntry` does. Throws `DataDamage`. */
+export type CopyReader = (entry: LocalEntry) => readonly LocalEntry[];
 
 /**
  * Reads messages for the work queues from the topics' postings, so that other topics in the same logs cost nothing. New
@@ -39,13 +42,18 @@ export class MessagePositions implements MessageReader {
   readonly #entry: EntryReader;
   readonly #recent: RecentMessages;
   readonly #onDamage: (damage: DataDamage) => void;
+  readonly #copies: CopyReader;
+  /** Whether the store had any hidden copy at the start of this read. Most have none, and need no search for copies. */
+  #hasCopies = false;
 
   constructor(
     reader: KeyValueReader,
     entry: EntryReader,
     recent: RecentMessages,
     onDamage: (damage: DataDamage) => void,
+    copies: CopyReader,
   ) {
+    this.#copies = copies;
     this.#onDamage = onDamage;
     this.#reader = reader;
     this.#entry = entry;
@@ -55,6 +63,7 @@ export class MessagePositions implements MessageReader {
   read(
     ...[topics, after, limit, settledUntil, filter]: Parameters<MessageReader['read']>
   ): ReturnType<MessageReader['read']> {
+    this.#hasCopies = hasHidden(this.#reader);
     const recent = this.#readRecent(topics, after, filter);
     if (recent !== undefined) return recent;
     const sizes = new Map(readHeads(this.#reader).map(({ head }) => [head.origin, head.size]));
@@ -95,8 +104,30 @@ export class MessagePositions implements MessageReader {
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
     const message = { hlc: segmentFirstHlc(segment) + BigInt(seq - firstSeq), origin, seq, firstSeq };
-    if (topicAmong(this.#reader, topics, message) === undefined) return undefined;
-    return this.#positionOf(topics, message, undefined, filter);
+    this.#hasCopies = hasHidden(this.#reader);
+    const isOfTopics = topicAmong(this.#reader, topics, message) !== undefined || this.#isHiddenCopy(topics, message);
+    return isOfTopics ? this.#positionOf(topics, message, undefined, filter) : undefined;
+  }
+
+  hiddenIn(logs: readonly LogRanges[]): Place[] {
+    return logs.flatMap(({ origin, ranges }) =>
+      hiddenBetween(this.#reader, origin, ranges[0]?.[0] ?? 0, ranges.at(-1)?.[1] ?? 0)
+        .filter((seq) => ranges.some(([from, end]) => from <= seq && seq < end))
+        .map((seq) => ({ origin, seq })),
+    );
+  }
+
+  /** Whether a message is hidden by another one of its topic, which is among `topics`. */
+  #isHiddenCopy(topics: readonly string[], { origin, firstSeq, seq }: PostedMessage): boolean {
+    if (!isHidden(this.#reader, { origin, seq })) return false;
+    const entry = unlessDamaged(() => this.#entry(origin, firstSeq, seq), this.#onDamage);
+    return entry !== undefined && topics.includes(entry.topic) && this.#otherCopiesOf(entry).length > 0;
+  }
+
+  /** A copy that is damaged is left out, so the job may run twice, but is never skipped. */
+  #otherCopiesOf(entry: LocalEntry): readonly LocalEntry[] {
+    const all = this.#hasCopies ? unlessDamaged(() => this.#copies(entry), this.#onDamage) : undefined;
+    return all?.filter((copy) => compareMessages(copy, entry) !== 0) ?? [];
   }
 
   #readRecent(
@@ -109,14 +140,14 @@ export class MessagePositions implements MessageReader {
     const { messages, reached, next } = recent;
     const positions: MessagePosition[] = [];
     for (const entry of messages.map((message) => message.entry).sort(compareMessages)) {
-      const { origin, seq, idempotencyKey } = entry;
+      const { origin, seq } = entry;
       // The last read from the disk may have found messages whose commit was reported only later.
       const isKnown = seq < (after.get(origin) ?? 0);
-      if (isKnown || (idempotencyKey !== undefined && isHidden(this.#reader, entry))) {
+      if (isKnown || (this.#hasCopies && isHidden(this.#reader, entry))) {
         this.#recent.take(topics, entry);
         continue;
       }
-      const position = this.#describe(entry, next.get(origin) ?? this.#afterPrevious(topics, entry), filter);
+      const position = this.#withCopies(topics, entry, next.get(origin) ?? this.#afterPrevious(topics, entry), filter);
       next.set(origin, seq + 1);
       positions.push(position);
       // A scheduled message may wait for long, and a skipped one is never delivered, so neither stays in memory.
@@ -136,7 +167,20 @@ export class MessagePositions implements MessageReader {
     const entry = orDamaged(() => this.#entry(origin, firstSeq, seq), this.#onDamage);
     if (entry === undefined) return undefined;
     const first = from ?? this.#afterPrevious(topics, message);
-    return entry === 'damaged' ? damagedAt(message, first) : this.#describe(entry, first, filter);
+    return entry === 'damaged' ? damagedAt(message, first) : this.#withCopies(topics, entry, first, filter);
+  }
+
+  #withCopies(
+    topics: readonly string[],
+    entry: LocalEntry,
+    from: number,
+    filter: MessageFilter | undefined,
+  ): MessagePosition {
+    const position = this.#describe(entry, from, filter);
+    const copies = this.#otherCopiesOf(entry).map((copy) =>
+      this.#describe(copy, this.#afterPrevious(topics, copy), filter),
+    );
+    return copies.length === 0 ? position : { ...position, copies };
   }
 
   #describe(entry: LocalEntry, from: number, filter: MessageFilter | undefined): MessagePosition {

@@ -8,10 +8,9 @@ import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-head
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { KeyValueReader } from '../../../storage/store/key-value.ts';
 import type { Delivery } from '../../core/events.ts';
-import type { JobQuery } from '../../core/jobs/job-states.ts';
 import type { JobFilter } from '../access-filters.ts';
 import type { QueueDriver } from '../queue-driver.ts';
-import { findJob, type JobViews } from './job-statuses.ts';
+import { type FoundJob, findJob, type JobViews } from './job-statuses.ts';
 import type { OwnerRequests } from './owner-requests.ts';
 import { fencingToken } from './receipts.ts';
 import { RecentCancellations } from './recent-cancellations.ts';
@@ -44,15 +43,11 @@ export class JobControlRequests {
   /** Settles a job as cancelled, unless it is settled or `isAllowed` refuses it. */
   async cancel(group: string, id: string, isAllowed: JobFilter): Promise<void> {
     const job = await this.#find(group, id, isAllowed);
-    // A repeated publish may have stored the job twice.
-    for (const place of [job?.original, job]) {
-      if (place === undefined) continue;
-      const { origin, seq } = place;
-      const placeId = this.#parts.views.entry(origin, seq)?.id ?? id;
-      const response = await this.#parts.owner.confirmed({ type: 'cancel-job', group, place: { origin, seq } });
-      if (response.type !== 'job-cancelled' || response.token === undefined) continue;
-      this.#cancellations.add(group, { id: placeId, fencingToken: fencingToken(response.token) });
-    }
+    if (job === undefined) return;
+    const place = { origin: job.origin, seq: job.seq };
+    const response = await this.#parts.owner.confirmed({ type: 'cancel-job', group, place });
+    if (response.type !== 'job-cancelled' || response.token === undefined) return;
+    for (const one of job.ids) this.#cancellations.add(group, { id: one, fencingToken: fencingToken(response.token) });
   }
 
   /** Returns cancellations of jobs that workers may have, as soon as there are any. */
@@ -88,7 +83,7 @@ export class JobControlRequests {
     throw new GrapevineError('UNAVAILABLE', 'The dead letter cannot be read at present.', { retryAfterSeconds: 5 });
   }
 
-  async #find(group: string, id: string, isVisible: JobFilter): Promise<JobQuery | undefined> {
+  async #find(group: string, id: string, isVisible: JobFilter): Promise<FoundJob | undefined> {
     const { driver } = this.#parts;
     await this.#parts.owner.requireOwnership(group);
     const job = findJob(this.#parts, group, driver.queues.state(group)?.rules ?? { topics: [group] }, id, isVisible);

@@ -9,7 +9,7 @@ import type { JobQuery, JobState } from '../../core/jobs/job-states.ts';
 import type { GroupRules } from '../../core/records/records.ts';
 import type { JobFilter } from '../access-filters.ts';
 
-export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey' | 'topicOfMessage'>;
+export type JobViews = Pick<Views, 'locate' | 'entry' | 'copiesOfEntry' | 'topicOfMessage'>;
 
 /** Why a message is no job of a group. Clients show these texts. */
 const noJobReasons = {
@@ -17,6 +17,11 @@ const noJobReasons = {
     'The group does not read the topic of this message. Define the group with that topic, or add jobs with the option topic.',
   skipped: 'The group skips this message, because of its filter or the header grapevine-group.',
 } as const;
+export interface FoundJob extends JobQuery {
+  /** The ids of all its copies. Workers may know the job by any of them. */
+  readonly ids: readonly string[];
+}
+
 type NoJob = keyof typeof noJobReasons | 'unknown' | 'erased';
 
 /**
@@ -29,7 +34,7 @@ export function findJob(
   rules: Pick<GroupRules, 'topics' | 'filter' | 'keepsResults'>,
   id: string,
   isVisible: JobFilter,
-): JobQuery | NoJob {
+): FoundJob | NoJob {
   const { topics, filter } = rules;
   const place = views.locate(id);
   if (place === undefined) return 'unknown';
@@ -41,11 +46,16 @@ export function findJob(
     topics.includes(one.topic) && !isSkippedBy(filter, one) && (onlyGroupOf(one.headers) ?? group) === group;
   if (!isVisible(rules, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
   if (!isJob(entry)) return topics.includes(entry.topic) ? 'skipped' : 'other-topic';
-  const { author, idempotencyKey } = entry;
-  const isCopy = idempotencyKey !== undefined && isHidden(store, entry);
-  const first = isCopy ? views.byIdempotencyKey(author, idempotencyKey) : undefined;
-  if (first === undefined || first.id === id) return queryOf(entry);
-  return isJob(first.entry) ? { ...queryOf(entry), original: queryOf(first.entry) } : 'unknown';
+  const copies = views.copiesOfEntry(entry).filter((copy) => isJob(copy.entry));
+  // The idempotency key belongs to a message that is no job of this group.
+  if (
+    entry.idempotencyKey !== undefined &&
+    isHidden(store, entry) &&
+    copies.every((copy) => isHidden(store, copy.entry))
+  )
+    return 'unknown';
+  if (copies.length < 2) return { ...queryOf(entry), ids: [id] };
+  return { ...queryOf(entry), copies: copies.map((copy) => queryOf(copy.entry)), ids: copies.map((copy) => copy.id) };
 }
 
 function queryOf({ origin, seq, headers }: LocalEntry): JobQuery {

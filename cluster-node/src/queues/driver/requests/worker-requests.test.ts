@@ -32,6 +32,7 @@ test('in a shared request, no job moves into the place of an erased one, whose w
     queues: node.queues,
     jobChanges: { noteJobs: () => {} },
     isWorthWaiting: () => true,
+    awaitCopiesOf: async () => true,
     request: async (request) => node.request({ ...request, ticket: node.nextTicket() }),
   };
   const erased = node.disk.size('a') + 1;

@@ -41,6 +41,7 @@ async function ownerOfRetriedJob(t) {
     append,
   };
   const recent = new RecentMessages(() => false);
+  const readCopies = (entry) => views.copiesOfEntry(entry).map((copy) => copy.entry);
   const driver = new QueueDriver({
     cpu: { isBusy: false },
     options: { name: 'node-1', origin: own.id, boot: 1, voters: ['node-1'], leaseMs: 30_000, hasLostVotes: false },
@@ -48,7 +49,13 @@ async function ownerOfRetriedJob(t) {
     views,
     store,
     recent,
-    reader: new MessagePositions(store, (...at) => views.entryInSegment(...at)?.entry, recent),
+    reader: new MessagePositions(
+      store,
+      (...at) => views.entryInSegment(...at)?.entry,
+      recent,
+      assert.ifError,
+      readCopies,
+    ),
     results: new StoredResults({ store, views }),
     logger: { warn: ({ err }) => assert.ifError(err) },
     clock: { ...systemClock, wallMs: () => startMs },

@@ -265,6 +265,10 @@ export class Gossip {
     }
   }
 
+  get awaitedSize(): number {
+    return this.#pusher.awaitedSize;
+  }
+
   /** Whether this node knows which logs an entry of a vector stands for. */
   #isClear(entry: OriginSize): boolean {
     return !isClosing(entry.origin) || this.#ports.log.closedLogs.knows(entry);

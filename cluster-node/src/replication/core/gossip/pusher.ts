@@ -25,7 +25,7 @@ export class Pusher {
   #recent: RecentSegment[] = [];
   #recentBytes = 0;
   /** The size of this node's log after the last segment whose publish waits for other nodes. */
-  #awaited = 0;
+  awaitedSize = 0;
   /** The size of this node's log that each peer was last told. It receives or pulls everything before that. */
   readonly #told = new Map<string, number>();
 
@@ -34,7 +34,7 @@ export class Pusher {
    * nodes have it, too.
    */
   flushed({ firstSeq, head, bytes }: Segment, isAwaited: boolean, nowMs: number): void {
-    if (isAwaited) this.#awaited = head.size;
+    if (isAwaited) this.awaitedSize = head.size;
     this.#recent.push({ firstSeq, size: head.size, bytes, atMs: nowMs });
     this.#recentBytes += bytes.length;
     for (let oldest = this.#recent[0]; oldest !== undefined; oldest = this.#recent[0]) {
@@ -62,7 +62,7 @@ export class Pusher {
 
   /** Whether a publish may wait for the acknowledgement of a peer that has reported `held` entries. */
   isAwaited(held: number): boolean {
-    return held < this.#awaited;
+    return held < this.awaitedSize;
   }
 
   /** Forgets all peers that are not in `peers`. */

@@ -5,10 +5,9 @@ import { uncheckedHoles } from '../../erasure-notes/unchecked-holes.ts';
 import { Batch } from '../../store/batch.ts';
 import { DataDamage, unlessDamaged } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
-import { everything } from '../../store/keys.ts';
 import { hasQuarantine } from '../../store/quarantine.ts';
 import { entryIn, segmentAt } from '../../store/stored-log.ts';
-import { carriersOf, isHidden } from '../../views/duplicates.ts';
+import { carriersOf, hasHidden, isHidden } from '../../views/duplicates.ts';
 import { type ErasedEntry, eraseEntries } from '../../views/erasure/erasure.ts';
 import type { PostedMessage } from '../../views/postings.ts';
 import { locate } from '../../views/reading/locate.ts';
@@ -64,7 +63,7 @@ export class Slice {
     const { topic, origin, seq } = message;
     if (this.isNeeded(topic, message)) return [{ topic, origin, seq }];
     // Most stores have no duplicates, and the search would read the segment of each message once more.
-    this.#hasDuplicates ??= Iterator.from(this.batch.range('hidden', everything)).some(() => true);
+    this.#hasDuplicates ??= hasHidden(this.batch);
     const entry = this.#hasDuplicates ? read() : undefined;
     if (entry?.idempotencyKey === undefined || isHidden(this.batch, entry)) return [];
     return carriersOf(this.batch, this.#indexes, entry.author, entry.idempotencyKey, (damage) => this.skip(damage))

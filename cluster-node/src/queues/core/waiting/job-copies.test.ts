@@ -1,0 +1,185 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { SingleNode } from '../queues.fixture.ts';
+
+const group = 'jobs';
+
+/** One group whose jobs have copies in the logs `b` and `c`, with what its callers have seen of each job. */
+class Scene {
+  node = new SingleNode(8);
+  jobs = [];
+  /** Deliveries that workers have. */
+  running = [];
+  /** For each log, the copies that have not arrived yet, in its order. */
+  #late = { b: [], c: [] };
+  #clock = 0n;
+  #random;
+
+  constructor(seed) {
+    this.#random = new SeededRandom(seed);
+    this.node.define({ isOrdered: seed % 3 === 0, keepsResults: true, maxAttempts: 3 });
+  }
+
+  pick(items) {
+    return items[this.#random.below(items.length)];
+  }
+
+  /** Stores a job in one log or in both. Either can have the first copy. */
+  add() {
+    const job = { name: `job ${this.jobs.length}`, places: [], deliveredAs: new Set(), ending: undefined };
+    this.jobs.push(job);
+    const message = { kind: 'message', topic: group, idempotencyKey: job.name, key: this.pick(['x', 'y', undefined]) };
+    const priority = this.pick([0, 1, 1]);
+    for (const origin of this.pick(['b', 'c', 'bc', 'cb', 'cb'])) {
+      this.#late[origin].push({ job, entry: { ...message, id: 0, hlc: ++this.#clock, priority, deliverAtMs: 0 } });
+    }
+  }
+
+  arrive(origin, count = 1) {
+    for (const { job, entry } of this.#late[origin].splice(0, count)) {
+      job.places.push({ origin, seq: this.node.disk.size(origin), hlc: entry.hlc, keepsResult: true });
+      this.node.receive(origin, [entry]);
+    }
+  }
+
+  lease() {
+    for (const delivery of this.node.lease(this.pick([1, 3]))) {
+      const job = this.jobAt(delivery);
+      assert.equal(job.ending, undefined, `${job.name} is delivered after its end`);
+      assert.ok(!this.running.some((other) => this.jobAt(other) === job), `two workers have ${job.name}`);
+      job.deliveredAs.add(delivery.origin);
+      assert.equal(job.deliveredAs.size, 1, `workers get ${job.name} under two ids`);
+      this.running.push(delivery);
+    }
+  }
+
+  report(kind = this.pick(['done', 'done', 'retry', 'reject', 'release'])) {
+    const [delivery] = this.running.splice(this.#random.below(this.running.length || 1), 1);
+    if (delivery === undefined) return;
+    const job = this.jobAt(delivery);
+    const result = this.node.settle(delivery, { kind, result: `"${job.name}"`, reason: 'no', delayMs: 0 });
+    if (job.ending === 'cancelled') return;
+    assert.equal(result, 'settled', `the worker of ${job.name} is told that it is late`);
+    if (kind === 'done') job.ending = 'done';
+    else if (kind === 'reject' || (kind === 'retry' && delivery.attempt === 3)) job.ending = 'dead';
+    // The worker has not started, so it has seen nothing.
+    else if (kind === 'release' && delivery.attempt === 1) job.deliveredAs.clear();
+  }
+
+  cancel() {
+    const job = this.pick(this.jobs.filter(({ places }) => places.length > 0));
+    if (job === undefined) return;
+    const request = () => ({ type: 'cancel-job', ticket: this.node.nextTicket(), group, place: this.pick(job.places) });
+    // A copy that is only being settled makes the caller try again.
+    const responses = [this.node.request(request()), this.node.request(request())];
+    assert.ok(responses.some(({ type }) => type === 'job-cancelled'));
+    job.ending ??= 'cancelled';
+  }
+
+  expire() {
+    const job = this.pick(this.jobs.filter(({ places }) => places.length > 0));
+    if (job === undefined || this.running.some((delivery) => this.jobAt(delivery) === job)) return;
+    this.node.request({ type: 'expire', ticket: this.node.nextTicket(), group, places: job.places });
+    job.ending ??= 'dead';
+  }
+
+  /** Workers extend their leases first: see the limit in decision 96. */
+  restart() {
+    this.node.request({ type: 'extend', ticket: this.node.nextTicket(), group, receipts: this.running });
+    this.node.disk.erase((record) => this.node.queues.known.isObsolete(record));
+    this.node.restart();
+    this.node.request({ type: 'extend', ticket: this.node.nextTicket(), group, receipts: this.running });
+  }
+
+  /** Reads the state of a job by each of its ids. */
+  statesOf({ places }) {
+    const copies = places.toSorted((a, b) => Number(a.hlc - b.hlc));
+    const jobs = copies.map((place) => ({ ...place, copies }));
+    return this.node.request({ type: 'read-jobs', ticket: this.node.nextTicket(), group, jobs }).states;
+  }
+
+  jobAt({ origin, seq }) {
+    return this.jobs.find(({ places }) => places.some((place) => place.origin === origin && place.seq === seq));
+  }
+}
+
+function play(seed) {
+  const scene = new Scene(seed);
+  const steps = [
+    ...Array(3).fill(() => scene.add()),
+    ...Array(3).fill(() => scene.arrive('b')),
+    ...Array(3).fill(() => scene.lease()),
+    ...Array(3).fill(() => scene.report()),
+    () => scene.arrive('c', scene.pick([1, 5])),
+    () => scene[scene.pick(['cancel', 'expire', 'restart'])](),
+  ];
+  for (let i = 0; i < 80; i++) scene.pick(steps)();
+  for (const origin of 'bc') scene.arrive(origin, Infinity);
+  for (let round = 0; round < 3 * scene.jobs.length + 3; round++) {
+    while (scene.running.length > 0) scene.report('done');
+    scene.node.wait(1_000);
+    scene.lease();
+  }
+  return scene;
+}
+
+test('whenever the copies of a job arrive, it runs to one end, under one id, with one result', () => {
+  for (let seed = 1; seed <= 150; seed++) {
+    const scene = play(seed);
+    const state = scene.node.queues.state(group);
+    for (const job of scene.jobs) {
+      const what = `seed ${seed}, ${job.name}`;
+      assert.notEqual(job.ending, undefined, `${what} has not run`);
+      for (const { state, value } of scene.statesOf(job)) {
+        assert.deepEqual([state, value], [job.ending, job.ending === 'done' ? `"${job.name}"` : undefined], what);
+      }
+      const letters = scene.node.deadLetters.filter((letter) => scene.jobAt(letter) === job);
+      assert.equal(letters.length, Number(job.ending === 'dead'), `${what}: dead letters`);
+      assert.ok(state.isSettled(job.places.toSorted((a, b) => Number(a.hlc - b.hlc))[0]), `${what} still counts`);
+    }
+  }
+});
+
+const copy = (hlc, more = {}) => ({ kind: 'message', topic: group, hlc, priority: 1, deliverAtMs: 0, ...more });
+
+test('a hidden copy that a settlement of release 0.7.0 has covered does not end its job', () => {
+  const node = new SingleNode();
+  node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
+  node.receive('b', [copy(2n, { idempotencyKey: 'k' }), copy(3n)]);
+  const settled = [{ origin: 'b', ranges: [[0, 2]] }];
+  node.append([{ kind: 'record', record: { kind: 'settle', group, replay: { epoch: 0, counter: 0 }, settled } }]);
+  node.restart();
+  assert.deepEqual(
+    node.lease(5).map(({ origin, seq }) => [origin, seq]),
+    [['c', 0]],
+  );
+});
+
+test('a replay delivers a job with two copies once, under the id that it had', () => {
+  const node = new SingleNode();
+  node.receive('b', [copy(2n, { idempotencyKey: 'k' }), copy(3n)]);
+  for (const delivery of node.lease(2)) node.settle(delivery);
+  node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
+  assert.deepEqual(node.lease(), []);
+  node.replay(0);
+  const [job, next, ...more] = node.lease(5);
+  assert.deepEqual([job.origin, job.seq, next.seq, more], ['b', 0, 1, []]);
+  // The range of the next job must not settle the hidden copy before it.
+  node.settle(next);
+  node.settle(job, { kind: 'release' });
+  node.restart();
+  assert.deepEqual(
+    node.lease(5).map(({ origin, seq }) => [origin, seq]),
+    [['b', 0]],
+  );
+});
+
+test('a job runs although the group has skipped a copy of it that was meant for another group', () => {
+  const node = new SingleNode();
+  node.define({});
+  node.receive('b', [copy(2n, { idempotencyKey: 'k', onlyGroup: 'billing' })]);
+  assert.deepEqual(node.lease(), []);
+  node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
+  assert.equal(node.lease()[0]?.origin, 'c');
+});
