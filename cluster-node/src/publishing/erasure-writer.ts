@@ -1,8 +1,11 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
+import type { EntryDraft } from '../log/entry-draft.ts';
 import { unlessDamaged } from '../storage/store/damage.ts';
 import type { WriteKind } from '../storage/store/disk/reserve-shares.ts';
 import { endRecord } from '../storage/views/erasure/ended-repetitions.ts';
+import { spentKeyOf } from '../storage/views/erasure/erased-publishes.ts';
 import { type Versions, versionsRecord } from '../storage/views/erasure/erased-versions.ts';
+import { keyRecord } from '../storage/views/erasure/key-record.ts';
 import { erasureRecord } from '../storage/views/erasure/requested-erasures.ts';
 import type { Views } from '../storage/views/views.ts';
 import { type KnownEntry, knownEntry, type Publisher, type PublishOutcome, type WriteConcern } from './publisher.ts';
@@ -53,7 +56,8 @@ export class ErasureWriter {
     // The erasure follows them in the same log, so every node that has it has them too.
     const records = [...ends, ...versions.map(versionsRecord)];
     await Promise.all(records.map((record) => this.#publisher.writeRecord(record, onOwnDisk, kind)));
-    return (await this.#publisher.writeRecord(erasureRecord(requester, messages), onOwnDisk, kind)).results;
+    const erasure = erasureRecords(this.#views, requester, messages);
+    return (await this.#publisher.writeRecords(requester, erasure, onOwnDisk, kind)).results.slice(-1);
   }
 }
 
@@ -65,6 +69,16 @@ export class ErasureWriter {
 export function withCopies(views: Views, ids: readonly string[]): ErasedMessage[] {
   const all = new Set(ids.flatMap((id) => views.copiesOf(id)));
   return Array.from(all, (id) => ({ id, topic: views.topicOfMessage(id) ?? '' }));
+}
+
+/**
+ * Returns the records that erase `messages`. The first one is for the copies that this node does not have. A message
+ * that cannot be read here has no known key, so only its id is erased.
+ */
+function erasureRecords(views: Views, requester: string, messages: readonly ErasedMessage[]): EntryDraft[] {
+  const stored = messages.flatMap(({ id }) => unlessDamaged(() => views.message(id)) ?? []);
+  const keys = stored.flatMap((message) => spentKeyOf(message, 0) ?? []);
+  return [...(keys.length > 0 ? [keyRecord(requester, keys)] : []), erasureRecord(requester, messages)];
 }
 
 /** What an erasure takes at most for each message that it names: its part of the record, a signature and indexes. */

@@ -147,9 +147,19 @@ export class Publisher {
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
-  async writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
-    requirePublishable(record);
-    return await this.#write(record.author, [record], concern, kind, () => record);
+  writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
+    return this.writeRecords(record.author, [record], concern, kind);
+  }
+
+  /** Like `writeRecord`, and writes all of the records or none. */
+  async writeRecords(
+    author: string,
+    records: readonly EntryDraft[],
+    concern: WriteConcern,
+    kind: WriteKind,
+  ): Promise<PublishOutcome> {
+    for (const record of records) requirePublishable(record);
+    return await this.#write(author, records, concern, kind, (record) => record);
   }
 
   /**

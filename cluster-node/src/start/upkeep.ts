@@ -4,6 +4,7 @@ import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiving/archiver.ts';
 import { forgettingSpentKeys } from '../storage/lifecycle/retention/ended-spent-keys.ts';
 import { Eraser } from '../storage/lifecycle/retention/eraser.ts';
+import { lateCopyEraser } from '../storage/lifecycle/retention/late-copy-eraser.ts';
 import { Packer } from '../storage/lifecycle/retention/packer.ts';
 import { noWork } from '../storage/lifecycle/retention/unfinished-work.ts';
 import { versionEraser } from '../storage/lifecycle/retention/version-eraser.ts';
@@ -34,6 +35,7 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
 
     new Eraser({ ...erasing(kept), erasures: store.erasures, wipe: store.wipe }),
     versionEraser(node, store.erasedVersions),
+    lateCopyEraser(node, store.erasures),
     ...erasingByRule(kept, metrics),
     forgettingSpentKeys(store.log, members.clock),
     ...archiving(startup, kept),

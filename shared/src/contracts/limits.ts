@@ -22,8 +22,8 @@ export const limits = {
   /** Ids in one batch read: the URL stays below half of Node's 16 KiB header limit. */
   idsPerRead: 100,
   /**
-   * Erased messages in the cluster from which end users can erase no more. Every node keeps their ids in memory, about
-   * 200 bytes each: for ever, or for `node.pruneAfterSeconds`.
+   * Erased messages in the cluster from which end users can erase no more. Every node keeps them in memory, about
+   * 300 bytes each: for ever, or for `node.pruneAfterSeconds`.
    */
   erasedForEndUsers: 2_000_000,
   /** Messages that one end user can erase, so that a few cannot use up `erasedForEndUsers`. */

@@ -26,6 +26,7 @@ import { asError, WriteQueue } from '../store/write-queue.ts';
 import { appendSegment, fitToLogs } from './append-segment.ts';
 import { eraseAtOnce } from './erasure/erase-at-once.ts';
 import { ErasedVersions } from './erasure/erased-versions.ts';
+import { hideCopiesNamedBy, hideLateCopiesIn, type LateCopyParts } from './erasure/late-copies.ts';
 import { RequestedErasures } from './erasure/requested-erasures.ts';
 import { walkForward } from './postings.ts';
 import { SegmentCache } from './reading/segment-cache.ts';
@@ -119,13 +120,15 @@ export class IndexedLogStore implements LogStore {
           this.revocations.committed(checked);
           this.closedLogs.committed(checked.segment.origin, checked.entries);
         }
+        // The erasures of all segments come first, because they name most copies.
+        for (const checked of fitted) hideLateCopiesIn(this.#lateCopyParts, checked);
         resolve();
       };
     });
   }
 
   reindexed(id: string): void {
-    if (this.erasures.has(id)) this.erasures.addDue({ id, isNew: false });
+    if (this.erasures.recordOf(id) !== undefined) this.erasures.addDue({ id, isNew: false });
   }
 
   maintain<Result>(change: Maintenance<Result>): Promise<Result> {
@@ -192,11 +195,14 @@ export class IndexedLogStore implements LogStore {
     // Most clusters have never erased a message.
     if (!this.erasures.any) return [];
     const own = new Batch(batch);
-    const isRequested = (id: string): boolean => this.erasures.isRequested(id);
-    eraseAtOnce({ batch: own, indexes: this.#indexes, hash: this.#hash, isRequested }, segments);
+    eraseAtOnce({ batch: own, indexes: this.#indexes, hash: this.#hash, erasures: this.erasures }, segments);
     const changes = own.changes();
     for (const change of changes) batch.add(change);
     return changes.flatMap(({ table, key }) => (table === 'segments' ? [key] : []));
+  }
+
+  get #lateCopyParts(): LateCopyParts {
+    return { reader: this.flushed, indexes: this.#indexes, erasures: this.erasures };
   }
 
   #loadRecords(): void {
@@ -204,6 +210,7 @@ export class IndexedLogStore implements LogStore {
     for (const entry of this.#entriesOf(erasuresTopic)) {
       this.erasures.add(entry, false);
       this.erasedVersions.add(entry);
+      hideCopiesNamedBy(this.#lateCopyParts, entry);
     }
     this.schemas.load(this.#entriesOf(schemasTopic));
     this.revocations.load(this.#entriesOf(revocationsTopic));

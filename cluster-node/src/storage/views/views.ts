@@ -9,7 +9,7 @@ import type { LocalEntry } from '../../log/archived-record.ts';
 import type { LogPosition } from '../../log/log-position.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
-import type { SpentKey } from '../store/indexes/spent-keys.ts';
+import { isStillSpent, type SpentKey } from '../store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, listedTopic, successor, topicKey } from '../store/keys.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
@@ -242,14 +242,17 @@ export class Views {
   earlierPublish(author: string, key: string): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);
     const places = this.#indexes.keys.find(this.#reader, keyHash);
-    if (places.length === 0) return undefined;
+    const erased = this.#erasures.keys.find(this.#reader, keyHash);
+    if (places.length + erased.length === 0) return undefined;
     const nowMs = this.clock.wallMs();
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     const stored = owner && this.#entries.stored(owner.entry.origin, owner.entry.seq);
     if (stored !== undefined && !this.#erasures.has(stored.id))
       return this.entry(stored.entry.origin, stored.entry.seq);
     // A message that waits for its erasure has no note yet.
-    return (stored && spentKeyOf(stored, nowMs)) ?? firstSpentKey(this.#reader, places, keyHash, nowMs);
+    const spent = (stored && spentKeyOf(stored, nowMs)) ?? firstSpentKey(this.#reader, places, keyHash, nowMs);
+    // A node that has never had the message knows its key from the erasure.
+    return spent ?? erased.map((one) => one.key).find(({ hlc }) => isStillSpent(hlc, nowMs));
   }
 
   /** The entries that a vector does not cover: see `LogSync.entriesSince`. */

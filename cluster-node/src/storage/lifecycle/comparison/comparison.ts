@@ -31,7 +31,7 @@ export interface ComparisonParts
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Members;
-  readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'onDue'>;
+  readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'keys' | 'onDue'>;
   readonly views: Pick<Views, 'vector'>;
   readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined' | 'hasSentHole'>;
   /** Makes the node stop writing to its log, and take a new origin. */

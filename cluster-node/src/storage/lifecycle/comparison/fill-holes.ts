@@ -18,7 +18,7 @@ import type { RetentionRules } from '../retention/rules.ts';
 
 export interface FillParts {
   readonly rules: RetentionRules;
-  readonly erasures: Pick<RequestedErasures, 'isRequested'>;
+  readonly erasures: Pick<RequestedErasures, 'isRequested' | 'keys'>;
   readonly checks: Pick<LogChecks, 'hash'>;
   readonly clock: Pick<Clock, 'wallMs'>;
 }
@@ -79,7 +79,8 @@ function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): ke
   const id = parts.checks.hash.leaf(record.bytes);
   // The hash is checked before the rules, because a damaged copy can look expired.
   if (!isGap(own) && !equalBytes(id, treeOf(batch, origin).node(0, seq))) return undefined;
-  if (wasRequested(batch, origin, seq) || !isKept(parts, entry, id, copy)) return 'unwanted';
+  const isErased = wasRequested(batch, origin, seq) || parts.erasures.keys.covering(batch, entry) !== undefined;
+  if (isErased || !isKept(parts, entry, id, copy)) return 'unwanted';
   if (isGap(own)) return 'pruned';
   return entryIn(own, seq) === undefined ? 'filled' : 'unwanted';
 }

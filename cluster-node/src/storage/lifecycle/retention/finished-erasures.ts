@@ -1,6 +1,7 @@
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
 import { repetitionsIn } from '../../views/erasure/ended-repetitions.ts';
+import { erasedKeysIn } from '../../views/erasure/erased-keys.ts';
 import { includesAuthor, type Versions, versionsIn } from '../../views/erasure/erased-versions.ts';
 import { erasedBy } from '../../views/erasure/requested-erasures.ts';
 import { resultPlaces } from '../../views/records/job-results.ts';
@@ -37,6 +38,8 @@ function isFinished(slice: Slice, record: LocalEntry): boolean {
   if (versions !== undefined) return !mayHaveVersions(slice, versions);
   const repetitions = repetitionsIn(record);
   if (repetitions !== undefined) return repetitions.ids.every(isGone);
+  const keys = erasedKeysIn(record);
+  if (keys.length > 0) return keys.every((erased) => !slice.hasCopiesOf(erased));
   const messages = erasedBy(record);
   return messages.length > 0 && messages.every(({ id }) => isGone(id) && !hasResults(slice, id));
 }

@@ -8,6 +8,7 @@ import type { Indexes } from '../../store/indexes/indexes.ts';
 import { hasQuarantine } from '../../store/quarantine.ts';
 import { entryIn, segmentAt } from '../../store/stored-log.ts';
 import { carriersOf, hasHidden, isHidden } from '../../views/duplicates.ts';
+import { type ErasedKey, storedCopiesOf } from '../../views/erasure/erased-keys.ts';
 import { type ErasedEntry, eraseEntries } from '../../views/erasure/erasure.ts';
 import type { PostedMessage } from '../../views/postings.ts';
 import { locate } from '../../views/reading/locate.ts';
@@ -118,6 +119,12 @@ export class Slice {
       const { hlc, origin, seq } = found.entry;
       if (hlc !== entry.hlc || origin !== entry.origin) yield { hlc, origin, seq, firstSeq: found.segment.firstSeq };
     }
+  }
+
+  /** Whether this node still stores a late copy of an erased message. Throws `DataDamage`. */
+  hasCopiesOf(erased: ErasedKey): boolean {
+    this.spend(minBytes);
+    return storedCopiesOf(this.batch, this.#indexes, erased).length > 0;
   }
 
   /** Erases the entries `seqs`, in ascending order, of a segment. Leaves a damaged segment as it is. */

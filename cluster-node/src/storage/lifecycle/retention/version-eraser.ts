@@ -3,29 +3,13 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Task } from '../../../background/scheduler.ts';
 import { type ErasedVersions, includesAuthor, type Versions } from '../../views/erasure/erased-versions.ts';
 import type { TopicPlace } from '../../views/postings.ts';
-import type { Views } from '../../views/views.ts';
-
-interface Node {
-  readonly views: Views;
-  /** Requests that all nodes erase the messages `ids`. */
-  erase(requester: string, ids: readonly string[], concern: { acks: number; timeoutMs: number }): Promise<unknown>;
-}
-
-/**
- * Time until due versions are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may
- * arrive.
- */
-const gatherMs = 50;
-/** Time until the next attempt, in milliseconds, for example while the node cannot write yet. */
-const retryMs = 1_000;
-/** New work wakes the task, so its regular pause can be as long as timers allow. */
-const idleMs = 24 * 3_600_000;
+import { type ErasingNode, onDemand } from './further-erasures.ts';
 
 /**
  * Erases the *versions*, the earlier messages of a key, that this node has. There can be any number, so they are erased
  * in parts, between which the node serves other requests. `beforePart` can end the work by throwing.
  */
-export async function eraseVersions(node: Node, versions: Versions, beforePart: () => void): Promise<void> {
+export async function eraseVersions(node: ErasingNode, versions: Versions, beforePart: () => void): Promise<void> {
   const { author, key } = versions;
   let before: TopicPlace | undefined = versions.before;
   while (before !== undefined) {
@@ -41,20 +25,17 @@ export async function eraseVersions(node: Node, versions: Versions, beforePart: 
  * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers
  * are told. Several nodes may write the same ones, which does no harm.
  */
-export function versionEraser(node: Node, erased: ErasedVersions): Task {
+export function versionEraser(node: ErasingNode, erased: ErasedVersions): Task {
   return {
+    ...onDemand((wake) => {
+      erased.onDue = wake;
+    }),
     name: 'erasing earlier versions of erased messages',
-    everyMs: idleMs,
-    firstMs: gatherMs,
-    retryMs,
     step: (stop) => eraseDue(node, erased.due, stop),
-    hurryWith(hurry) {
-      erased.onDue = () => hurry(gatherMs);
-    },
   };
 }
 
-async function eraseDue(node: Node, due: Map<string, Versions>, stop: AbortSignal): Promise<undefined> {
+async function eraseDue(node: ErasingNode, due: Map<string, Versions>, stop: AbortSignal): Promise<undefined> {
   for (const [name, versions] of due) {
     due.delete(name);
     try {

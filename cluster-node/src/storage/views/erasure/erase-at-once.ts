@@ -6,11 +6,12 @@ import { Batch } from '../../store/batch.ts';
 import { unlessDamaged } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
-import { entryIn, findEntry, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { entryIn, type FoundEntry, findEntry, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { carriersOf, firstOf, isHidden, rethrow } from '../duplicates.ts';
 import { locate } from '../reading/locate.ts';
+import { erasedKeysIn, storedCopiesOf } from './erased-keys.ts';
 import { eraseEntries } from './erasure.ts';
-import { erasedBy } from './requested-erasures.ts';
+import { erasedBy, type RequestedErasures } from './requested-erasures.ts';
 
 /**
  * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and publishes wait
@@ -23,8 +24,8 @@ export interface ErasureParts {
   readonly batch: Batch;
   readonly indexes: Indexes;
   readonly hash: TreeHash;
-  /** Whether the erasure of a message was requested, also by the new segments. */
-  readonly isRequested: (id: string) => boolean;
+  /** It knows the new segments as being written. */
+  readonly erasures: Pick<RequestedErasures, 'isRequested' | 'keys'>;
 }
 
 /**
@@ -34,7 +35,7 @@ export interface ErasureParts {
  * or cannot be read now, are left to `Eraser`.
  */
 export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegment[]): void {
-  const { batch, isRequested } = parts;
+  const { batch, indexes, erasures } = parts;
   let left = maxMessages;
   for (const { entries, leafHashes } of segments) {
     for (const [i, entry] of entries.entries()) {
@@ -44,9 +45,13 @@ export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegme
         releaseKey(parts, named);
         if (named !== undefined && left-- > 0) unlessDamaged(() => erase(parts, named));
       }
+      for (const erased of erasedKeysIn(entry)) {
+        releaseKey(parts, unlessDamaged(() => storedCopiesOf(batch, indexes, erased))?.[0]);
+      }
       if (entry.idempotencyKey === undefined) continue;
       const id = toHex(hashAt(leafHashes, i));
-      if (isRequested(id) || isHidden(batch, entry)) releaseKey(parts, entry);
+      const isErased = erasures.isRequested(id) || erasures.keys.covering(batch, entry) !== undefined;
+      if (isErased || isHidden(batch, entry)) releaseKey(parts, entry);
     }
   }
 }
@@ -56,7 +61,7 @@ export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegme
  * duplicate then owns the key, and is checked in the same way.
  */
 function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
-  const { batch, indexes, isRequested } = parts;
+  const { batch, indexes, erasures } = parts;
   const { author, idempotencyKey } = entry ?? {};
   if (author === undefined || idempotencyKey === undefined) return;
   unlessDamaged(() => {
@@ -65,7 +70,10 @@ function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
       const owner = firstOf(carriers);
       if (owner === undefined || carriers.length === 1) return;
       const { origin, seq } = owner.entry;
-      if (!isRequested(toHex(treeOf(batch, origin).node(0, seq)))) return;
+      const isNamed = erasures.isRequested(toHex(treeOf(batch, origin).node(0, seq)));
+      // A late copy waits for a record with its id, unless it hides a new message that has the key.
+      const isCovered = ({ entry }: FoundEntry): boolean => erasures.keys.covering(batch, entry) !== undefined;
+      if (!isNamed && (!isCovered(owner) || carriers.every(isCovered))) return;
       erase(parts, owner.entry);
     }
   });

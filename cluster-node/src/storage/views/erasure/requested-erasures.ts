@@ -8,6 +8,7 @@ import type { EntryDraft } from '../../../log/entry-draft.ts';
 import type { LogPosition } from '../../../log/log-position.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { EndedRepetitions } from './ended-repetitions.ts';
+import { type ErasedKey, ErasedKeys } from './erased-keys.ts';
 
 const textEncoder = new TextEncoder();
 /** The id, and the length and name of the topic. */
@@ -42,6 +43,12 @@ export interface DueErasure {
   readonly isNew: boolean;
 }
 
+/** A copy of an erased message, whose own id no record names yet. */
+export interface LateCopy extends ErasedMessage {
+  /** The principal that has erased the message. */
+  readonly requester: string;
+}
+
 interface KnownRequest {
   topic: string;
   readonly requester: Requester;
@@ -67,7 +74,11 @@ export class RequestedErasures {
   readonly #unflushed = new Set<string>();
   /** Messages whose bodies may be in the store, by id. Each start and each repair adds all of them. */
   readonly #due = new Map<string, DueErasure>();
+  /** By id. Limited by the messages that are erased, of which each node has accepted one copy at most. */
+  readonly #lateCopies = new Map<string, LateCopy>();
   readonly endedRepetitions = new EndedRepetitions();
+  readonly keys = new ErasedKeys();
+  onLateCopy: () => void = () => {};
   /** Called when a message became due. */
   onDue: () => void = () => {};
   /**
@@ -83,18 +94,25 @@ export class RequestedErasures {
     return this.#requests.size;
   }
 
+  get lateCopies(): Iterable<LateCopy> {
+    return this.#lateCopies.values();
+  }
+
   countOf(requester: string): number {
     return this.#requesters.get(requester)?.count ?? 0;
   }
 
+  /** Whether reads have to leave a message out. */
   has(id: string): boolean {
     // Every message that is read is looked up here, and most clusters have never erased one.
-    return this.#requests.size > 0 && this.#requests.has(id);
+    return (
+      (this.#requests.size > 0 && this.#requests.has(id)) || (this.#lateCopies.size > 0 && this.#lateCopies.has(id))
+    );
   }
 
   /** Whether any erasure was requested, also in entries that are being written. */
   get any(): boolean {
-    return this.#requests.size + this.#unflushed.size > 0;
+    return this.#requests.size + this.#unflushed.size + this.keys.size > 0;
   }
 
   /** Like `has`, but also true for requests that are being written. */
@@ -105,7 +123,9 @@ export class RequestedErasures {
   /** Notes entries that are being written. */
   writing(entries: CheckedSegment['entries']): void {
     for (const entry of entries) {
-      if (entry?.topic === erasuresTopic) for (const { id } of erasedBy(entry)) this.#unflushed.add(id);
+      if (entry?.topic !== erasuresTopic) continue;
+      for (const { id } of erasedBy(entry)) this.#unflushed.add(id);
+      this.keys.add(entry);
     }
   }
 
@@ -116,7 +136,7 @@ export class RequestedErasures {
 
   /** Returns the topic that the message was in; undefined if it is not known, or if nobody requested the erasure. */
   topicOf(id: string): string | undefined {
-    return this.#requests.get(id)?.topic || undefined;
+    return this.#requests.get(id)?.topic || this.#lateCopies.get(id)?.topic;
   }
 
   /** Returns the place of a record that requests the erasure of the message. */
@@ -135,6 +155,7 @@ export class RequestedErasures {
    */
   add(entry: LocalEntry, isNew: boolean): void {
     this.endedRepetitions.add(entry);
+    this.keys.add(entry);
     for (const { id, topic } of erasedBy(entry)) {
       const known = this.#requests.get(id);
       const record = { origin: entry.origin, seq: entry.seq };
@@ -147,8 +168,16 @@ export class RequestedErasures {
         if (topic !== '') known.topic = topic;
       }
       this.#unflushed.delete(id);
+      this.#lateCopies.delete(id);
       this.addDue({ id, isNew });
     }
+  }
+
+  /** Hides a message until a record names its id. Its body stays until then, so that the next start finds it again. */
+  addLateCopy(id: string, { key, record }: ErasedKey): void {
+    if (this.has(id)) return;
+    this.#lateCopies.set(id, { id, topic: key.topic, requester: record.author });
+    this.onLateCopy();
   }
 
   /**
@@ -156,7 +185,10 @@ export class RequestedErasures {
    * ones do not matter.
    */
   forget(records: readonly LocalEntry[]): void {
-    for (const record of records) this.endedRepetitions.forget(record);
+    for (const record of records) {
+      this.endedRepetitions.forget(record);
+      this.keys.forget(record);
+    }
     for (const { id } of records.flatMap(erasedBy)) {
       const requester = this.#requests.get(id)?.requester;
       this.#requests.delete(id);

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
+import { lateCopyEraser } from '../../lifecycle/retention/late-copy-eraser.ts';
+import { spentMs } from '../../store/indexes/spent-keys.ts';
+import { MemoryLogStore } from '../memory-log-store.fixture.ts';
+import { spentKeyOf } from './erased-publishes.ts';
+import { keyRecord } from './key-record.ts';
+import { erasureRecord } from './requested-erasures.ts';
+
+const startMs = hlcMs(startHlc);
+const after = (ms) => packHlc(startMs + ms, 0);
+const secret = { topic: 'chat', author: 'ann', idempotencyKey: 'k', body: 'secret' };
+
+function stored({ entries, leafHashes }) {
+  return { id: leafHashes.subarray(0, 32).toHex(), entry: entries[0] };
+}
+
+/** The segment by which a node erases a message. */
+function erasureOf(origin, segment, atMs) {
+  const message = stored(segment);
+  const records = [keyRecord('ann', [spentKeyOf(message, 0)]), erasureRecord('ann', [{ ...message, topic: 'chat' }])];
+  return origin.segment(records, after(atMs));
+}
+
+function bodiesIn({ log }, topic = 'chat') {
+  const { items } = log.views.page({ topic, limit: 10, direction: 'forward' });
+  return items.map(({ entry }) => new TextDecoder().decode(entry.body)).sort();
+}
+
+/** Runs the task of the node, whose erasures go to the log `own`. Returns the ids that they name. */
+async function eraseLateCopies({ log }, own) {
+  const named = [];
+  const erase = async (requester, ids) => {
+    named.push(...ids);
+    const messages = ids.map((id) => ({ id, topic: log.views.topicOfMessage(id) }));
+    assert.deepEqual([requester, messages[0].topic], ['ann', 'chat']);
+    await log.commit([own.segment([erasureRecord(requester, messages)])]);
+  };
+  await lateCopyEraser({ erase }, log.erasures).step(new AbortController().signal);
+  return named;
+}
+
+test('from its erasure on, no copy of a message is read, in whatever order the logs arrive', async () => {
+  for (let seed = 1; seed <= 100; seed++) {
+    const random = new SeededRandom(seed);
+    const pick = (items) => items[random.below(items.length)];
+    const erasedMs = pick([2_000, 3 * spentMs]);
+    const freeMs = Math.max(erasedMs + 1, 1_000 + spentMs);
+    const [crashed, retried, eraser, other, own] = ['a', 'b', 'c', 'd', 'e'].map((name) => new OriginLog(name));
+    const copy = crashed.segment([secret], after(pick([1, 1_500, freeMs - 2])));
+    const message = retried.segment([secret], after(1_000));
+    const erasure = erasureOf(eraser, message, erasedMs);
+    const kept = [{ ...secret, author: 'bob', body: 'of bob' }, ...pick([[], [{ ...secret, body: 'new' }]])];
+    const later = other.segment(kept, after(freeMs));
+    const waiting = [copy, message, erasure, later];
+    let store = await MemoryLogStore.open(nodeTreeHash);
+    while (waiting.length > 0) {
+      const count = 1 + random.below(Math.min(2, waiting.length));
+      await store.log.commit(Array.from({ length: count }, () => waiting.splice(random.below(waiting.length), 1)[0]));
+      if (random.below(3) === 0) store = await store.crash();
+      if (waiting.includes(erasure)) continue;
+      const expected = waiting.includes(later) ? [] : kept.map(({ body }) => body).sort();
+      assert.deepEqual(bodiesIn(store), expected, `seed ${seed}`);
+      assert.equal(store.log.views.message(stored(copy).id), undefined, `seed ${seed}`);
+    }
+    await eraseLateCopies(store, own);
+    assert.equal(store.log.views.internalEntry(crashed.id, 0, 0), undefined, `seed ${seed}: the text is on the disk`);
+    assert.deepEqual(await eraseLateCopies(store, own), []);
+  }
+});
+
+test('a late copy gets an erasure with its own id, also after a restart', async () => {
+  const [crashed, retried, own] = ['a', 'b', 'c'].map((name) => new OriginLog(name));
+  const [copy, message] = [crashed.segment([secret], after(1)), retried.segment([secret], after(1_000))];
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit([message, erasureOf(retried, message, 2_000)]);
+  await store.log.commit([copy]);
+  assert.deepEqual(await eraseLateCopies(await store.crash(), own), [stored(copy).id]);
+});
+
+test('a message with the same idempotency key in another topic is no copy', async () => {
+  const [first, second] = ['a', 'b'].map((name) => new OriginLog(name));
+  const message = first.segment([secret], after(1_000));
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit([message, erasureOf(first, message, 2_000)]);
+  await store.log.commit([second.segment([{ ...secret, topic: 'news' }], after(1))]);
+  assert.deepEqual(bodiesIn(store, 'news'), ['secret']);
+});
+
+test('a node that has only the erasure of a message knows its key for as long as it is spent', async () => {
+  const message = new OriginLog('a').segment([secret], after(0));
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  await log.commit([erasureOf(new OriginLog('b'), message, 2_000)]);
+  log.views.clock = new ManualClock(startMs + spentMs - 1);
+  assert.equal(log.views.earlierPublish('ann', 'k').id, stored(message).id);
+  log.views.clock = new ManualClock(startMs + spentMs);
+  assert.equal(log.views.earlierPublish('ann', 'k'), undefined);
+});
