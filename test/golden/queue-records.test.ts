@@ -37,6 +37,7 @@ const records: Readonly<Record<string, QueueRecord>> = {
   },
   define: { kind: 'define', group, token, rules },
   settle: { kind: 'settle', group, replay: noReplay, settled },
+  finish: { kind: 'finish', group, finished: settled },
   retry: { kind: 'retry', group, replay: token, failures },
   hold: { kind: 'hold', group, replay: token, holds },
   checkpoint: { kind: 'checkpoint', group, replaces: new Map([[b, 8]]) },

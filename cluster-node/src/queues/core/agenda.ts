@@ -21,7 +21,7 @@ export class Agenda {
   readonly #ports: AgendaPorts;
   /** Queues in which something may have changed. */
   readonly #touched = new Set<GroupQueue>();
-  /** Queues that wait for this node's right to deliver. */
+  /** Queues that wait for this node's right to deliver, or for the predecessors of a job. */
   readonly #stalled = new Set<GroupQueue>();
   readonly #timers = new Timers<GroupQueue>();
   /** For each idle queue, the monotonic time at which it was first found idle. */
@@ -63,7 +63,7 @@ export class Agenda {
     this.#touched.add(queue);
   }
 
-  /** Lets the stalled queues advance, because this node may have got its right to deliver. */
+  /** Lets the stalled queues advance, because what they wait for may have come. */
   touchStalled(): void {
     for (const queue of this.#stalled) this.#touched.add(queue);
   }
@@ -75,7 +75,7 @@ export class Agenda {
     for (const queue of this.#touched) {
       const mayDeliver = this.#ports.mayDeliver(queue.state.group, now.monotonicMs);
       queue.advance(now, mayDeliver);
-      if (mayDeliver) this.#stalled.delete(queue);
+      if (mayDeliver && !queue.waiting.awaitsPredecessors) this.#stalled.delete(queue);
       else this.#stalled.add(queue);
       if (queue.isIdle) {
         const untilMs = this.#idleSinceMs.getOrInsert(queue, now.monotonicMs) + idleMs;

@@ -38,6 +38,8 @@ export interface GroupPorts extends ResultPorts {
    * has to be fetched from the archive.
    */
   readonly canCopy: (place: Place) => boolean;
+  /** Whether this node has every message that a majority had when a message was published: see `MajoritySync`. */
+  readonly hasPredecessorsOf: (place: Place) => boolean;
   /** Whether a replay of the group is being written. */
   readonly isReplaying: () => boolean;
   /** Without `kind`, the records decide how the write counts for the disk's reserve. */

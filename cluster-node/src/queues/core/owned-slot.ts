@@ -31,7 +31,7 @@ import { writeKindOf } from './records/write-kind.ts';
 
 /** What the slots of a node share. */
 export interface SlotPorts
-  extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects' | 'canCopy'> {
+  extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects' | 'canCopy' | 'hasPredecessorsOf'> {
   readonly known: KnownRecords;
   readonly confirmations: Confirmations;
   readonly agenda: Agenda;

@@ -12,6 +12,7 @@ import type { ResultReader } from './jobs/job-result.ts';
 import type { MessageReader } from './message.ts';
 import { OwnedSlot, type SlotPorts } from './owned-slot.ts';
 import { Confirmations } from './ownership/confirmations.ts';
+import { MajoritySync } from './ownership/majority-sync.ts';
 import { Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 import { slotOf } from './ownership/slots.ts';
 import { endorsementIn, majorityOf, Voter } from './ownership/voter.ts';
@@ -57,6 +58,7 @@ export class Queues {
   readonly #voter: Voter;
   readonly #ownership: Ownership;
   readonly #confirmations: Confirmations;
+  readonly #sync: MajoritySync;
   readonly #agenda: Agenda;
   readonly #slotPorts: SlotPorts;
   readonly #slots = new Map<number, OwnedSlot>();
@@ -71,6 +73,7 @@ export class Queues {
     const isConfirming = (slot: number, nowMs: number): boolean => this.#confirmations.isConfirming(slot, nowMs);
     this.#options = options;
     this.#confirmations = new Confirmations(voters);
+    this.#sync = new MajoritySync(voters, applied);
     this.#voter = new Voter(name, voters, hasLostData, board, applied);
     this.#ownership = new Ownership(options, {
       board,
@@ -88,6 +91,7 @@ export class Queues {
       options,
       checkpointEvery,
       mayDeliver,
+      hasPredecessorsOf: (place) => this.#sync.hasPredecessorsOf(place),
       known: this.known,
       agenda: this.#agenda,
       pending: this.#pending,
@@ -103,7 +107,12 @@ export class Queues {
     if (needsVotes) this.#ownership.askNow(now.monotonicMs);
     if (isNews || needsVotes || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
     for (const change of this.#pending.takeDue()) this.#route(change, now);
+    if (this.#sync.review()) this.#agenda.touchStalled();
     this.#agenda.advance(now);
+    if (this.#sync.needsVotes) {
+      this.#ownership.askNow(now.monotonicMs);
+      this.#updateOwnership(now);
+    }
     this.#plans.advance(now);
     this.known.refusals.advance(now.monotonicMs);
     return this.#effects.take();
@@ -225,6 +234,7 @@ export class Queues {
       case 'vote-response':
         this.#ownership.respond(event.from, event.response, now.monotonicMs);
         this.#confirmations.endorsed(event.from, endorsementIn(event.response, this.#options.origin));
+        this.#sync.report(event.from, event.response);
         this.#agenda.touchStalled();
         return true;
       case 'nodes':
@@ -376,8 +386,10 @@ export class Queues {
   #updateOwnership(now: Now): void {
     for (const effect of this.#ownership.advance(now.monotonicMs)) {
       if (effect.type === 'claim') this.#effects.write(effect.claims.flatMap(claimRecords));
-      else if (effect.type === 'ask') this.#effects.emit(effect);
-      else if (effect.type === 'start') {
+      else if (effect.type === 'ask') {
+        this.#sync.asked(effect.request.requestId);
+        this.#effects.emit(effect);
+      } else if (effect.type === 'start') {
         this.#slots.set(effect.claim.slot, new OwnedSlot(effect.claim, this.#slotPorts, now));
         this.#plans.takeOver(effect.claim, now);
       } else {

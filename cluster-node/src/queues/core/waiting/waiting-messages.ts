@@ -17,6 +17,8 @@ import type { WaitingReason } from './waiting-reason.ts';
  * settles those that no worker will get: skipped, erased, replaced and expired ones, and copies of finished jobs.
  */
 export class WaitingMessages {
+  /** Whether the last `take` has left the next message waiting, because earlier ones with its key may be missing. */
+  awaitsPredecessors = false;
   readonly #ports: GroupPorts;
   readonly #backlog: Backlog;
   readonly #inFlight: InFlight;
@@ -59,13 +61,17 @@ export class WaitingMessages {
   /** Takes the next message that can be delivered now, if one more may be in flight. */
   take(now: Now): Message | undefined {
     const { suspects } = this.#inFlight;
-    while (!this.#inFlight.isFull) {
+    this.awaitsPredecessors = false;
+    while (!this.#inFlight.isFull && !this.awaitsPredecessors) {
       const message = suspects.take() ?? this.#backlog.schedule.take(now);
       if (message === undefined) break;
       // A settlement of the previous owner can arrive late.
       if (this.#ports.state.isSettled(message.position)) this.#backlog.remove(message, now);
       else if (message.position.isDamaged === true) this.#reread(message, now);
-      else if (!suspects.detain(message)) return message;
+      else if (this.#mayLackPredecessors(message)) {
+        this.#backlog.schedule.add(message, now);
+        this.awaitsPredecessors = true;
+      } else if (!suspects.detain(message)) return message;
     }
     return undefined;
   }
@@ -126,6 +132,11 @@ export class WaitingMessages {
   erased(place: Place, now: Now): void {
     const message = this.#backlog.get(place);
     if (message?.state === 'waiting') this.#drop([message], now);
+  }
+
+  #mayLackPredecessors({ position }: Message): boolean {
+    const { state, hasPredecessorsOf } = this.#ports;
+    return state.rules.isOrdered && position.key !== undefined && !hasPredecessorsOf(position);
   }
 
   #isOutOfSight(place: Place): boolean {
