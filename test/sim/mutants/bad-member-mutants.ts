@@ -89,7 +89,7 @@ export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'fetches what was erased on request',
     'lifecycle/comparison/fill-holes.ts',
-    ['wasRequested(batch, origin, seq) || !isKept(parts, entry, id, copy)', 'false'],
+    ['isErased || !isKept(parts, entry, id, copy)', 'false'],
     scenarios,
   ),
   mutant(

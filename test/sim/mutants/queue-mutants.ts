@@ -116,7 +116,7 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'delivers a message of an ordered group without writing that down',
     'group-queue.ts',
-    'if (this.state.rules.isOrdered) this.#promise(',
+    'if (needsRecord) this.#promise(',
     'if (messages.length === 0) this.#promise(',
   ),
   mutant(

@@ -5,7 +5,10 @@ interface Waiter {
   readonly end: (isHeld: boolean) => void;
 }
 
-/** Lets responses wait until a majority of the voters has entries of this node's own log. Callers limit their number. */
+/**
+ * Lets responses wait until a majority of the voters has entries of this node's own log. Each response holds leases, so
+ * `maxInFlight` limits their number.
+ */
 export class MajorityWait {
   readonly #heldByMajority: () => number;
   readonly #clock: Clock;

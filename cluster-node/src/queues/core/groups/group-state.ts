@@ -159,7 +159,10 @@ export class GroupState {
     return this.#settled.has(place) && !this.#replays.isUnsettled(place);
   }
 
-  /** Whether the message was settled as a job. False if it was only covered, and if a node of release 0.7.0 settled it. */
+  /**
+   * Whether the message was settled as a job. False if a settlement has only covered it, or if a node of release 0.7.0
+   * has settled it.
+   */
   hasFinished(place: Place): boolean {
     return this.#finished.has(place) && this.isSettled(place);
   }
