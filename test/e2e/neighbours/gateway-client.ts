@@ -16,7 +16,8 @@ export class GatewayClient implements Disposable {
     // The gateway's cache would merge equal reads, so that only one reaches a BFF.
     const headersFor = (token: string) => ({ authorization: `Bearer ${token}`, 'cache-control': 'no-store' });
     const door = { url: gateway, headersFor };
-    this.#session = new Http2SessionManager(gateway);
+    // By default, Node's client refuses responses while 10 MB of its own requests wait to be sent.
+    this.#session = new Http2SessionManager(gateway, {}, { maxSessionMemory: 100 });
     this.grpc = createGrpcTransport({ baseUrl: gateway, sessionManager: this.#session });
     // The first way that has an entry is used, so only subscriptions go over WebSockets.
     const overHttp = [restWay(door), graphqlWay(door, 'POST'), graphqlWay(door, 'WebSocket'), mobileGraphqlWay(door)];

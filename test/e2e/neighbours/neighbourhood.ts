@@ -40,7 +40,8 @@ export class Neighbourhood implements AsyncDisposable {
     if (result.verdict !== 'UNTESTED') return result;
     // On a busy machine, a refusal can come so late that its trial has counted as accepted.
     this.#plans.delete(one.load);
-    return this.#attempt(one);
+    // Calls that consist of many reads can use up their quota together, before any of them has ended.
+    return this.#attempt(one, 1 / 2);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -48,13 +49,14 @@ export class Neighbourhood implements AsyncDisposable {
   }
 
   /** The next case gets the same cluster, unless it needs another state or this case has done harm. */
-  async #attempt({ load, state }: Case): Promise<Result> {
+  async #attempt({ load, state }: Case, shareOfCalls = 1): Promise<Result> {
     const { site, neighbour } = await this.#runningIn(state);
     using greedy = new GreedyCaller(site, load);
     const plan = this.#plans.has(load) ? this.#plans.get(load) : await greedy.plan(this.#bounds, this.#openCalls);
     this.#plans.set(load, plan);
     if (plan === undefined) return { verdict: 'forbidden', details: '' };
-    await neighbour.workDuring(greedy.burst(await Scene.prepare(site, load.operation), plan));
+    const calls = Math.ceil(plan.calls * shareOfCalls);
+    await neighbour.workDuring(greedy.burst(await Scene.prepare(site, load.operation), { ...plan, calls }));
     if (plan.staysOpen || greedy.outcomes.has(waiting)) await neighbour.workDuring(Promise.resolve());
     const { outcomes } = greedy;
     const problems = [...neighbour.problems, ...(await site.cluster.fatalLogLines())];

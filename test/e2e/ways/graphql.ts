@@ -177,8 +177,11 @@ async function bySocket(door: Door, params: Params, call: Call, place: 'headers'
 
 async function* resultsOfSocket(socket: WebSocket, params: Params): AsyncGenerator<Reply> {
   let reason = '';
-  socket.on('close', (_code, text) => {
+  let closedAs = 'socket closed';
+  socket.on('close', (code, text) => {
     reason = String(text);
+    // "Try again later" ends a socket whose messages exceed a rate.
+    if (code === 1013) closedAs = 'RATE_LIMITED';
   });
   for await (const [data] of on(socket, 'message', { close: ['close'] })) {
     const { type, payload } = JSON.parse(String(data));
@@ -187,5 +190,5 @@ async function* resultsOfSocket(socket: WebSocket, params: Params): AsyncGenerat
     if (type === 'error') yield replyOf({ errors: payload });
     if (type === 'complete') return;
   }
-  yield { code: /^[A-Z_]+(?=:)/.exec(reason)?.[0] ?? 'socket closed', text: reason };
+  yield { code: /^[A-Z_]+(?=:)/.exec(reason)?.[0] ?? closedAs, text: reason };
 }
