@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { SingleNode } from '../queues.fixture.ts';
+import { noReplay } from '../records/records.ts';
 
 const group = 'jobs';
 
@@ -148,7 +150,7 @@ test('a hidden copy that a settlement of release 0.7.0 has covered does not end 
   node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
   node.receive('b', [copy(2n, { idempotencyKey: 'k' }), copy(3n)]);
   const settled = [{ origin: 'b', ranges: [[0, 2]] }];
-  node.append([{ kind: 'record', record: { kind: 'settle', group, replay: { epoch: 0, counter: 0 }, settled } }]);
+  node.append([{ kind: 'record', record: { kind: 'settle', group, replay: noReplay, settled } }]);
   node.restart();
   assert.deepEqual(
     node.lease(5).map(({ origin, seq }) => [origin, seq]),
@@ -183,3 +185,45 @@ test('a job runs although the group has skipped a copy of it that was meant for 
   node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
   assert.equal(node.lease()[0]?.origin, 'c');
 });
+
+/** Ways in which a hidden copy at `b` 0 is unsettled and has begun, while the first copy at `c` 0 is settled. */
+const strandings = {
+  'a replay from a time between the copies'(node) {
+    node.settle(node.lease()[0]);
+    node.receive('c', [copy(packHlc(1_000, 0), { idempotencyKey: 'k' })]);
+    node.lease();
+    node.replay(1_500);
+  },
+  'an owner of release 0.7.0 that has run the first copy'(node) {
+    node.settle(node.lease()[0], { kind: 'retry', reason: 'no', delayMs: 0 });
+    node.receive('c', [copy(packHlc(1_000, 0), { idempotencyKey: 'k' })]);
+    const settled = [{ origin: 'c', ranges: [[0, 1]] }];
+    node.append([{ kind: 'record', record: { kind: 'settle', group, replay: noReplay, settled } }]);
+    node.restart();
+  },
+};
+
+for (const [cause, strand] of Object.entries(strandings)) {
+  function nodeWithStrandedCopy() {
+    const node = new SingleNode();
+    node.receive('b', [copy(packHlc(2_000, 0), { idempotencyKey: 'k' })]);
+    strand(node);
+    return node;
+  }
+  const [first, hidden] = ['c', 'b'].map((origin) => ({ origin, seq: 0 }));
+
+  test(`after ${cause}, a job is done and does not expire to the dead letters`, () => {
+    const node = nodeWithStrandedCopy();
+    const jobs = [{ ...hidden, copies: [first, hidden] }];
+    const { states } = node.request({ type: 'read-jobs', ticket: node.nextTicket(), group, jobs });
+    node.request({ type: 'expire', ticket: node.nextTicket(), group, places: [hidden] });
+    assert.deepEqual([states[0].state, node.deadLetters], ['done', []]);
+  });
+
+  test(`after ${cause}, the next settlement covers the hidden copy`, () => {
+    const node = nodeWithStrandedCopy();
+    node.receive('b', [copy(packHlc(3_000, 0))]);
+    node.settle(node.lease()[0]);
+    assert.equal(node.queues.state(group).floor().get('b'), 2);
+  });
+}

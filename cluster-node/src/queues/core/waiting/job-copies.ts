@@ -29,7 +29,7 @@ export class JobCopies {
     return (
       copies.find((copy) => this.#state.hasFinished(copy)) ??
       open.find(this.#isLoaded) ??
-      open.find((copy) => this.#state.hasBegun(copy)) ??
+      open.find((copy) => this.#isResumed(copy, copies[0])) ??
       copies[0]
     );
   }
@@ -79,7 +79,18 @@ export class JobCopies {
   }
 
   #isInProgress(copy: Place): boolean {
-    return !this.#state.isSettled(copy) && (this.#isLoaded(copy) || this.#state.hasBegun(copy));
+    if (this.#state.isSettled(copy)) return false;
+    if (this.#isLoaded(copy)) return true;
+    const { topics, filter } = this.#state.rules;
+    return this.#isResumed(copy, this.#reader.find(topics, copy, filter)?.copies?.[0]);
+  }
+
+  /**
+   * Whether the group returns to an unsettled copy that it has begun. It finds that copy only by reading the `first`
+   * one, and never reads a settled message. For example, a replay can start at a time between the two.
+   */
+  #isResumed(copy: Place, first: Place | undefined): boolean {
+    return this.#state.hasBegun(copy) && (first === undefined || !this.#state.isSettled(first));
   }
 }
 
