@@ -20,17 +20,18 @@ const startMs = hlcMs(startHlc);
 const job = { topic: 'jobs', body: 'pay', idempotencyKey: 'order-1' };
 
 /** The only voter, with a job that one node has stored, and another node again after 10 s. */
-async function ownerOfRetriedJob(t) {
+async function ownerOfRetriedJob(t, { isFirstLate = false } = {}) {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const { views, flushed: store } = log;
   const [own, first, second] = ['own', 'first', 'second'].map((name) => new OriginLog(name));
-  await log.commit([first.segment([job]), second.segment([job], packHlc(startMs + 10_000, 0))]);
-  const append = async (drafts) => {
-    const segments = [own.segment(drafts)];
-    await log.commit(segments);
-    driver.committed(segments);
-    return segments[0].segment.head.size;
+  const [original, retry] = [first.segment([job]), second.segment([job], packHlc(startMs + 10_000, 0))];
+  await log.commit(isFirstLate ? [retry] : [original, retry]);
+  const commit = async (checked) => {
+    await log.commit([checked]);
+    driver.committed([checked]);
+    return checked.segment.head.size;
   };
+  const append = (drafts) => commit(own.segment(drafts));
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
   const node = {
     hasJoined: () => true,
@@ -69,6 +70,7 @@ async function ownerOfRetriedJob(t) {
   await ask('define', { rules: {} });
   return {
     ask,
+    receiveFirst: () => commit(original),
     count: (topic) => views.topic(topic)?.count ?? 0,
     isCopySettled: () => driver.queues.state('jobs').isSettled({ origin: second.id, seq: 0 }),
     /** Applies a rule until the first of the two messages is erased, and then until nothing is left to do. */
@@ -94,6 +96,15 @@ for (const [what, rule, afterMs, left] of [
     await node.ask('settle', { settlements: [{ receipt: deliveries[0], outcome: { kind: 'done' } }] });
     await node.retain(rule, afterMs);
     assert.deepEqual([node.isCopySettled(), node.count('jobs'), node.count('jobs.dead')], [true, left, 0]);
+  });
+
+  test(`a retried job that is done is no dead letter if its first copy arrives late and expires ${what}`, async (t) => {
+    const node = await ownerOfRetriedJob(t, { isFirstLate: true });
+    const { deliveries } = await node.ask('lease', { count: 1, timeoutMs: 0 });
+    await node.ask('settle', { settlements: [{ receipt: deliveries[0], outcome: { kind: 'done' } }] });
+    await node.receiveFirst();
+    await node.retain(rule, afterMs);
+    assert.deepEqual([node.count('jobs'), node.count('jobs.dead')], [left, 0]);
   });
 
   test(`a retried job that waits and expires ${what} becomes one dead letter`, async (t) => {

@@ -7,7 +7,7 @@ import { DataDamage, unlessDamaged } from '../../store/damage.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import { hasQuarantine } from '../../store/quarantine.ts';
 import { entryIn, segmentAt } from '../../store/stored-log.ts';
-import { carriersOf, hasHidden, isHidden } from '../../views/duplicates.ts';
+import { carriersOf, hasHidden } from '../../views/duplicates.ts';
 import { type ErasedKey, storedCopiesOf } from '../../views/erasure/erased-keys.ts';
 import { type ErasedEntry, eraseEntries } from '../../views/erasure/erasure.ts';
 import type { PostedMessage } from '../../views/postings.ts';
@@ -57,8 +57,8 @@ export class Slice {
   }
 
   /**
-   * Returns the unsettled jobs for which a message has to stay: itself, or else its hidden duplicates. Without the
-   * message, these would be shown, and the job would run again. `read` returns its entry. Throws `DataDamage`.
+   * Returns the unsettled jobs for which a message has to stay: itself, or else its other copies. Without the message,
+   * a group would take such a copy for a job of its own. `read` returns its entry. Throws `DataDamage`.
    */
   unfinishedFor(message: UnfinishedMessage, read: () => LocalEntry | undefined): UnfinishedMessage[] {
     const { topic, origin, seq } = message;
@@ -66,10 +66,10 @@ export class Slice {
     // Most stores have no duplicates, and the search would read the segment of each message once more.
     this.#hasDuplicates ??= hasHidden(this.batch);
     const entry = this.#hasDuplicates ? read() : undefined;
-    if (entry?.idempotencyKey === undefined || isHidden(this.batch, entry)) return [];
+    if (entry?.idempotencyKey === undefined) return [];
     return carriersOf(this.batch, this.#indexes, entry.author, entry.idempotencyKey, (damage) => this.skip(damage))
       .map((found) => found.entry)
-      .filter((other) => other.topic === topic && isHidden(this.batch, other) && this.isNeeded(topic, other))
+      .filter((other) => other.topic === topic && this.isNeeded(topic, other))
       .map((other) => ({ topic, origin: other.origin, seq: other.seq }))
       .toArray();
   }
