@@ -78,16 +78,21 @@ export function withCopies(views: Views, ids: readonly string[]): ErasedMessage[
 function erasureRecords(views: Views, requester: string, messages: readonly ErasedMessage[]): EntryDraft[] {
   const stored = messages.flatMap(({ id }) => unlessDamaged(() => views.message(id)) ?? []);
   const keys = stored.flatMap((message) => spentKeyOf(message, 0) ?? []);
-  return [...(keys.length > 0 ? [keyRecord(requester, keys)] : []), erasureRecord(requester, messages)];
+  const byId = erasureRecord(requester, messages);
+  if (keys.length === 0) return [byId];
+  return [keyRecord(requester, { keys, erasedAtMs: Math.floor(views.clock.wallMs()) }), byId];
 }
 
 /** What an erasure takes at most for each message that it names: its part of the record, a signature and indexes. */
 const bytesPerMessage = 2_048;
 
 /** Returns how an erasure counts for the disk's reserve. One that erases nothing is only more data. */
-function erasureKind(views: Pick<Views, 'message'>, messages: readonly ErasedMessage[]): WriteKind {
+function erasureKind(views: Views, messages: readonly ErasedMessage[]): WriteKind {
   const stored = messages.flatMap(({ id }) => views.message(id)?.entry ?? []);
-  if (stored.length === 0) return 'new';
+  // A late copy cannot be read, but has a known topic, and no record names it yet.
+  const isLateCopy = ({ id, topic }: ErasedMessage): boolean =>
+    topic !== '' && unlessDamaged(() => views.erasureOf(id)) === undefined;
+  if (stored.length === 0 && !messages.some(isLateCopy)) return 'new';
   const freedBytes = stored.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
   return freedBytes > bytesPerMessage * messages.length ? 'upkeep' : 'freeing';
 }

@@ -8,12 +8,18 @@ import { hashOfKey, type Indexes } from '../../store/indexes/indexes.ts';
 import { keyHashBytes, type SpentKey, spentMs } from '../../store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { findEntry } from '../../store/stored-log.ts';
-import { keysIn } from './key-record.ts';
+import { keyErasureIn } from './key-record.ts';
 
-/** The idempotency key of an erased message, and the record that names it. */
+/** The idempotency key of an erased message. */
 export interface ErasedKey {
   readonly key: SpentKey;
-  readonly record: LocalEntry;
+  /** The principal that has erased the message. */
+  readonly requester: string;
+  /**
+   * The clock value from which a message with the key is a new one: after the erasure, and once the key is no longer
+   * spent. For example, if a message of 12:00 is erased at 12:03, that is 12:11; if it is erased at 15:00, 15:00.
+   */
+  readonly endHlc: bigint;
 }
 
 /**
@@ -34,20 +40,17 @@ export class ErasedKeys {
 
   /** Ignores entries that are not such records. Adding a record twice does no harm. */
   add(record: LocalEntry): void {
-    const keys = keysIn(record);
-    if (keys === undefined) return;
     const own = [{ origin: record.origin, seq: record.seq }];
-    for (const key of keys) {
+    for (const { key, endHlc } of erasedKeysIn(record)) {
       const others = this.#otherPlaces(key, record);
       this.#places.set(nameOf(key.keyHash), others.length === 0 ? own : [...others, ...own]);
-      const endHlc = endOf({ key, record });
       if (endHlc > this.#endHlc) this.#endHlc = endHlc;
     }
   }
 
   /** Undoes `add` for a record that was erased. */
   forget(record: LocalEntry): void {
-    for (const key of keysIn(record) ?? []) {
+    for (const { key } of erasedKeysIn(record)) {
       const others = this.#otherPlaces(key, record);
       if (others.length === 0) this.#places.delete(nameOf(key.keyHash));
       else this.#places.set(nameOf(key.keyHash), others);
@@ -79,7 +82,11 @@ export class ErasedKeys {
 
 /** None if the entry is not a record of erased keys. */
 export function erasedKeysIn(record: LocalEntry): ErasedKey[] {
-  return keysIn(record)?.map((key) => ({ key, record })) ?? [];
+  const { keys = [], erasedAtMs = 0 } = keyErasureIn(record) ?? {};
+  return keys.map((key) => {
+    const endMs = Math.max(erasedAtMs, hlcMs(key.hlc) + spentMs);
+    return { key, requester: record.author, endHlc: packHlc(endMs, 0) };
+  });
 }
 
 /** The stored copies that an erasure covers, without the message that it names. Throws `DataDamage`. */
@@ -94,17 +101,8 @@ export function storedCopiesOf(reader: KeyValueReader, indexes: Indexes, erased:
 }
 
 function covers(erased: ErasedKey, { topic, hlc, author, idempotencyKey }: LocalEntry): boolean {
-  if (idempotencyKey === undefined || topic !== erased.key.topic || hlc >= endOf(erased)) return false;
+  if (idempotencyKey === undefined || topic !== erased.key.topic || hlc >= erased.endHlc) return false;
   return equalBytes(erased.key.keyHash, hashOfKey(author, idempotencyKey).subarray(0, keyHashBytes));
-}
-
-/**
- * The clock value from which a message with the key is a new one: after the erasure, and once the key is no longer
- * spent. For example, if a message of 12:00 is erased at 12:03, that is 12:11; if it is erased at 15:00, 15:00.
- */
-function endOf({ key, record }: ErasedKey): bigint {
-  const spentUntil = packHlc(hlcMs(key.hlc) + spentMs, 0);
-  return spentUntil > record.hlc ? spentUntil : record.hlc;
 }
 
 /** One character for each byte takes half the memory of hexadecimal digits. */

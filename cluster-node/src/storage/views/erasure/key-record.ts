@@ -18,6 +18,7 @@ const kind = 5;
 const hexBytes = z.codec(z.hex(), z.custom<Uint8Array>(), { decode: fromHex, encode: toHex });
 const contentSchema = z.object({
   version: z.literal(1),
+  erasedAtMs: z.int().nonnegative(),
   keys: z.array(
     z.object({
       id: z.string(),
@@ -32,14 +33,23 @@ const contentSchema = z.object({
   ),
 });
 
-export function keyRecord(requester: string, keys: readonly SpentKey[]): EntryDraft {
-  const content = JSON.stringify(contentSchema.encode({ version: 1, keys: [...keys] }));
+export interface KeyErasure {
+  readonly keys: readonly SpentKey[];
+  /**
+   * The wall-clock time of the erasure. The time of the entry can be far later: its node's clock may be ahead, and the
+   * repair of a fork writes the record again.
+   */
+  readonly erasedAtMs: number;
+}
+
+export function keyRecord(requester: string, { keys, erasedAtMs }: KeyErasure): EntryDraft {
+  const content = JSON.stringify(contentSchema.encode({ version: 1, erasedAtMs, keys: [...keys] }));
   const body = Buffer.concat([Uint8Array.of(recordMark, kind), Buffer.from(content)]);
   return { topic: erasuresTopic, author: requester, contentType: 'application/octet-stream', headers: {}, body };
 }
 
 /** Returns undefined if the entry is not such a record. */
-export function keysIn({ topic, body }: LocalEntry): readonly SpentKey[] | undefined {
+export function keyErasureIn({ topic, body }: LocalEntry): KeyErasure | undefined {
   if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return undefined;
-  return contentSchema.safeParse(jsonOrUndefined(new TextDecoder().decode(body.subarray(2)))).data?.keys;
+  return contentSchema.safeParse(jsonOrUndefined(new TextDecoder().decode(body.subarray(2)))).data;
 }

@@ -4,6 +4,7 @@ import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { ErasureWriter } from '../../../publishing/erasure-writer.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
 import { lateCopyEraser } from '../../lifecycle/retention/late-copy-eraser.ts';
 import { spentMs } from '../../store/indexes/spent-keys.ts';
@@ -23,7 +24,8 @@ function stored({ entries, leafHashes }) {
 /** The segment by which a node erases a message. */
 function erasureOf(origin, segment, atMs) {
   const message = stored(segment);
-  const records = [keyRecord('ann', [spentKeyOf(message, 0)]), erasureRecord('ann', [{ ...message, topic: 'chat' }])];
+  const byKey = keyRecord('ann', { keys: [spentKeyOf(message, 0)], erasedAtMs: startMs + atMs });
+  const records = [byKey, erasureRecord('ann', [{ ...message, topic: 'chat' }])];
   return origin.segment(records, after(atMs));
 }
 
@@ -100,4 +102,54 @@ test('a node that has only the erasure of a message knows its key for as long as
   assert.equal(log.views.earlierPublish('ann', 'k').id, stored(message).id);
   log.views.clock = new ManualClock(startMs + spentMs);
   assert.equal(log.views.earlierPublish('ann', 'k'), undefined);
+});
+
+test('an erasure that is written again after a fork spares a message that has used the key since', async () => {
+  const [first, other, rescuer] = ['a', 'b', 'c'].map((name) => new OriginLog(name));
+  const { entries } = erasureOf(new OriginLog('forked'), first.segment([secret], after(0)), 2_000);
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit([other.segment([{ ...secret, body: 'new' }], after(2 * spentMs))]);
+  await store.log.commit([rescuer.segment(entries, after(3 * spentMs))]);
+  assert.deepEqual(bodiesIn(store), ['new']);
+});
+
+/** Writes the erasures of a store's node to the log `own`, and notes how they count for the disk's reserve. */
+function writerOf({ log }, own) {
+  const kinds = [];
+  const publisher = {
+    reserveWait: () => undefined,
+    awaitCopies: async () => undefined,
+    async writeRecords(_author, records, _concern, kind) {
+      kinds.push(kind);
+      await log.commit([own.segment(records)]);
+      return { results: [] };
+    },
+  };
+  const writer = new ErasureWriter(log.views, publisher);
+  return { kinds, erase: (requester, ids) => writer.erase(requester, ids, { acks: 1, timeoutMs: 0 }, []) };
+}
+
+test('the erasure of a late copy may use the reserve of a full disk, like that of its message', async () => {
+  const [crashed, retried] = ['a', 'b'].map((name) => new OriginLog(name));
+  const message = retried.segment([secret], after(1_000));
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const writer = writerOf(store, retried);
+  await store.log.commit([message]);
+  await writer.erase('ann', [stored(message).id]);
+  await store.log.commit([crashed.segment([secret], after(1))]);
+  await lateCopyEraser(writer, store.log.erasures).step(new AbortController().signal);
+  await writer.erase('ann', [stored(message).id, '0'.repeat(64)]);
+  assert.deepEqual(writer.kinds, ['freeing', 'freeing', 'new']);
+});
+
+test('an erasure covers copies up to the time of most members, whatever the clock of its own node says', async () => {
+  const [ahead, absent, other] = ['a', 'b', 'c'].map((name) => new OriginLog(name));
+  const message = new OriginLog('d').segment([secret], after(0));
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  store.log.views.clock = new ManualClock(startMs + 2 * spentMs);
+  await store.log.commit([message, ahead.segment([{ topic: 'news' }], after(5 * spentMs))]);
+  await writerOf(store, ahead).erase('ann', [stored(message).id]);
+  await store.log.commit([absent.segment([secret], after(2 * spentMs - 1))]);
+  await store.log.commit([other.segment([{ ...secret, body: 'new' }], after(2 * spentMs))]);
+  assert.deepEqual(bodiesIn(store), ['new']);
 });

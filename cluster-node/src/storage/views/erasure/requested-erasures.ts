@@ -174,9 +174,9 @@ export class RequestedErasures {
   }
 
   /** Hides a message until a record names its id. Its body stays until then, so that the next start finds it again. */
-  addLateCopy(id: string, { key, record }: ErasedKey): void {
+  addLateCopy(id: string, { key, requester }: ErasedKey): void {
     if (this.has(id)) return;
-    this.#lateCopies.set(id, { id, topic: key.topic, requester: record.author });
+    this.#lateCopies.set(id, { id, topic: key.topic, requester });
     this.onLateCopy();
   }
 
