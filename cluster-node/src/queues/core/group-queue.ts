@@ -22,6 +22,11 @@ interface Want {
 
 /** Requests of workers that can wait for messages of one group. */
 const maxWants = 1_000;
+/**
+ * Milliseconds for which a request outlasts its deadline while the next job waits only for its predecessors. That
+ * usually takes one round trip, and a worker that does not wait must not take the group for empty meanwhile.
+ */
+const predecessorsMs = 1_000;
 
 /**
  * Delivers the messages of a group to the workers that wait for them. A message is read into the `backlog`, is
@@ -112,7 +117,7 @@ export class GroupQueue {
     this.waiting.refill(now);
     if (mayDeliver && !this.#isHalted) this.#deliver(now);
     this.#wants = this.#wants.filter(({ ticket, deadlineMs }) => {
-      if (deadlineMs > now.monotonicMs) return true;
+      if (deadlineMs + this.#graceMs > now.monotonicMs) return true;
       if (mayDeliver) this.ports.effects.emit({ type: 'leased', ticket, deliveries: [] });
       else this.ports.effects.refuse(ticket, 'no-quorum');
       return false;
@@ -125,7 +130,7 @@ export class GroupQueue {
     if (this.#wants.length === 0) return atMs;
     atMs = Math.min(atMs, this.waiting.refillAtMs(now));
     if (atMs <= now.monotonicMs) return atMs;
-    for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs);
+    for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs + this.#graceMs);
     if (!mayDeliver || this.#isHalted || this.inFlight.isFull) return atMs;
     const limitedUntilMs = this.ports.rates.waitsUntilMs(this.state, now.monotonicMs);
     if (limitedUntilMs !== undefined) return Math.min(atMs, limitedUntilMs);
@@ -175,6 +180,10 @@ export class GroupQueue {
   get #isHalted(): boolean {
     const { rules, isRemoved } = this.state;
     return rules.isPaused || isRemoved || (rules.isOrdered && this.ports.isReplaying());
+  }
+
+  get #graceMs(): number {
+    return this.waiting.awaitsPredecessors ? predecessorsMs : 0;
   }
 
   /** How many messages the rate limit allows now. Those that are promised count once their worker gets them. */

@@ -21,11 +21,14 @@ export class SingleNode {
   #clock = 0n;
   #boot = 0;
   readonly #checkpointEvery: number;
+  readonly #voters: readonly string[];
   #ticket = 0;
   #responses = new Map<number, QueueEffect>();
 
-  constructor(checkpointEvery = 1_000) {
+  /** With further `voters`, the test has to respond for them. */
+  constructor(checkpointEvery = 1_000, voters = ['node-1']) {
     this.#checkpointEvery = checkpointEvery;
+    this.#voters = voters;
     this.queues = this.#newQueues();
     this.step({ type: 'nodes', available: ['node-1'] });
     // The first request makes the node claim a slot, and is refused.
@@ -160,7 +163,7 @@ export class SingleNode {
   }
 
   #newQueues(): Queues {
-    const options = { name: 'node-1', origin: ownOrigin, boot: ++this.#boot, voters: ['node-1'], hasLostData: false };
+    const options = { name: 'node-1', origin: ownOrigin, boot: ++this.#boot, voters: this.#voters, hasLostData: false };
     const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
     return new Queues(
       { ...options, ...times, checkpointEvery: this.#checkpointEvery },

@@ -179,3 +179,48 @@ test('a failed attempt and its dead letter count once, however often the disk re
   append.mock.mockImplementation(async () => 1);
   assert.deepEqual(await countsAfterWrite(), [1, 1]);
 });
+
+/** The driver of one of three voters. Publishers wait for copies of the first 1,500 entries of its log. */
+async function driverWithAwaitedJobs(t) {
+  const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
+  const other = { held: 1_000 };
+  const { driver, origin } = await startDriver(t, ['node-1', 'node-2', 'node-3'], {
+    members: [record(2)],
+    askVoter: async () => vote,
+    node: { awaitedSize: () => 1_500, heldBy: () => other.held, endorsementOf: () => undefined },
+  });
+  await until('it has read the records', () => driver.hasStarted);
+  /** Returns a function that tells the outcome, if there is one yet. */
+  const awaitCopiesOf = (...jobs) => {
+    const outcome = driver.awaitCopiesOf(jobs);
+    return () => Promise.race([outcome, eventLoopRound('waiting')]);
+  };
+  return { driver, other, awaitCopiesOf, own: (seq) => ({ origin: origin.id, seq }) };
+}
+
+test('jobs of its own log are kept from workers until a majority has the last of them', async (t) => {
+  const { driver, other, awaitCopiesOf, own } = await driverWithAwaitedJobs(t);
+  const [earlier, later] = [awaitCopiesOf(own(1_000)), awaitCopiesOf(own(1_200), own(5))];
+  const outcomesAt = async (held) => {
+    other.held = held;
+    driver.review();
+    return [await earlier(), await later()];
+  };
+  assert.deepEqual(await outcomesAt(1_000), ['waiting', 'waiting']);
+  assert.deepEqual(await outcomesAt(1_200), [true, 'waiting']);
+  assert.deepEqual(await outcomesAt(1_201), [true, true]);
+});
+
+test('no job waits for copies that a majority has, whose publisher wants none, or that is of another log', async (t) => {
+  const { awaitCopiesOf, own } = await driverWithAwaitedJobs(t);
+  assert.equal(await awaitCopiesOf(own(999), own(1_500), { origin: job.origin, seq: 1_200 })(), true);
+});
+
+test('the wait for the copies of a job ends after two seconds', async (t) => {
+  const { driver, awaitCopiesOf, own } = await driverWithAwaitedJobs(t);
+  const outcome = awaitCopiesOf(own(1_000));
+  driver.clock.advance(1_999);
+  assert.equal(await outcome(), 'waiting');
+  driver.clock.advance(1);
+  assert.equal(await outcome(), false);
+});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SingleNode } from '../queues.fixture.ts';
 import { MajoritySync } from './majority-sync.ts';
 
 const job = { origin: 'b', seq: 4 };
@@ -50,4 +51,83 @@ test('of five voters, two others have to report', () => {
 test('one of two voters asks nobody', () => {
   const { sync } = owner(['a', 'b']);
   assert.deepEqual([sync.hasPredecessorsOf(job), sync.needsVotes], [true, false]);
+});
+
+/** The owner of an ordered group with three voters. One other voter agrees to everything, and copies at once. */
+class OwnerOfThree {
+  node = new SingleNode(1_000, ['node-1', 'node-2', 'node-3']);
+  /** The sizes of the logs of which the other voter has more than the owner. */
+  ahead = new Map();
+  #requests = [];
+
+  constructor() {
+    const { node } = this;
+    const carryOut = node.carryOut.bind(node);
+    node.carryOut = (effects) => {
+      for (const effect of effects) if (effect.type === 'ask') this.#requests.push(effect.request);
+      carryOut(effects);
+    };
+    node.step({ type: 'nodes', available: ['node-1', 'node-2', 'node-3'], owners: ['node-1'] });
+    this.wait(5_000);
+    node.lease();
+    this.wait(5_000);
+    node.define({ isOrdered: true });
+    this.wait(100);
+    assert.equal(node.queues.state('jobs').rules.isOrdered, true);
+    node.wait(1);
+  }
+
+  /** Time passes, and the other voter responds. */
+  wait(forMs) {
+    for (let ms = 0; ms < forMs; ms += 5) {
+      this.node.wait(5);
+      for (const { requestId, claims } of this.#requests.splice(0)) {
+        const vector = new Map([...this.node.disk.vector(), ...this.ahead]);
+        const response = { requestId, agreed: claims.map(({ slot }) => slot), vector, isRecovering: false };
+        this.node.step({ type: 'vote-response', from: 'node-2', response });
+      }
+      this.node.step({ type: 'held', voter: 'node-2', size: this.node.disk.size('a') });
+    }
+  }
+
+  receive(origin, hlc) {
+    this.node.receive(origin, [{ kind: 'message', topic: 'jobs', key: 'ada', hlc, priority: 1, deliverAtMs: 0 }]);
+  }
+
+  /** Returns a function that tells the logs of the jobs in the response, if there is one yet. */
+  lease(timeoutMs) {
+    const ticket = this.node.nextTicket();
+    this.node.step({ type: 'lease', ticket, group: 'jobs', count: 2, timeoutMs });
+    return () => this.node.response(ticket)?.deliveries.map(({ origin }) => origin);
+  }
+}
+
+test('an ordered group delivers a job that only another voter had before the later job that came first', () => {
+  const owner = new OwnerOfThree();
+  const delivered = owner.lease(10_000);
+  owner.ahead.set('b', 1);
+  owner.receive('c', 2n);
+  owner.wait(200);
+  assert.equal(delivered(), undefined);
+  owner.receive('b', 1n);
+  // This is far less than the time until the next regular request for votes.
+  owner.wait(30);
+  assert.deepEqual(delivered(), ['b']);
+});
+
+test('a worker that does not wait still gets an ordered job that has just arrived', () => {
+  const owner = new OwnerOfThree();
+  owner.receive('c', 1n);
+  const delivered = owner.lease(0);
+  owner.wait(30);
+  assert.deepEqual(delivered(), ['c']);
+});
+
+test('a worker that does not wait gets its response even if the predecessors never arrive', () => {
+  const owner = new OwnerOfThree();
+  owner.ahead.set('b', 1);
+  owner.receive('c', 2n);
+  const delivered = owner.lease(0);
+  owner.wait(1_100);
+  assert.deepEqual(delivered(), []);
 });

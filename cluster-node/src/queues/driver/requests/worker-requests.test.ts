@@ -69,3 +69,18 @@ test('in a shared request, no job moves into the place of an erased one, whose w
     [[erased + 1, 1]],
   );
 });
+
+test('a job that no majority has copied goes to no worker, and loses no attempt', async () => {
+  const node = new SingleNode();
+  const driver = {
+    clock: systemClock,
+    queues: node.queues,
+    isWorthWaiting: () => true,
+    awaitCopiesOf: async () => false,
+    request: async (request) => node.request({ ...request, ticket: node.nextTicket() }),
+  };
+  node.publish({});
+  const wait = { count: 1, waitMs: 0, signal: new AbortController().signal };
+  await assert.rejects(new WorkerRequests({ driver }).lease('jobs', wait, 'ada'), { code: 'NO_QUORUM' });
+  assert.equal(node.lease()[0].attempt, 1);
+});
