@@ -99,3 +99,34 @@ test('the service of forward auth must admit both methods', async (t) => {
     assert.equal(await post(gateway, '/', deletion), status, refused);
   }
 });
+
+test('a route that sets an override accepts the same one from a client, and no other', async (t) => {
+  for (const transparent of [false, true]) {
+    const requestHeaders = { set: deletion };
+    const gateway = await start(t, [{ path: '/**', methods: ['POST'], transparent, requestHeaders }]);
+    for (const headers of [{}, deletion, { 'x-http-method-override': 'delete', 'x-http-method': 'DELETE' }]) {
+      assert.equal(await post(gateway, '/', headers), 200);
+      assert.deepEqual(
+        names.map((name) => gateway.last().headers[name]),
+        ['DELETE', undefined, undefined],
+      );
+    }
+    assert.equal(await post(gateway, '/', { 'x-http-method-override': 'PUT' }), 400);
+  }
+});
+
+test('a page can read why its override was refused', async (t) => {
+  const [own, usual] = ['https://own.test', 'https://usual.test'];
+  const routes = [{ path: '/own', cors: { origins: [own] } }, { path: '/usual' }];
+  const gateway = await start(t, routes, { cors: { origins: [usual] } });
+  for (const [path, origin, allowed] of [
+    ['/own', own, own],
+    ['/own', usual, undefined],
+    ['/usual', usual, usual],
+  ]) {
+    for (const method of ['POST', 'PUT']) {
+      const { status, headers } = await ask(gateway.url + path, { method, headers: { ...deletion, origin } });
+      assert.deepEqual([status, headers['access-control-allow-origin']], [400, allowed], `${method} ${path} ${origin}`);
+    }
+  }
+});

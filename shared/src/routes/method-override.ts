@@ -4,6 +4,7 @@ import { refuses } from '../config/gateway/all-routes.ts';
 import { allMethods } from '../config/gateway/methods.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { plainHeaderName } from '../http/plain-header-name.ts';
+import type { Route } from './route.ts';
 import { type MethodOverride, Verdict } from './verdict.ts';
 
 export const overrideHeaders: readonly string[] = ['x-http-method', 'x-http-method-override', 'x-method-override'];
@@ -22,9 +23,14 @@ interface MeantVerdicts {
 /**
  * Returns the override of a request; undefined unless a header names another method than the request's own. Throws
  * `BAD_REQUEST` if servers could disagree on that method. It also does so unless the request is a POST, because
- * browsers, caches and retries rely on the meaning of the other methods.
+ * browsers, caches and retries rely on the meaning of the other methods. An override that the request's `route` sets
+ * anyway changes nothing for the upstream, so it counts as none.
  */
-export function overrideOf(method: string, headers: IncomingHttpHeaders): MethodOverride | undefined {
+export function overrideOf(
+  method: string,
+  headers: IncomingHttpHeaders,
+  route: Route | undefined,
+): MethodOverride | undefined {
   let lines: [name: string, value: string][] | undefined;
   for (const name in headers) {
     if (name[0] !== 'x' || !overrideHeaders.includes(plainHeaderName(name)) || headers[name] === '') continue;
@@ -34,10 +40,16 @@ export function overrideOf(method: string, headers: IncomingHttpHeaders): Method
   if (lines === undefined) return undefined;
   const [meant = method, ...others] = new Set(lines.map(([, value]) => value.toUpperCase()));
   if (others.length > 0) throw refusedOverride('Its headers name different methods.');
-  if (meant === method) return undefined;
+  if (meant === method || setsOverride(route, meant)) return undefined;
   if (method !== 'POST') throw refusedOverride(`Found it on ${method}; expected it only on POST.`);
   if (!overridingMethods.includes(meant)) throw refusedOverride(`Expected one of ${overridingMethods.join(', ')}.`);
   return { method: meant, headers: new Map(lines) };
+}
+
+function setsOverride(route: Route | undefined, method: string): boolean {
+  return Object.entries(route?.config.requestHeaders.set ?? {}).some(
+    ([name, value]) => overrideHeaders.includes(plainHeaderName(name)) && value.toUpperCase() === method,
+  );
 }
 
 /**

@@ -1,7 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { LRUCache } from 'lru-cache';
-import { allRoutes, isLeftOut, isOwnRoute } from '../config/gateway/all-routes.ts';
-import { upstreamNames } from '../config/gateway/all-upstreams.ts';
+import { allRoutes, isOwnRoute, routesInUse } from '../config/gateway/all-routes.ts';
 import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
 import type { Config, GatewayConfig } from '../config/schema.ts';
 import { hostNameOf } from '../http/host-name.ts';
@@ -63,10 +62,8 @@ export class RouteTable {
     const routes = allRoutes(config);
     const callerHeaders = routes.flatMap(callerHeadersOf).map(plainHeaderName);
     this.callerHeaders = new Set(callerHeaders);
-    const upstreams = upstreamNames(config);
-    this.routes = routes
+    this.routes = routesInUse(config)
       .filter(({ developmentOnly }) => options.development || !developmentOnly)
-      .filter((route) => !isLeftOut(route, upstreams))
       .map((route) => new Route(route, { isExtra: isOwnRoute(config, route), callerHeaders }));
     this.#hasHosts = routes.some(({ hosts }) => hosts !== undefined);
     this.judges = judgesOf(this.routes, config);
@@ -78,23 +75,24 @@ export class RouteTable {
    * `Judge.verdictOn`. A method override adds the rules of its method, or is refused with `BAD_REQUEST`.
    */
   find(request: RoutedRequest): Match {
-    const match = this.#findByMethod(request);
+    const match = this.findWithoutOverride(request);
     const { url, headers, method } = request;
-    const override = overrideOf(method, headers);
+    const override = overrideOf(method, headers, 'route' in match ? match.route : undefined);
     if (override === undefined || !('route' in match)) return match;
     // A redirect or a fixed response runs no operation.
     if (match.route.upstream === undefined) return match;
     const meant = { url, headers, method: override.method };
     return verdictOnBoth(override, url, match, {
       byTable: () => {
-        const direct = this.#findByMethod(meant);
+        const direct = this.findWithoutOverride(meant);
         return 'route' in direct ? direct : undefined;
       },
       onRouteOfPost: () => this.#verdictOn(meant, match.route, this.#pathOf(url)),
     });
   }
 
-  #findByMethod(request: RoutedRequest): Match {
+  /** The same as `find`, but by the request's own method alone. Never forward a request on this verdict. */
+  findWithoutOverride(request: RoutedRequest): Match {
     const { url, headers, method } = request;
     const known = this.#pathOf(url);
     const { routes, unusual } = known;

@@ -1,7 +1,7 @@
 import type { CorsConfig } from '@grapevine/shared/config/gateway/cors-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Route } from '@grapevine/shared/routes/route.ts';
-import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
+import type { Match, RoutedRequest, RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { Verdict } from '@grapevine/shared/routes/verdict.ts';
 import { announcedBytes } from '../../limit/body-size.ts';
 import type { EdgeRequest, RequestContext, Step } from '../../request/request-context.ts';
@@ -29,10 +29,22 @@ export function cors(
   const steps = new WeakMap<Verdict, Step | undefined>();
   return (request, response, next) => {
     const { url, headers, method } = request;
-    const match = table.find({ url, headers, method: askedMethod(request) ?? method });
+    const match = matchOf(table, { url, headers, method: askedMethod(request) ?? method });
     const step = 'route' in match && !isReserved(request) ? steps.getOrInsertComputed(match, stepFor) : applyUsual;
     return step === undefined ? next() : step(request, response, next);
   };
+}
+
+/**
+ * If the request's method override is refused, returns the match without it, so that the route's pages can read the
+ * error. The step `matchRoute` refuses the request.
+ */
+function matchOf(table: RouteTable, request: RoutedRequest): Match {
+  try {
+    return table.find(request);
+  } catch {
+    return table.findWithoutOverride(request);
+  }
 }
 
 /** One set of rules, with the name of the option that lists its origins. */

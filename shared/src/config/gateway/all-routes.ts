@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { type UpstreamLists, upstreamNames } from './all-upstreams.ts';
 import { builtInRoutes, startRouteName } from './built-in-routes.ts';
 import { type GatewayRouteConfig, routeList } from './route-schema.ts';
 
@@ -23,6 +24,12 @@ export function allRoutes({ routes, extraRoutes }: RouteLists): readonly Gateway
 /** Whether a route is optional, and its upstream is not among `upstreams`. */
 export function isLeftOut({ optional, upstream }: GatewayRouteConfig, upstreams: readonly string[]): boolean {
   return optional && upstream !== undefined && !upstreams.includes(upstream);
+}
+
+/** Returns `allRoutes` without those that are left out. */
+export function routesInUse(gateway: RouteLists & UpstreamLists): readonly GatewayRouteConfig[] {
+  const upstreams = upstreamNames(gateway);
+  return allRoutes(gateway).filter((route) => !isLeftOut(route, upstreams));
 }
 
 /** Whether a route leads to the operator's own services. */
