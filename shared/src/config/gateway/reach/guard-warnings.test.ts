@@ -97,3 +97,14 @@ test('a route above a transparent one causes no warning about the methods that i
   }
   assert.equal(warningsOf(block, route('dav', '/**', 'public', { methods: ['GET', 'COPY'] })), '');
 });
+
+test('a guard that needs only a credential causes no warning on a route that needs one too', () => {
+  const repo = route('repo', '/{user}/{repo}', 'authenticated');
+  assert.equal(warningsOf(route('files', '/files/**', 'files'), repo), '');
+  assert.match(warningsOf(route('files', '/files/**'), repo), /repo guards/);
+});
+
+test('a site that keeps Host causes no warning on a route with the same path for the other hosts', () => {
+  const admin = route('admin', '/**', 'admin', { hosts: ['admin.test'], keepHeaders: ['host'] });
+  assert.equal(warningsOf(admin, route('all', '/**')), '');
+});

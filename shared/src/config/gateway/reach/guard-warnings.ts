@@ -1,23 +1,32 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isSameHost } from '../../../http/host-name.ts';
-import { acceptedMethods, allRoutes, isConfidential, isLeftOut, type RouteLists } from '../all-routes.ts';
-import { type UpstreamLists, upstreamNames } from '../all-upstreams.ts';
+import { acceptedMethods, isConfidential, type RouteLists, routesInUse } from '../all-routes.ts';
+import type { UpstreamLists } from '../all-upstreams.ts';
 import { allMethods } from '../methods.ts';
 import type { RuleOption } from '../option-kinds.ts';
-import { coversConditions, coversPath } from '../route-problems.ts';
+import { coversConditions } from '../route-problems.ts';
 import type { GatewayRouteConfig } from '../route-schema.ts';
 import { entriesOf } from './entries.ts';
 import { coverBelow, type Entry } from './guards.ts';
-import { commonPart, formatPattern } from './path-pattern.ts';
+import { commonPart, covers, formatPattern, type PathPattern, parsePattern } from './path-pattern.ts';
 import type { Reach } from './reach.ts';
 import { rewriteOf } from './rewrite.ts';
+
+/** A large table compares each path thousands of times, so it is parsed once. */
+interface ParsedRoute {
+  readonly route: GatewayRouteConfig;
+  readonly path: PathPattern;
+}
 
 /** `/shop/**` with `rewrite: /` can have every other route of its service as a guard. A few names explain that. */
 const maxNamedGuards = 3;
 
 /** For each rule, whether the guard adds to what the route demands anyway. Equal `scopes`, for example, add nothing. */
 const tightens: Record<RuleOption, (guard: GatewayRouteConfig, route: GatewayRouteConfig) => boolean> = {
-  scopes: (guard, route) => guard.scopes !== 'public' && !isDeepStrictEqual(guard.scopes, route.scopes),
+  scopes: (guard, route) =>
+    guard.scopes === 'authenticated'
+      ? route.scopes === 'public'
+      : guard.scopes !== 'public' && !isDeepStrictEqual(guard.scopes, route.scopes),
   forwardAuth: (guard, route) =>
     guard.forwardAuth !== undefined &&
     !(isDeepStrictEqual(guard.forwardAuth, route.forwardAuth) && hasAllHostsOf(guard, route)),
@@ -46,14 +55,14 @@ export function addedRules(guard: GatewayRouteConfig, route: GatewayRouteConfig)
  * must pass those of `/users/{id}`. Guards that only other spellings meet, such as `/ADMIN`, cause no warning.
  */
 export function guardWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
-  const upstreams = upstreamNames(gateway);
-  const routes = allRoutes(gateway).filter((route) => !isLeftOut(route, upstreams));
+  const routes = routesInUse(gateway);
+  const parsed = routes.map((route) => ({ route, path: parsePattern(route.path) }));
   return entriesOf(routes, gateway)
-    .flatMap((entry) => [warnOfGuards(entry, routes), warnOfDeepDelete(entry)])
+    .flatMap((entry) => [warnOfGuards(entry, parsed), warnOfDeepDelete(entry)])
     .filter((warning) => warning !== undefined);
 }
 
-function warnOfGuards({ reach, rivals }: Entry, routes: readonly GatewayRouteConfig[]): string | undefined {
+function warnOfGuards({ reach, rivals }: Entry, routes: readonly ParsedRoute[]): string | undefined {
   const { route, position } = reach;
   const earlier = routes.slice(0, position);
   const named = firstFew(
@@ -106,27 +115,30 @@ function firstFew(guards: Iterable<string>): string {
  * Returns a text such as `admin guards POST /shop/admin/**`. Returns undefined if no such request comes to `entry`,
  * because it has other hosts, or because the `earlier` routes get them all.
  */
-function describeGuard(entry: Reach, rival: Reach, earlier: readonly GatewayRouteConfig[]): string | undefined {
+function describeGuard(entry: Reach, rival: Reach, earlier: readonly ParsedRoute[]): string | undefined {
   const atUpstream = formatPattern(commonPart(entry.path, rival.path));
   const path = rewriteOf(entry.route)?.sourceOf(atUpstream) ?? atUpstream;
-  // The `hosts` of a route that sets `Host` say nothing about its site, so they limit nothing here.
-  const isBoundToHosts = rival.isBlock || (!rival.guardsAllSitesOf(entry) && keepHost(entry, rival));
+  // If either route sets `Host`, the client's host does not choose the site, so the rival's `hosts` limit nothing.
+  const isBoundToHosts = rival.isBlock || (!rival.guardsAllSitesOf(entry) && ![entry, rival].some(setsHost));
   const hosts = commonHosts(entry.route.hosts, isBoundToHosts ? rival.route.hosts : undefined);
   if (hosts?.length === 0) return undefined;
   const affected = { ...entry.route, hosts, headers: { ...entry.route.headers, ...rival.route.headers } };
   // A block for `/manager/**` leaves PROPFIND to a transparent `/**` below it. Nobody is surprised that it is refused.
   const isExpected = rival.refuses || hasTransparentMethods(entry.route);
+  const pattern = parsePattern(path);
   const taken = earlier
-    .filter((route) => coversConditions(route, affected) && coversPath(route.path, path))
-    .flatMap((route) => [...(route === rival.route && isExpected ? rival.protectedMethods : acceptedMethods(route))]);
+    .filter((one) => covers(one.path, pattern) && coversConditions(one.route, affected))
+    .flatMap(({ route }) => [
+      ...(route === rival.route && isExpected ? rival.protectedMethods : acceptedMethods(route)),
+    ]);
   const methods = [...entry.methods].filter((method) => rival.protectedMethods.has(method) && !taken.includes(method));
   if (methods.length === 0) return undefined;
   const named = methods.length === entry.methods.size ? '' : `${methods.join(', ')} `;
   return `${rival.route.name} guards ${named}${path}`;
 }
 
-function keepHost(...reaches: readonly Reach[]): boolean {
-  return reaches.every(({ route }) => route.keepHeaders.includes('host'));
+function setsHost({ route }: Reach): boolean {
+  return route.requestHeaders.set['host'] !== undefined;
 }
 
 type Hosts = GatewayRouteConfig['hosts'];
