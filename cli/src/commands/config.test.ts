@@ -67,6 +67,7 @@ test('says in one line why a path cannot be opened', async () => {
 async function explained(...args) {
   const routes = [
     { name: 'metrics', path: '/metrics', scopes: 'public', respond: { status: 403 } },
+    { name: 'billing', path: '/billing', upstream: 'app', scopes: 'billing', respond: { status: 503 } },
     { name: 'me', path: '/users/me/**', upstream: 'app', scopes: 'authenticated' },
     { name: 'user', path: '/users/{id}', upstream: 'app', scopes: 'support', maxBodyBytes: 1_000 },
     {
@@ -102,10 +103,18 @@ test('explains why a request is refused', async () => {
       ['--url', '/api/METRICS'],
       /route +api.*\n.*path \/METRICS\nguard +metrics, responds with 403.*\nresult +403, the fixed response of metrics/,
     ],
+    [
+      ['--url', '/api/billing'],
+      /guard +billing, responds with 503.*\nresult +503, the fixed response of billing, if it has the scope billing\n/,
+    ],
     [['--url', '/api/wiki'], /route +api.*\n.*\nguard +wiki, needs forward auth by app.*\nresult +403 FORBIDDEN/],
     [['--url', 'http://wiki.test/api/wiki'], /guard +wiki.*\nresult +forwarded/],
     [['--url', '/api/a', '--method', 'move', '--header', 'Destination=/users/7'], /guard +user.*PUT \/users\/7\/\*\*/],
     [['--url', '/users/../api'], /valid.\nresult +400 BAD_REQUEST: .*dot segment/],
+    [
+      ['--url', '/api/a', '--method', 'POST', '--header', 'X-Http-Method=PUT', '--header', 'X-Http-Method=DELETE'],
+      /result +400 BAD_REQUEST: .*method override/,
+    ],
     [['--url', '/nothing'], /result +404/],
     [['--url', '/users/7', '--method', 'LOCK'], /result +405.*\(user\)/],
   ]) {
@@ -121,6 +130,7 @@ test('explains a request as JSON, and refuses one that is incomplete', async () 
     ['--url', 'users'],
     ['--url', 'http://a b/'],
     ['--url', '/', '--method', '/'],
+    ['--url', '/', '--header', 'Destination: /a?b=c'],
   ]) {
     assert.equal((await explained(...args)).code, 64, args.join(' '));
   }

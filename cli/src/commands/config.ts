@@ -7,9 +7,15 @@ import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { enterFolder } from '../files/enter-folder.ts';
-import { addHeader } from '../terminal/header-option.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
-import { explainRequest, explanationLines, type ParsedUrl, parseMethod, parseUrl } from './explain-request.ts';
+import {
+  addRequestHeader,
+  explainRequest,
+  explanationLines,
+  type ParsedUrl,
+  parseMethod,
+  parseUrl,
+} from './explain-request.ts';
 
 interface CheckOptions {
   readonly json?: boolean;
@@ -30,7 +36,7 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
     )
     .option('--url <url>', 'print the route and the guards of a request for this URL or path; sends nothing', parseUrl)
     .option('--method <method>', 'the method of that request (default: GET)', parseMethod)
-    .option('--header <name=value>', 'a header of that request; can be repeated', addHeader)
+    .option('--header <name=value>', 'a header of that request; can be repeated', addRequestHeader)
     .option(
       '--json',
       'print {"problems": [{"place": …, "message": …}], "warnings": […], "request": …} on standard output',

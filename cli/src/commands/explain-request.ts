@@ -1,4 +1,5 @@
 /** Says what the gateway's routes would do with one request. It asks the same table that judges real requests. */
+import { validateHeaderName } from 'node:http';
 import { addedRules } from '@grapevine/shared/config/gateway/reach/guard-warnings.ts';
 import { formatPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
@@ -7,8 +8,9 @@ import { isValidHost } from '@grapevine/shared/http/host-name.ts';
 import { GuardRefusal } from '@grapevine/shared/routes/judge.ts';
 import type { Route } from '@grapevine/shared/routes/route.ts';
 import { isDevelopment, type RoutedRequest, RouteTable } from '@grapevine/shared/routes/route-table.ts';
-import { type Check, guardsAmong } from '@grapevine/shared/routes/verdict.ts';
+import { type Check, guardsAmong, type Verdict } from '@grapevine/shared/routes/verdict.ts';
 import { InvalidArgumentError } from 'commander';
+import { addHeader } from '../terminal/header-option.ts';
 
 export interface ParsedUrl {
   readonly host: string;
@@ -53,6 +55,18 @@ export function parseMethod(text: string): string {
   return text.toUpperCase();
 }
 
+/** Adds a `--header` to the earlier ones as an HTTP server reads it: the values of a repeated name form one list. */
+export function addRequestHeader(text: string, headers: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const [written = '', value = ''] = Object.entries(addHeader(text)).flat();
+  const name = written.toLowerCase();
+  try {
+    validateHeaderName(name);
+  } catch {
+    throw new InvalidArgumentError('Expected name=value, such as Depth=1.');
+  }
+  return { ...headers, [name]: Object.hasOwn(headers, name) ? `${headers[name]}, ${value.trim()}` : value.trim() };
+}
+
 export function explainRequest(
   config: Config,
   { host, target }: ParsedUrl,
@@ -60,11 +74,10 @@ export function explainRequest(
   headers: Readonly<Record<string, string>> = {},
 ): Explanation {
   const table = new RouteTable(config.gateway, { development: isDevelopment(config) });
-  const lines = Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]);
-  const request = { method, url: target, headers: { host, ...Object.fromEntries(lines) } };
+  const request = { method, url: target, headers: { host, ...headers } };
   try {
     const match = table.find(request);
-    if ('route' in match) return explain(request, match.route, match.checks, resultOf(match.route));
+    if ('route' in match) return explain(request, match.route, match.checks, resultOf(match));
     if (match.otherMethods.length === 0) return { guards: [], result: '404 NOT_FOUND: No route has this path.' };
     const names = match.otherMethods.map(({ name }) => name).join(', ');
     return { guards: [], result: `405 METHOD_NOT_ALLOWED: The routes for this path (${names}) lack ${method}.` };
@@ -136,8 +149,14 @@ function reasonOf({ method, reason }: Check, request: RoutedRequest): string {
   return `it covers ${formatPattern(reach.path)} of ${reach.upstream}, and the request may reach ${named}`;
 }
 
-function resultOf({ name, config: { respond, redirect, compose } }: Route): string {
-  if (respond !== undefined) return `${respond.status}, the fixed response of ${name}`;
+function resultOf({ route, checks }: Verdict): string {
+  const { respond, redirect, compose } = route.config;
+  if (respond !== undefined) {
+    // If a guard responds, only that guard's rules apply, and not those of the route that matches the request.
+    const needs = needsOf(checks);
+    const condition = needs.length === 0 ? '' : `, if it has ${needs.join(' and ')}`;
+    return `${respond.status}, the fixed response of ${route.name}${condition}`;
+  }
   if (redirect !== undefined) return `302, a redirect to ${redirect}`;
   if (compose !== undefined) return 'composed of its parts, each of which is judged as a request of its own';
   return 'forwarded, if it has all that the lines above need';
