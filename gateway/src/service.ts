@@ -23,6 +23,7 @@ import { openHttpPort } from './listen/http-port.ts';
 import { exposeCounting } from './observe/gateway-metrics.ts';
 import { authSources, openEdgeKeys } from './open-keys.ts';
 import { ConfigReload } from './reload/config-reload.ts';
+import { logWarnings } from './reload/log-warnings.ts';
 import { watchConfig } from './reload/watch-config.ts';
 import { gatewayPortFlag, startGateway } from './server.ts';
 import { startSingleProcess } from './single-process.ts';
@@ -47,8 +48,9 @@ export function gatewayService(): Service {
 }
 
 /** Throws `CONFIG_INVALID` for unusable key files, `PORT_TAKEN` when it cannot listen. */
-function startGatewayService(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
-  return (workerCount(config.gateway) === 1 ? startAlone : startPrimary)(config, logger, sources);
+async function startGatewayService(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
+  await logWarnings(config.gateway, logger);
+  return await (workerCount(config.gateway) === 1 ? startAlone : startPrimary)(config, logger, sources);
 }
 
 /** Platforms whose kernel distributes connections over all processes that listen on a port. */

@@ -3,13 +3,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig, invalidConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import { gatewayWarnings } from '@grapevine/shared/config/warnings.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { Counter, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
 import { type Issuer, issuersOf, qualified } from '../identify/tokens/issuers.ts';
+import { logWarnings } from './log-warnings.ts';
 import { isSet, lostOptions, missing, type WrittenConfig } from './lost-options.ts';
 import { logOpenedPaths } from './opened-paths.ts';
 import { gatewayPart, waitsForStart, withOptionsAtStart } from './options-at-start.ts';
@@ -72,7 +72,6 @@ export class ConfigReload {
     this.#written = checkConfig(options.sources);
     this.#sinceMs = options.clock.wallMs();
     this.#count = this.#expose(options.metrics);
-    this.#warn();
   }
 
   /** The current configuration. */
@@ -128,7 +127,7 @@ export class ConfigReload {
       const hasChanged = report.applied.length > 0;
       this.#count.inc({ outcome: hasChanged ? 'applied' : 'unchanged' });
       logger.info(report, hasChanged ? 'the configuration has changed' : 'the configuration has not changed');
-      if (hasChanged) this.#warn();
+      if (hasChanged) await logWarnings(this.#current.gateway, logger);
       return report;
     } catch (error) {
       const problems = problemsOf(error);
@@ -147,10 +146,6 @@ export class ConfigReload {
     this.#refused = { at: new Date(clock.wallMs()).toISOString(), problems };
     this.#count.inc({ outcome: 'refused' });
     logger.error({ problems }, 'the configuration was rejected; the previous one remains in use');
-  }
-
-  #warn(): void {
-    for (const warning of gatewayWarnings(this.#current.gateway)) this.#options.logger.warn(warning);
   }
 
   async #apply(): Promise<ReloadReport> {
@@ -176,7 +171,7 @@ export class ConfigReload {
       this.#current = effective;
       this.#issuers = new Map([...this.#issuers, ...issuers]);
       this.#sinceMs = clock.wallMs();
-      await logOpenedPaths(before, effective, logger);
+      await logOpenedPaths(before, effective, logger, clock);
     }
     this.#written = written;
     return { version: this.#last.version + (applied.length > 0 ? 1 : 0), applied, waitingForRestart };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { logOpenedPaths } from './opened-paths.ts';
 
@@ -9,13 +10,17 @@ const block = (name, path, status = 403) => ({ name, path, scopes: 'public', res
 const admin = route('admin', '/admin/**', 'admin');
 const all = route('all', '/**');
 
-async function linesAfter(before, next) {
-  const upstreams = { app: ['http://app.test'], front: ['http://front.test'] };
-  const configOf = (routes) =>
-    loadConfig({ text: JSON.stringify({ gateway: { standalone: true, upstreams, routes } }), environment: {} });
+function configOf(routes, upstreams = { app: ['http://app.test'], front: ['http://front.test'] }) {
+  return loadConfig({ text: JSON.stringify({ gateway: { standalone: true, upstreams, routes } }), environment: {} });
+}
+
+const linesAfter = (before, next, clock) => linesBetween(configOf(before), configOf(next), clock);
+
+async function linesBetween(before, next, clock = new ManualClock()) {
   const lines = [];
   const destination = { write: (line) => void lines.push(JSON.parse(line)) };
-  await logOpenedPaths(configOf(before), configOf(next), createLogger({ name: 'gateway', level: 'info', destination }));
+  const logger = createLogger({ name: 'gateway', level: 'info', destination });
+  await logOpenedPaths(before, next, logger, clock);
   return lines;
 }
 
@@ -26,6 +31,16 @@ test('a catch-all that takes over the path of a block opens it on the other upst
   const routes = [block('metrics', '/metrics'), route('api', '/api/**', 'public', { rewrite: '/' })];
   const frontend = route('frontend', '/**', 'public', { upstream: 'front' });
   assert.deepEqual(await openedBy(routes, [...routes, frontend]), ['api /metrics without metrics']);
+});
+
+test('a new upstream opens a path if it brings an optional catch-all into use', async () => {
+  const frontend = route('frontend', '/**', 'public', { upstream: 'front', optional: true });
+  const routes = [block('metrics', '/metrics'), route('api', '/api/**', 'public', { rewrite: '/' }), frontend];
+  const lines = await linesBetween(configOf(routes, { app: ['http://app.test'] }), configOf(routes));
+  assert.deepEqual(
+    lines.map(({ upstreamPath }) => upstreamPath),
+    ['/metrics'],
+  );
 });
 
 test('routes that become transparent open a path on the other hosts', async () => {
@@ -92,11 +107,20 @@ test('an edit that opens nothing logs nothing', async () => {
   }
 });
 
-test('the comparison of a table with too many overlaps ends, and says so', async () => {
-  const many = (make) => Array.from({ length: 64 }, (_, index) => make(index));
-  const routes = [
-    ...many((index) => route(`guard-${index}`, `/private-${index}/**`, 'admin')),
-    ...many((index) => route(`prefix-${index}`, `/prefix-${index}/**`, 'public', { rewrite: '/' })),
-  ];
-  assert.match((await linesAfter(routes, [...routes, all])).at(-1).msg, /overlap too much/);
+const many = (make) => Array.from({ length: 24 }, (_, index) => make(index));
+const prefixes = many((index) => route(`prefix-${index}`, `/prefix-${index}/**`, 'public', { rewrite: '/' }));
+const guards = many((index) => route(`guard-${index}`, `/private-${index}`, 'admin', { methods: ['POST'] }));
+
+test('a slow comparison gives requests their turns, ends, and says so', async () => {
+  let nowMs = 0;
+  const slowClock = { monotonicMs: () => (nowMs += 5) };
+  const comparing = linesAfter([...guards, ...prefixes], [...guards, ...prefixes, all], slowClock);
+  assert.ok(nowMs < 100, `the first turn took ${nowMs} ms`);
+  assert.match((await comparing).at(-1).msg, /overlap too much/);
+  assert.ok(nowMs < 10_000, `it took ${nowMs} ms`);
+});
+
+test('a reload that opens very many paths lists 500, and counts the others', async () => {
+  const lines = await linesAfter([...guards, ...prefixes], prefixes);
+  assert.deepEqual([lines.length, lines.at(-1).unlisted], [501, 24 * 24 - 500]);
 });

@@ -5,10 +5,11 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { allRoutes, isConfidential } from '@grapevine/shared/config/gateway/all-routes.ts';
+import { isConfidential, routesInUse } from '@grapevine/shared/config/gateway/all-routes.ts';
 import { covers, fold, formatPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
 import type { Reach } from '@grapevine/shared/config/gateway/reach/reach.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Judge } from '@grapevine/shared/routes/judge.ts';
 import type { Route } from '@grapevine/shared/routes/route.ts';
 import { isDevelopment, RouteTable } from '@grapevine/shared/routes/route-table.ts';
@@ -28,21 +29,24 @@ export interface OpenedPath {
 }
 
 /**
- * A reload waits for the comparison, about a second at this number. 256 routes that do not overlap need a tenth of it.
- * Only many prefixes for a service with many protected routes need more.
+ * A reload waits for the comparison, so it may compute only this long. 256 routes that do not overlap need a tenth of
+ * it. The number of samples would be no limit: one takes milliseconds if a hundred routes cover its path.
  */
-const maxSamples = 50_000;
-/** Requests get a turn after this many samples, which take some milliseconds. */
-const samplesPerTurn = 250;
+const maxComputingMs = 5_000;
+/** Requests get a turn after this time. */
+const turnMs = 10;
+/** Removing 100 guards from a service with 100 prefixes opens 10,000 paths, which would bury the rest of the log. */
+const maxListedPaths = 500;
 
-export async function logOpenedPaths(before: Config, next: Config, logger: Logger): Promise<void> {
-  if (isDeepStrictEqual(allRoutes(before.gateway), allRoutes(next.gateway))) return;
+export async function logOpenedPaths(before: Config, next: Config, logger: Logger, clock: Clock): Promise<void> {
+  if (isDeepStrictEqual(routesInUse(before.gateway), routesInUse(next.gateway))) return;
   const options = { development: isDevelopment(before) };
   const comparison = new Comparison(new RouteTable(before.gateway, options), new RouteTable(next.gateway, options));
-  const { opened, isComplete } = await comparison.run();
-  for (const path of opened) logger.warn(path, 'the reload has opened a path');
-  if (!isComplete)
-    logger.warn({ maxSamples }, 'the routes overlap too much to list all paths that the reload has opened');
+  const { opened, isComplete } = await comparison.run(clock);
+  for (const path of opened.slice(0, maxListedPaths)) logger.warn(path, 'the reload has opened a path');
+  const unlisted = opened.length - maxListedPaths;
+  if (unlisted > 0) logger.warn({ unlisted }, 'the reload has opened more paths than it lists');
+  if (!isComplete) logger.warn('the routes overlap too much to find all paths that the reload has opened');
 }
 
 class Comparison {
@@ -54,13 +58,19 @@ class Comparison {
     this.#next = next;
   }
 
-  async run(): Promise<{ readonly opened: Iterable<OpenedPath>; readonly isComplete: boolean }> {
+  async run(clock: Clock): Promise<{ readonly opened: readonly OpenedPath[]; readonly isComplete: boolean }> {
     const opened = new Map<string, OpenedPath>();
-    let count = 0;
+    let computedMs = 0;
+    let turnStartMs = clock.monotonicMs();
     for (const [route, judge, guard] of this.#pairs()) {
       for (const sample of samplesOf(route, judge.entry, guard)) {
-        if (++count > maxSamples) return { opened: opened.values(), isComplete: false };
-        if (count % samplesPerTurn === 0) await setImmediate();
+        const elapsedMs = clock.monotonicMs() - turnStartMs;
+        if (elapsedMs >= turnMs) {
+          computedMs += elapsedMs;
+          if (computedMs >= maxComputingMs) return { opened: [...opened.values()], isComplete: false };
+          await setImmediate();
+          turnStartMs = clock.monotonicMs();
+        }
         const lost = this.#lostGuard(route, judge, guard, sample);
         if (lost === undefined) continue;
         const { upstream } = guard;
@@ -73,7 +83,7 @@ class Comparison {
         });
       }
     }
-    return { opened: opened.values(), isComplete: true };
+    return { opened: [...opened.values()], isComplete: true };
   }
 
   /** Yields each route that forwards now, with each reach that has protected something on its upstream. */

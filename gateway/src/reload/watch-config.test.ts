@@ -60,21 +60,3 @@ test('a file that was missing is no longer rejected when it returns unchanged', 
   writeFileSync(sources.file, 'gateway: {maxBodyBytes: 2000}');
   await until('it is accepted', () => reload.status().refused === undefined, 10_000);
 });
-
-test('a start and a reload log the warnings about routes, and a reload what it has opened', async () => {
-  await using folder = await temporaryFolder();
-  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
-  const write = (...extraRoutes) =>
-    writeFileSync(sources.file, JSON.stringify({ gateway: { upstreams: { app: ['http://app.test'] }, extraRoutes } }));
-  const admin = { name: 'admin', path: '/admin/**', upstream: 'app', scopes: 'admin' };
-  const shop = { name: 'shop', path: '/shop/**', rewrite: '/', upstream: 'app', scopes: 'public' };
-  write(admin, shop);
-  const { log: logger, lines } = recordingLog();
-  const options = { sources, config: loadConfig(sources), clock: systemClock, logger, metrics: new Registry() };
-  const reload = new ConfigReload({ ...options, apply: async () => {} });
-  assert.match(lines.join(), /admin guards \/shop\/admin/);
-  write({ ...admin, path: '/staff/**' }, shop);
-  await reload.reload();
-  assert.match(lines.join(), /admin guards \/shop\/staff/);
-  assert.match(lines.find((line) => line.includes('the reload has opened a path')) ?? '', /shop.*\/admin\/\*\*/);
-});

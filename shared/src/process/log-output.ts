@@ -64,7 +64,7 @@ export class LogOutput implements DestinationStream {
     else this.#flushIn(batchMs);
   }
 
-  /** Waits half a second at most, and returns whether all lines are written. Call it before the process ends. */
+  /** Waits half a second at most, and returns whether all lines are written. Further lines may follow. */
   async end(): Promise<boolean> {
     const deadline = performance.now() + endMs;
     while (this.#batch !== undefined || this.#waitingBytes > 0) {

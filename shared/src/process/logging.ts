@@ -55,7 +55,7 @@ function timeMember(): string {
 
 /**
  * Waits half a second at most for the buffered lines of `logger`, and returns whether all are written. Call it before
- * the process ends.
+ * the process ends, and after lines that a reader expects at once.
  */
 export async function flushLog(logger: Logger): Promise<boolean> {
   const output = destinationOf(logger);

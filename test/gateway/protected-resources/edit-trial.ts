@@ -1,5 +1,6 @@
 /** Edits tables, and sends the requests that their rules have refused once more. */
 import { logOpenedPaths, type OpenedPath } from '@grapevine/gateway/reload/opened-paths.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import type { Edit } from './cases/edits.ts';
 import type { TestRequest } from './cases/requests.ts';
@@ -51,6 +52,7 @@ export class EditTrial {
 async function linesOfReload(before: TableGateway, next: TableGateway): Promise<readonly OpenedPath[]> {
   const lines: OpenedPath[] = [];
   const destination = { write: (line: string) => void lines.push(JSON.parse(line)) };
-  await logOpenedPaths(before.config, next.config, createLogger({ name: 'gateway', level: 'warn', destination }));
+  const logger = createLogger({ name: 'gateway', level: 'warn', destination });
+  await logOpenedPaths(before.config, next.config, logger, new ManualClock());
   return lines;
 }
