@@ -73,6 +73,11 @@ export class CallWindow {
     this.#clock = clock;
   }
 
+  /** Whether only principals with few places can begin at once. */
+  get isFull(): boolean {
+    return this.#taken >= this.#places;
+  }
+
   /** Sends a request in its turn, which is usually now. Throws `NodeBusy`, or like `NodeChannel.request`. */
   async request(request: ChannelRequest, turn: Turn): Promise<ChannelResponse> {
     const { principal } = turn;

@@ -14,7 +14,7 @@ import { HttpChannel } from './http-channel.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
 import type { NodeChannel } from './node-channel.ts';
 import { NodeHealth } from './node-health.ts';
-import { publishes, RequestCombiner, works } from './request-combiner.ts';
+import { type BatchTarget, publishes, RequestCombiner, works } from './request-combiner.ts';
 
 /**
  * The most queues for publishes, one for each `CallOptions.group`. It needs a limit because the group depends on values
@@ -62,9 +62,9 @@ export class KnownNode {
     const window = (): CallWindow => new CallWindow(this.channel, this.health, clock);
     this.#windows = { cpu: window(), disk: window(), majority: window() };
     this.#signBatch = signBatch;
-    this.#works = new RequestCombiner((batch) => this.#sendBatch(batch, 'workBatch'), clock, works);
+    this.#works = new RequestCombiner(this.#targetOf('workBatch'), clock, works);
     const memoMethod = (): RequestCombiner =>
-      new RequestCombiner((batch) => this.#sendBatch(batch, 'publishBatch'), clock, publishes(lingerMs));
+      new RequestCombiner(this.#targetOf('publishBatch'), clock, publishes(lingerMs));
     this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod });
   }
 
@@ -72,6 +72,11 @@ export class KnownNode {
   request({ operation, group, workGroup }: Call, request: ChannelRequest): Promise<ChannelResponse> {
     if (group !== undefined) return this.#publishes.memo(group).request(request);
     return workGroup === undefined ? this.#send(request, operation) : this.#works.request(request);
+  }
+
+  #targetOf(operation: OperationName): BatchTarget {
+    const window = this.#windows[bottleneckOf(operation)];
+    return { send: (batch) => this.#sendBatch(batch, operation), isFull: () => window.isFull };
   }
 
   /**

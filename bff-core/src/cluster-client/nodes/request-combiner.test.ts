@@ -19,12 +19,12 @@ interface Sent {
   readonly fail: (reason: unknown) => void;
 }
 
-function openQueue(lingerMs = 5): { queue: RequestCombiner; sent: Sent[]; clock: ManualClock } {
+function openQueue(lingerMs = 5, isFull = () => false): { queue: RequestCombiner; sent: Sent[]; clock: ManualClock } {
   const sent: Sent[] = [];
   const clock = new ManualClock();
   const send = (request: ChannelRequest): Promise<ChannelResponse> =>
     new Promise((respond, fail) => sent.push({ request, respond, fail }));
-  return { queue: new RequestCombiner(send, clock, publishes(lingerMs)), sent, clock };
+  return { queue: new RequestCombiner({ send, isFull }, clock, publishes(lingerMs)), sent, clock };
 }
 
 function publishOf(author: string, more: Partial<ChannelRequest> = {}): ChannelRequest {
@@ -71,7 +71,7 @@ test('workers of several groups share a request, for at most 100 jobs', async ()
     const { works: all } = workBatchSchema.parse(JSON.parse(request.body ?? ''));
     return { status: 200, headers: {}, body: { responses: all.map(({ group }) => ({ status: 200, body: group })) } };
   };
-  const queue = new RequestCombiner(send, new ManualClock(), works);
+  const queue = new RequestCombiner({ send, isFull: () => false }, new ManualClock(), works);
   const groups = Array.from({ length: 102 }, (_, i) => `group-${i}`);
   const responses = groups.map((workGroup) => {
     return queue.request(publishOf('ann', { path: `/v1/queues/${workGroup}/work`, workGroup }));
@@ -92,7 +92,7 @@ test('the next request of a worker does not wait for the others', async () => {
     sent.push(path);
     return { status: 200, headers: {}, body: { responses: [1, 2].map(() => ({ status: 200, body: {} })) } };
   };
-  const queue = new RequestCombiner(send, new ManualClock(), works);
+  const queue = new RequestCombiner({ send, isFull: () => false }, new ManualClock(), works);
   const request = publishOf('ann', { path: '/v1/queues/jobs/work', workGroup: 'jobs' });
   await Promise.all([queue.request(request), queue.request(request)]);
   await queue.request(request);
@@ -182,7 +182,7 @@ async function simulate(lingerMs: number, { arrivals = (_ms: number) => 0, loops
     for (const { identity } of batch) waitsMs.push(clock.monotonicMs() - Number(identity));
     return new Promise((respond) => clock.setTimer(() => respond(respondTo(request)), 3));
   };
-  const queue = new RequestCombiner(send, clock, publishes(lingerMs));
+  const queue = new RequestCombiner({ send, isFull: () => false }, clock, publishes(lingerMs));
   const publish = () => queue.request(publishOf(String(clock.monotonicMs())));
   const loop = (pauseMs: number) => void publish().then(() => clock.setTimer(() => loop(pauseMs), pauseMs));
   for (let i = 1; i <= loops; i++) clock.setTimer(() => loop(i), i);
@@ -339,4 +339,18 @@ test('at a node with a backlog, the busiest principal shares no batch with the o
     ['eve', false, 6],
     ['ann', true, 2],
   ]);
+});
+
+test('nor does it when few batches are in progress, but the next one would wait for a place', async () => {
+  const { queue, sent, clock } = openQueue(5, () => true);
+  for (const principal of ['eve', 'eve', 'eve', 'eve', 'ann']) void queue.request(publishOf(principal, { principal }));
+  clock.advance(5);
+  await eventLoopRound();
+  assert.deepEqual(
+    sent.map(({ request }) => [request.principal, request.isMixed]),
+    [
+      ['eve', false],
+      ['ann', false],
+    ],
+  );
 });

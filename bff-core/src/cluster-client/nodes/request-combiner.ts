@@ -50,6 +50,13 @@ export const works: Combination = {
   expectsCallers: false,
 };
 
+/** Where batches go. */
+export interface BatchTarget {
+  send(request: ChannelRequest): Promise<ChannelResponse>;
+  /** Whether a batch would have to wait for a place at the node now, and so might be refused. */
+  isFull(): boolean;
+}
+
 /** A request that waits to be sent. */
 interface Waiting {
   readonly request: ChannelRequest;
@@ -69,7 +76,7 @@ interface Waiting {
  * - After a pause of `lingerMs`, no caller is expected.
  */
 export class RequestCombiner {
-  readonly #send: (request: ChannelRequest) => Promise<ChannelResponse>;
+  readonly #target: BatchTarget;
   readonly #clock: Clock;
   readonly #combination: Combination;
   #waiting: Waiting[] = [];
@@ -78,8 +85,8 @@ export class RequestCombiner {
   #timer: Timer | undefined;
   #immediate: NodeJS.Immediate | undefined;
 
-  constructor(send: (request: ChannelRequest) => Promise<ChannelResponse>, clock: Clock, combination: Combination) {
-    this.#send = send;
+  constructor(target: BatchTarget, clock: Clock, combination: Combination) {
+    this.#target = target;
     this.#clock = clock;
     this.#combination = combination;
   }
@@ -132,7 +139,8 @@ export class RequestCombiner {
     this.#immediate = undefined;
     const all = this.#waiting;
     this.#waiting = [];
-    for (const part of this.#batchesInProgress < backlogBatches ? [all] : apartFromBusiest(all)) {
+    const mayBeRefused = this.#batchesInProgress >= backlogBatches || this.#target.isFull();
+    for (const part of mayBeRefused ? apartFromBusiest(all) : [all]) {
       while (part.length > 0) void this.#sendBatch(this.#take(part));
     }
   }
@@ -163,7 +171,7 @@ export class RequestCombiner {
     const [first] = waiting;
     if (first === undefined) return;
     try {
-      const response = await this.#send({
+      const response = await this.#target.send({
         ...first.request,
         path: this.#combination.path,
         headers: headersOf(first.request, waiting),
