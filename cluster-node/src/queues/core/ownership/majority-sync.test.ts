@@ -90,8 +90,13 @@ class OwnerOfThree {
     }
   }
 
-  receive(origin, hlc) {
-    this.node.receive(origin, [{ kind: 'message', topic: 'jobs', key: 'ada', hlc, priority: 1, deliverAtMs: 0 }]);
+  /** Receives one job for each key, with ascending clock values. */
+  receive(origin, hlc, keys = ['ada']) {
+    const job = { kind: 'message', topic: 'jobs', priority: 1, deliverAtMs: 0 };
+    this.node.receive(
+      origin,
+      keys.map((key, i) => ({ ...job, key, hlc: hlc + BigInt(i) })),
+    );
   }
 
   /** Returns a function that tells the logs of the jobs in the response, if there is one yet. */
@@ -102,18 +107,24 @@ class OwnerOfThree {
   }
 }
 
-test('an ordered group delivers a job that only another voter had before the later job that came first', () => {
-  const owner = new OwnerOfThree();
-  const delivered = owner.lease(10_000);
-  owner.ahead.set('b', 1);
-  owner.receive('c', 2n);
-  owner.wait(200);
-  assert.equal(delivered(), undefined);
-  owner.receive('b', 1n);
-  // This is far less than the time until the next regular request for votes.
-  owner.wait(30);
-  assert.deepEqual(delivered(), ['b']);
-});
+for (const [what, keys] of [
+  ['one job', ['ada']],
+  ['more jobs than fit into memory', ['ada', ...Array.from({ length: 3_500 }, (_, i) => `key ${i}`)]],
+  ['more jobs of one key than fit into memory', Array(3_500).fill('ada')],
+]) {
+  test(`an ordered group starts with a job that only another voter had, although ${what} came first`, () => {
+    const owner = new OwnerOfThree();
+    const delivered = owner.lease(10_000);
+    owner.ahead.set('b', 1);
+    owner.receive('c', 2n, keys);
+    owner.wait(100);
+    assert.equal(delivered(), undefined);
+    owner.receive('b', 1n);
+    // This is far less than the time until the next regular request for votes.
+    owner.wait(30);
+    assert.equal(delivered()[0], 'b');
+  });
+}
 
 test('a worker that does not wait still gets an ordered job that has just arrived', () => {
   const owner = new OwnerOfThree();

@@ -147,6 +147,15 @@ export class Backlog {
     return loaded.filter(({ state }) => state !== 'gone');
   }
 
+  /** Whether an ordered group may have a message on disk that comes before this one, but has found no room in memory. */
+  mayHaveUnreadBefore(message: Message): boolean {
+    if (this.#overflow.has(message.position.key)) return true;
+    return this.#lanes.some(({ after, isAtEnd }) => {
+      const [position] = isAtEnd ? [] : this.#readAfter(after, 1).positions;
+      return position !== undefined && isEarlier({ position }, message);
+    });
+  }
+
   /** Adds a message that `find` returned. */
   adopt(message: Message): void {
     if (!this.#messages.has(message.position)) this.#add(message);
@@ -227,9 +236,9 @@ export class Backlog {
     if (found.length === 0) this.#overflow.reached(key, positions.length < readSize ? undefined : reached);
   }
 
-  #readAfter(after: Vector): ReturnType<MessageReader['read']> {
+  #readAfter(after: Vector, limit = readSize): ReturnType<MessageReader['read']> {
     const { topics, filter } = this.#state.rules;
-    const read = this.#reader.read(topics, after, readSize, (place) => this.#state.settledUntil(place), filter);
+    const read = this.#reader.read(topics, after, limit, (place) => this.#state.settledUntil(place), filter);
     return { ...read, positions: read.positions.map((position) => this.#jobOf(position)) };
   }
 

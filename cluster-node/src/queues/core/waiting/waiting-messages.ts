@@ -24,6 +24,8 @@ export class WaitingMessages {
   readonly #inFlight: InFlight;
   readonly #repairWait: RepairWait;
   readonly #groupExists: () => boolean;
+  /** Messages that were read before this node was sure to have their predecessors, which may have come since. */
+  readonly #readEarly = new WeakSet<Message>();
   #hasLoaded = false;
   /** Monotonic time at which messages are read again that no worker will get, but that could not be settled. */
   #dropAgainMs = Number.POSITIVE_INFINITY;
@@ -41,6 +43,7 @@ export class WaitingMessages {
     if (!this.#hasLoaded && this.#ports.state.rules.isOrdered) this.#loadHeld(now);
     this.#hasLoaded = true;
     const loaded = this.#backlog.load(now.wallMs);
+    for (const message of loaded) if (this.#mayLackPredecessors(message)) this.#readEarly.add(message);
     if (loaded.length > 0) this.#admit(loaded, now);
   }
 
@@ -71,6 +74,9 @@ export class WaitingMessages {
       else if (this.#mayLackPredecessors(message)) {
         this.#backlog.schedule.add(message, now);
         this.awaitsPredecessors = true;
+      } else if (this.#readEarly.delete(message) && this.#backlog.mayHaveUnreadBefore(message)) {
+        this.#backlog.readAgain(now);
+        this.load(now);
       } else if (!suspects.detain(message)) return message;
     }
     return undefined;
