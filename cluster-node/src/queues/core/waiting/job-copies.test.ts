@@ -7,14 +7,14 @@ import { noReplay } from '../records/records.ts';
 
 const group = 'jobs';
 
-/** One group whose jobs have copies in the logs `b` and `c`, with what its callers have seen of each job. */
+/** One group whose jobs have copies in the logs `b`, `c` and `d`, with what its callers have seen of each job. */
 class Scene {
   node = new SingleNode(8);
   jobs = [];
   /** Deliveries that workers have. */
   running = [];
   /** For each log, the copies that have not arrived yet, in its order. */
-  #late = { b: [], c: [] };
+  #late = { b: [], c: [], d: [] };
   #clock = 0n;
   #random;
 
@@ -27,13 +27,13 @@ class Scene {
     return items[this.#random.below(items.length)];
   }
 
-  /** Stores a job in one log or in both. Either can have the first copy. */
+  /** Stores a job in up to three logs. Any of them can have the first copy. */
   add() {
     const job = { name: `job ${this.jobs.length}`, places: [], deliveredAs: new Set(), ending: undefined };
     this.jobs.push(job);
     const message = { kind: 'message', topic: group, idempotencyKey: job.name, key: this.pick(['x', 'y', undefined]) };
     const priority = this.pick([0, 1, 1]);
-    for (const origin of this.pick(['b', 'c', 'bc', 'cb', 'cb'])) {
+    for (const origin of this.pick(['b', 'c', 'bc', 'cb', 'cb', 'dcb', 'cdb', 'bdc'])) {
       this.#late[origin].push({ job, entry: { ...message, id: 0, hlc: ++this.#clock, priority, deliverAtMs: 0 } });
     }
   }
@@ -113,11 +113,11 @@ function play(seed) {
     ...Array(3).fill(() => scene.arrive('b')),
     ...Array(3).fill(() => scene.lease()),
     ...Array(3).fill(() => scene.report()),
-    () => scene.arrive('c', scene.pick([1, 5])),
+    () => scene.arrive(scene.pick('ccd'), scene.pick([1, 5])),
     () => scene[scene.pick(['cancel', 'expire', 'restart'])](),
   ];
   for (let i = 0; i < 80; i++) scene.pick(steps)();
-  for (const origin of 'bc') scene.arrive(origin, Infinity);
+  for (const origin of 'bcd') scene.arrive(origin, Infinity);
   for (let round = 0; round < 3 * scene.jobs.length + 3; round++) {
     while (scene.running.length > 0) scene.report('done');
     scene.node.wait(1_000);
@@ -177,13 +177,75 @@ test('a replay delivers a job with two copies once, under the id that it had', (
   );
 });
 
-test('a job runs although the group has skipped a copy of it that was meant for another group', () => {
+for (const [why, skipped] of [
+  ['was meant for another group', { onlyGroup: 'billing' }],
+  ['its filter leaves out', { author: 'bob' }],
+]) {
+  test(`a job runs although the group has skipped a copy of it that ${why}`, () => {
+    const node = new SingleNode();
+    node.define({ filter: { author: 'ada' } });
+    node.receive('b', [copy(2n, { idempotencyKey: 'k', author: 'ada', ...skipped })]);
+    assert.deepEqual(node.lease(), []);
+    node.receive('c', [copy(1n, { idempotencyKey: 'k', author: 'ada' })]);
+    assert.equal(node.lease()[0]?.origin, 'c');
+  });
+}
+
+test('the record of finished jobs leaves out the hidden copies of each log, and covers other topics', () => {
   const node = new SingleNode();
-  node.define({});
-  node.receive('b', [copy(2n, { idempotencyKey: 'k', onlyGroup: 'billing' })]);
-  assert.deepEqual(node.lease(), []);
-  node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
-  assert.equal(node.lease()[0]?.origin, 'c');
+  const other = (hlc) => copy(hlc, { topic: 'news' });
+  node.receive('d', [copy(1n, { idempotencyKey: 'k', priority: 2 }), copy(2n, { idempotencyKey: 'l', priority: 2 })]);
+  node.receive('b', [other(3n), copy(4n, { idempotencyKey: 'k' }), other(5n), copy(6n)]);
+  node.receive('c', [copy(7n, { idempotencyKey: 'l' }), other(8n), other(9n), copy(10n)]);
+  const settlements = node.lease(2).map((receipt) => ({ receipt, outcome: { kind: 'done' } }));
+  node.request({ type: 'settle', ticket: node.nextTicket(), group, settlements });
+  const summary = node.queues.state(group).summary();
+  assert.deepEqual(summary.find(({ kind }) => kind === 'finish').finished, [
+    { origin: 'b', ranges: [[2, 4]] },
+    { origin: 'c', ranges: [[1, 4]] },
+  ]);
+});
+
+/** A worker has the later copy of a job, at `b` 0. `receiveFirst` brings the first one while another worker waits. */
+function nodeWithLaterCopyLeased() {
+  const node = new SingleNode();
+  node.receive('b', [copy(2n, { idempotencyKey: 'k' })]);
+  const [receipt] = node.lease();
+  const receiveFirst = () => {
+    node.receive('c', [copy(1n, { idempotencyKey: 'k' })]);
+    assert.deepEqual(node.lease(), []);
+  };
+  return {
+    node,
+    receipt,
+    receiveFirst,
+    isFirstSettled: () => node.queues.state(group).isSettled({ origin: 'c', seq: 0 }),
+  };
+}
+
+test('one write settles a job and its copies', () => {
+  const { node, receipt, receiveFirst, isFirstSettled } = nodeWithLaterCopyLeased();
+  receiveFirst();
+  node.settle(receipt);
+  assert.equal(isFirstSettled(), true);
+});
+
+test('a copy that arrives while the settlement of its job is being written is settled too', () => {
+  const { node, receipt, receiveFirst, isFirstSettled } = nodeWithLaterCopyLeased();
+  const settlements = [{ receipt, outcome: { kind: 'done' } }];
+  const unwritten = node.queues.step({ type: 'settle', ticket: node.nextTicket(), group, settlements }, node.now);
+  receiveFirst();
+  node.carryOut(unwritten);
+  assert.deepEqual([node.lease(), isFirstSettled()], [[], true]);
+});
+
+test('the next owner knows which copy a worker has got, if its predecessor had both', () => {
+  const { node, receipt, receiveFirst } = nodeWithLaterCopyLeased();
+  receiveFirst();
+  node.settle(receipt, { kind: 'release' });
+  const [next] = node.lease();
+  node.restart();
+  assert.deepEqual([next.origin, node.lease(), node.settle(next)], ['b', [], 'settled']);
 });
 
 /** Ways in which a hidden copy at `b` 0 is unsettled and has begun, while the first copy at `c` 0 is settled. */

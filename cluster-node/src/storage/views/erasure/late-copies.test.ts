@@ -6,7 +6,9 @@ import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { ErasureWriter } from '../../../publishing/erasure-writer.ts';
 import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
+import { finishedErasures } from '../../lifecycle/retention/finished-erasures.ts';
 import { lateCopyEraser } from '../../lifecycle/retention/late-copy-eraser.ts';
+import { RecordEraser } from '../../lifecycle/retention/record-eraser.ts';
 import { spentMs } from '../../store/indexes/spent-keys.ts';
 import { MemoryLogStore } from '../memory-log-store.fixture.ts';
 import { spentKeyOf } from './erased-publishes.ts';
@@ -58,7 +60,7 @@ test('from its erasure on, no copy of a message is read, in whatever order the l
     const message = retried.segment([secret], after(1_000));
     const erasure = erasureOf(eraser, message, erasedMs);
     const kept = [{ ...secret, author: 'bob', body: 'of bob' }, ...pick([[], [{ ...secret, body: 'new' }]])];
-    const later = other.segment(kept, after(freeMs));
+    const later = other.segment(kept.toReversed(), after(freeMs));
     const waiting = [copy, message, erasure, later];
     let store = await MemoryLogStore.open(nodeTreeHash);
     while (waiting.length > 0) {
@@ -83,6 +85,66 @@ test('a late copy gets an erasure with its own id, also after a restart', async 
   await store.log.commit([message, erasureOf(retried, message, 2_000)]);
   await store.log.commit([copy]);
   assert.deepEqual(await eraseLateCopies(await store.crash(), own), [stored(copy).id]);
+});
+
+test('of several late copies, each gets an erasure with its own id', async () => {
+  const [first, second, retried, own] = ['a', 'b', 'c', 'd'].map((name) => new OriginLog(name));
+  const copies = [first.segment([secret], after(1)), second.segment([secret], after(2))];
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit(copies);
+  await store.log.commit([erasureOf(new OriginLog('e'), retried.segment([secret], after(1_000)), 2_000)]);
+  assert.deepEqual((await eraseLateCopies(store, own)).sort(), copies.map((copy) => stored(copy).id).sort());
+});
+
+test('a message with a hidden duplicate stays when another message is erased', async () => {
+  const [first, second] = ['a', 'b'].map((name) => new OriginLog(name));
+  const message = first.segment([secret], after(0));
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit([message, erasureOf(first, message, 2_000)]);
+  const kept = { ...secret, idempotencyKey: 'other' };
+  await store.log.commit([first.segment([{ ...kept, body: 'first' }]), second.segment([kept], after(3_000))]);
+  assert.deepEqual(bodiesIn(store), ['first']);
+});
+
+test('neither the arrival nor the pruning of an older erasure shortens what a newer one covers', async () => {
+  const erasureAt = (name, ms) =>
+    erasureOf(new OriginLog(name), new OriginLog('a').segment([secret], after(ms)), ms + 1);
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit([erasureAt('newer', 2 * spentMs)]);
+  const older = erasureAt('older', 0);
+  await store.log.commit([older]);
+  store.log.erasures.forget(older.entries);
+  await store.log.commit([new OriginLog('b').segment([secret], after(2 * spentMs))]);
+  assert.deepEqual(bodiesIn(store), []);
+});
+
+test('the erasure of several messages gives each key its own message', async () => {
+  const origin = new OriginLog('a');
+  const messages = ['k', 'l'].map((idempotencyKey) => stored(origin.segment([{ ...secret, idempotencyKey }])));
+  const record = keyRecord('ann', { keys: messages.map((message) => spentKeyOf(message, 0)), erasedAtMs: startMs });
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  await log.commit([new OriginLog('b').segment([record])]);
+  log.views.clock = new ManualClock(startMs);
+  assert.equal(log.views.earlierPublish('ann', 'l').id, messages[1].id);
+});
+
+test('the record of a key is pruned only after its late copies are erased', async () => {
+  const [crashed, retried, own] = ['a', 'b', 'c'].map((name) => new OriginLog(name));
+  const message = retried.segment([secret], after(1_000));
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  await store.log.commit([message, erasureOf(retried, message, 2_000), crashed.segment([secret], after(1))]);
+  const parts = { store: store.log, hash: nodeTreeHash, clock: new ManualClock(startMs + 2 * spentMs) };
+  const keysAfterPruning = async () => {
+    const eraser = new RecordEraser({
+      ...parts,
+      records: finishedErasures({ ms: 1_000, history: { includes: () => true } }),
+    });
+    await eraser.step(new AbortController().signal);
+    return store.log.erasures.keys.size;
+  };
+  assert.equal(await keysAfterPruning(), 1);
+  await eraseLateCopies(store, own);
+  assert.equal(await keysAfterPruning(), 0);
 });
 
 test('a message with the same idempotency key in another topic is no copy', async () => {
