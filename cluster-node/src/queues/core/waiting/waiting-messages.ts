@@ -105,12 +105,12 @@ export class WaitingMessages {
     const { state, isGone, canCopy, effects, write } = this.#ports;
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
-    /** Erased messages and hidden copies, behind which no open job stands. */
+    /** Messages that only need a settlement: erased ones, and hidden copies that lead to no unsettled job. */
     const jobless: Place[] = [];
     for (const named of places) {
       if (state.isSettled(named)) continue;
       const message = this.#backlog.find(named);
-      if (message === undefined ? this.#isOutOfSight(named) : this.#isOver(message)) {
+      if (message === undefined ? this.#isErasedOrHidden(named) : state.isSettled(message.position)) {
         jobless.push(named);
         continue;
       }
@@ -145,14 +145,10 @@ export class WaitingMessages {
     return state.rules.isOrdered && position.key !== undefined && !hasPredecessorsOf(position);
   }
 
-  #isOutOfSight(place: Place): boolean {
+  #isErasedOrHidden(place: Place): boolean {
     const { isGone, reader } = this.#ports;
     const { origin, seq } = place;
     return isGone(place, 0) || reader.hiddenIn([{ origin, ranges: [[seq, seq + 1]] }]).length > 0;
-  }
-
-  #isOver({ position }: Message): boolean {
-    return this.#ports.state.isSettled(position);
   }
 
   /**

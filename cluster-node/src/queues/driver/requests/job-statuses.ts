@@ -17,6 +17,7 @@ const noJobReasons = {
     'The group does not read the topic of this message. Define the group with that topic, or add jobs with the option topic.',
   skipped: 'The group skips this message, because of its filter or the header grapevine-group.',
 } as const;
+
 export interface FoundJob extends JobQuery {
   /** The ids of all its copies. Workers may know the job by any of them. */
   readonly ids: readonly string[];
