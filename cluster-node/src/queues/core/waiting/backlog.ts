@@ -147,7 +147,7 @@ export class Backlog {
     return loaded.filter(({ state }) => state !== 'gone');
   }
 
-  /** Whether an ordered group may have a message on disk that comes before this one, but has found no room in memory. */
+  /** Whether an earlier message of an ordered group may be on disk, because it has found no room in memory. */
   mayHaveUnreadBefore(message: Message): boolean {
     if (this.#overflow.has(message.position.key)) return true;
     return this.#lanes.some(({ after, isAtEnd }) => {
