@@ -6,6 +6,7 @@
 import { badMemberMutants } from './bad-member-mutants.ts';
 import { clockMutants } from './clock-mutants.ts';
 import { conditionMutants } from './condition-mutants.ts';
+import { copyMutants } from './copy-mutants.ts';
 import { fitnessMutants } from './fitness-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { pruningMutants } from './pruning-mutants.ts';
@@ -545,6 +546,7 @@ export const mutants: readonly Mutant[] = [
   },
   ...queueMutants,
   ...conditionMutants,
+  ...copyMutants,
   ...clockMutants,
   ...fitnessMutants,
   ...pruningMutants,

@@ -9,10 +9,15 @@ export interface Plan extends Setting {
   readonly faults: readonly FaultName[];
   /** Otherwise two faults can overlap. */
   readonly isOneAtATime: boolean;
+  /** Faults that follow the others, each during a publish. The others alone would seldom store a job twice. */
+  readonly interruptions: readonly FaultName[];
 }
 
 /** What is given instead of drawn. */
-export type Given = Partial<Omit<Plan, 'isOneAtATime'>>;
+export type Given = Partial<Omit<Plan, 'isOneAtATime' | 'interruptions'>>;
+
+/** Faults that can keep a node from responding to a publish that it stores. */
+const interrupting: readonly FaultName[] = ['kill', 'kill', 'freeze', 'slowDisk', 'partition'];
 
 export function drawPlan(seed: number, given: Given = {}): Plan {
   // The run has a sequence of its own.
@@ -31,10 +36,16 @@ export function drawPlan(seed: number, given: Given = {}): Plan {
   if (prunesArchive && allowed.includes('history')) needed.push('history');
   const callers = [...new Set([...some(random, allowed, 2 + random.below(3)), ...needed])];
   const isOneAtATime = faults.some((name) => allFaults[name].isAlone) || random.float() < 0.5;
-  return { ...setting, callers, faults, isOneAtATime };
+  const possibleInterruptions = interrupting.filter((name) => names.includes(name));
+  const interruptions = setting.nodes > 1 && callers.includes('jobs') ? draw(random, possibleInterruptions, 3) : [];
+  return { ...setting, callers, faults, isOneAtATime, interruptions };
 }
 
 /** Draws `count` times, and leaves out repetitions. */
 function some<Item>(random: Random, items: readonly Item[], count: number): Item[] {
-  return [...new Set(Array.from({ length: count }, () => items[random.below(items.length)] ?? []).flat() as Item[])];
+  return [...new Set(draw(random, items, count))];
+}
+
+function draw<Item>(random: Random, items: readonly Item[], count: number): Item[] {
+  return Array.from({ length: count }, () => items[random.below(items.length)] ?? []).flat() as Item[];
 }

@@ -35,6 +35,8 @@ export class World extends Surroundings {
   readonly bffs: readonly ClusterClient[];
   /** No fault of the network reaches this one. */
   readonly operator: ClusterClient;
+  /** When a fault has last begun during a publish. */
+  struckMs = Number.NEGATIVE_INFINITY;
   #isBusy = true;
   #stirredUntilMs = 0;
   #stirred = Promise.withResolvers<void>();

@@ -1,21 +1,26 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
 import { topics } from '../setting.ts';
 import { service, type World } from '../world.ts';
 import type { StartActivity } from './activity.ts';
-import { publish, recentIn } from './publish.ts';
+import { publish, publishAndRegret, recentIn } from './publish.ts';
 
 const plainTopics = [...topics.kept, ...topics.expiring, ...topics.states];
+
+const otherService = { identity: { ...service.identity, subject: 'other-app' } };
 
 /** Callers that publish, read their own writes, and erase. */
 export const messages: StartActivity = (world, ledger) => {
   const publishSome = (): Promise<unknown> => {
     const topic = world.pick(plainTopics);
     const keyOf = (): string | undefined => (topic.startsWith('state/') ? `k${world.random.below(5)}` : undefined);
-    return publish(
-      world,
-      Array.from({ length: world.pick([1, 1, 3, 12]) }, () => ledger.add(topic, keyOf())),
-    );
+    const batch = Array.from({ length: world.pick([1, 1, 3, 12]) }, () => ledger.add(topic, keyOf()));
+    if (topic.startsWith('state/')) return publish(world, batch);
+    return publishAndRegret(world, batch, async (sent) => {
+      await erase(world, ledger, sent);
+      if (world.random.float() < 0.3) await reuseKey(world, ledger, sent);
+    });
   };
   const withRecent = (count: number, act: (world: World, ledger: Ledger, sent: Sent) => Promise<void>) => async () => {
     const sent = recentIn(world, ledger, world.pick([...topics.kept, ...topics.expiring]), count);
@@ -28,6 +33,7 @@ export const messages: StartActivity = (world, ledger) => {
         world.repeat(500, withRecent(5, readBack)),
         world.repeat(1_000, withRecent(1_000, readBack)),
         world.repeat(2_000, withRecent(200, erase)),
+        world.repeat(1_500, () => listAfterErasure(world, ledger, world.pick(topics.kept))),
       ]),
   };
 };
@@ -43,8 +49,27 @@ export async function readBack(world: World, ledger: Ledger, sent: Sent): Promis
   if (isThere) ledger.seen(found, 'a reader');
   const mayLack = !ledger.isKept(sent) || world.excuses.readsMayLack;
   world.story.expect(isThere || mayLack, 'a read includes what its token covers', `${body} is ${found}`, body);
-  if (!isThere || erased === undefined) return;
-  const stale = world.excuses.nodesThatMissed(acknowledged, erased.token);
+  if (isThere && erased !== undefined) expectExcuse(world, sent, found);
+}
+
+/** A page that is read with the token of an erasure has no copy of the message, not even one that has just arrived. */
+async function listAfterErasure(world: World, ledger: Ledger, topic: string): Promise<void> {
+  const recent = ledger
+    .in(topic)
+    .filter(({ erased }) => erased !== undefined)
+    .slice(-5);
+  if (recent.length === 0) return;
+  const sent = world.pick(recent);
+  const request = { limit: 100, direction: 'backward', consistency: sent.erased?.token } as const;
+  const list = (bff: ClusterClient) => bff.messages(service, topic, request);
+  const page = await world.call(`list ${topic} without ${sent.body}`, list, ['NOT_FOUND']);
+  const copy = typeof page === 'object' ? page.items.find(({ body }) => body === sent.body) : undefined;
+  if (copy !== undefined) expectExcuse(world, sent, copy);
+}
+
+/** A read with the token of its erasure has returned a copy of a message. */
+function expectExcuse(world: World, { body, erased }: Sent, copy: Message): void {
+  const stale = world.excuses.nodesThatMissed(copy, erased?.token ?? '');
   const isOverdue = stale.some(({ name }) => world.story.tell(true).includes(`${name}: serving all reads again`));
   const mayReturn = world.excuses.had('fork') || isOverdue;
   world.story.expect(mayReturn, 'nothing erased returns', `a reader got ${body}`, body);
@@ -61,4 +86,16 @@ export async function erase(world: World, _ledger: Ledger, sent: Sent): Promise<
   if (typeof outcome !== 'object') return;
   sent.erased = { ...outcome, startedMs };
   world.story.note('call', `erase ${body}: held by ${outcome.heldBy}`);
+}
+
+/** The same idempotency key of another author is another message, which the erasure must spare. */
+async function reuseKey(world: World, ledger: Ledger, { topic, body: idempotencyKey }: Sent): Promise<void> {
+  const sent = ledger.add(topic);
+  const { body, startedMs } = sent;
+  const request = { messages: [{ topic, body, idempotencyKey }] };
+  const what = `publish ${body} with the idempotency key of ${idempotencyKey}`;
+  const outcome = await world.call(what, (bff) => bff.publish(otherService, request));
+  const [result] = outcome === 'failed' ? [] : outcome.results;
+  if (outcome === 'failed' || result === undefined) return;
+  sent.acknowledged = { ...result, token: outcome.token, startedMs, endedMs: world.time.nowMs };
 }

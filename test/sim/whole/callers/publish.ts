@@ -16,6 +16,7 @@ export async function publish(world: World, batch: readonly Sent[], others: read
     headers,
     idempotencyKey: hasKeys ? body : undefined,
   }));
+  for (const sent of batch) sent.acks = acks;
   const what = `publish ${batch.map(({ body }) => body).join(' ')}`;
   const startedMs = world.time.nowMs;
   const request = { messages: [...messages, ...others], acks, timeoutMs: 2_000 };
@@ -24,11 +25,15 @@ export async function publish(world: World, batch: readonly Sent[], others: read
   const { results, token } = outcome;
   for (const [i, { id, origin, seq, heldBy }] of results.entries()) {
     const sent = batch[i];
-    if (sent !== undefined)
-      sent.acknowledged = { id, origin, seq, heldBy, token, startedMs, endedMs: world.time.nowMs };
+    if (sent === undefined) continue;
+    sent.acknowledged = { id, origin, seq, heldBy, token, startedMs, endedMs: world.time.nowMs };
+    sent.ids.add(id);
   }
   const node = world.nodes.find(({ origins }) => origins.has(results[0]?.origin ?? ''));
-  world.story.note('call', `${what}: stored at ${node?.name}, held by ${results[0]?.heldBy}`);
+  world.story.note(
+    'call',
+    `${what}: stored at ${node?.name} as ${results[0]?.id.slice(0, 6)}, held by ${results[0]?.heldBy}`,
+  );
   const contradictedMs = node?.contradictedSinceMs ?? Number.POSITIVE_INFINITY;
   const stored = results.filter(({ duplicate }) => !duplicate);
   const isTooLate = stored.length > 0 && startedMs > contradictedMs + 1_000;
@@ -36,6 +41,21 @@ export async function publish(world: World, batch: readonly Sent[], others: read
   const isMisdated = stored.some(({ hlc, heldBy }) => heldBy > 1 && hlcHexMs(hlc) < trueWallMs(startedMs) - 32_000);
   world.story.expect(!isMisdated || startedMs < contradictedMs, 'no copy contradicts an acknowledged date', what, what);
   return true;
+}
+
+/**
+ * Publishes a batch. Sometimes the caller then takes one of its messages back at once, and mostly so if a fault has
+ * struck meanwhile, because another copy may then still be on its way.
+ */
+export async function publishAndRegret(
+  world: World,
+  batch: readonly Sent[],
+  takeBack: (sent: Sent) => Promise<void>,
+): Promise<void> {
+  const startedMs = world.time.nowMs;
+  if (!(await publish(world, batch))) return;
+  const chance = world.struckMs >= startedMs ? 0.6 : 0.1;
+  if (world.random.float() < chance) await takeBack(world.pick(batch));
 }
 
 /** Most callers ask for one or two copies. The others ask for any legal number, which the cluster may never reach. */

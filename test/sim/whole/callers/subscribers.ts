@@ -6,7 +6,7 @@ import { topics } from '../setting.ts';
 import { service, type World } from '../world.ts';
 import type { Activity, StartActivity } from './activity.ts';
 import { erase } from './messages.ts';
-import { publish, recentIn } from './publish.ts';
+import { publishAndRegret, recentIn } from './publish.ts';
 
 const topic = topics.kept[0];
 
@@ -33,13 +33,17 @@ class Follower implements Activity {
 
   run(): Promise<unknown> {
     const [world, ledger] = [this.#world, this.#ledger];
+    const publishTwo = (): Promise<void> => {
+      const batch = [ledger.add(topic), ledger.add(world.pick(topics.kept))];
+      return publishAndRegret(world, batch, (sent) => erase(world, ledger, sent));
+    };
     const eraseOne = async (): Promise<void> => {
       const sent = recentIn(world, ledger, topic, 10);
       if (sent !== undefined) await erase(world, ledger, sent);
     };
     if (this.#name === 'subscriber') this.#subscribe().catch((error) => world.story.crashed(this.#name, error));
     return Promise.all([
-      world.repeat(500, () => publish(world, [ledger.add(topic), ledger.add(world.pick(topics.kept))])),
+      world.repeat(500, publishTwo),
       world.repeat(3_000, eraseOne),
       world.repeat(1_000, () => this.#poll()),
     ]);
@@ -50,11 +54,12 @@ class Follower implements Activity {
     while (await this.#poll());
     if (excuses.readsMayLack) return undefined;
     for (const sent of this.#ledger.in(topic)) {
-      const { body, acknowledged: { id = '' } = {}, erased } = sent;
+      const { body, ids, erased } = sent;
       if (this.#ledger.isKept(sent) && !this.#bodies.has(body)) return `the ${this.#name} has not got ${body}`;
       // Pruning removes the records of erasures.
       const isTold = this.#name === 'syncing phone' && erased && !excuses.mayBeLost(erased) && !setting.prunes;
-      if (isTold && this.#ids.has(id) && !this.#erased.has(id)) return `the phone still shows ${body}`;
+      const isShown = ids.values().some((id) => this.#ids.has(id) && !this.#erased.has(id));
+      if (isTold && isShown) return `the phone still shows ${body}`;
     }
     return undefined;
   }

@@ -3,18 +3,25 @@ import type { Plan } from '../plan.ts';
 import type { World } from '../world.ts';
 import { allFaults } from './all-faults.ts';
 import type { Fault } from './fault.ts';
+import { strikeAtPublish } from './strike.ts';
 
 /** `status` has to name a fault that has lasted this long while no other one has begun, in milliseconds. */
 const reportedAfterMs = 15_000;
 
-/** Causes three faults in a row, or two such rows at once. Resolves once all have ended. */
-export async function causeFaults(world: World, { faults, isOneAtATime }: Plan): Promise<void> {
+/** The share of faults that wait for a publish, and befall the node that stores it. */
+const strikingShare = 0.5;
+
+/** Causes three faults in a row, or two such rows at once, and then the interruptions. Resolves once all have ended. */
+export async function causeFaults(world: World, { faults, isOneAtATime, interruptions }: Plan): Promise<void> {
   const { random, time, story } = world;
   const kinds = faults.map((name) => allFaults[name]);
   const lanes = [kinds, kinds.filter((kind) => kind.isForSuspect !== true)].slice(0, isOneAtATime ? 1 : 2);
-  const occur = async (kind: Fault): Promise<void> => {
+  const occur = async (kind: Fault, strikes: boolean): Promise<void> => {
     const isForAny = kind.isForSuspect !== true || (kind.isForSoleVoter === true && world.nodes.length === 2);
-    const node = isForAny ? world.pick(world.nodes) : world.suspect;
+    const candidates = isForAny ? world.nodes : [world.suspect];
+    await world.stir();
+    const struck = strikes ? await strikeAtPublish(world, candidates) : undefined;
+    const node = struck ?? world.pick(candidates);
     const last = async (what: string, isReported = kind.isReported, leastMs = 0): Promise<void> => {
       const ms = Math.max(leastMs, drawDurationMs(world));
       story.note('fault', what);
@@ -28,17 +35,20 @@ export async function causeFaults(world: World, { faults, isOneAtATime }: Plan):
       await world.stir();
       story.note('fault', `ends: ${what}`);
     };
-    await world.stir();
     using _affliction = world.health.afflict([node.name]);
     await kind.occur({ world, node, last, isAlone: isOneAtATime });
   };
   const runLane = async (lane: readonly Fault[]): Promise<void> => {
     for (let i = 0; i < 3 && lane.length > 0; i++) {
       await time.sleep(12_000 * random.float());
-      await occur(world.pick(lane));
+      await occur(world.pick(lane), random.float() < strikingShare);
     }
   };
   await Promise.all(lanes.map(runLane));
+  for (const name of interruptions) {
+    await time.sleep(12_000 * random.float());
+    await occur(allFaults[name], true);
+  }
 }
 
 /** A few faults outlast the timeouts of a minute, and very few the longest ones, because they take much CPU time. */

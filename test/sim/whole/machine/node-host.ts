@@ -1,5 +1,7 @@
 import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
-import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
+import type { QueueDriver } from '@grapevine/cluster-node/queues/driver/queue-driver.ts';
+import { receiptText } from '@grapevine/cluster-node/queues/driver/requests/receipts.ts';
+import type { ReplicaEffect, ReplicaEvent } from '@grapevine/cluster-node/replication/core/events.ts';
 import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { type AssembledNode, assembleNode } from '@grapevine/cluster-node/start/assemble-node.ts';
@@ -62,6 +64,7 @@ export class NodeHost implements Host {
       this.running = running;
       this.origins.add(running.node.origin);
       this.#watch(running.node, process);
+      if (running.queues !== undefined) this.#watchLeases(running.node, running.queues.driver);
       this.onStarted?.(running.node, process);
       await running.ended;
       if (this.running !== running) return;
@@ -118,8 +121,9 @@ export class NodeHost implements Host {
   #watch(node: ClusterNode, process: SimProcess): void {
     const watched = { name: this.name, node, disk: this.disk, wallMs: () => process.wallMs() };
     const step = node.replica.step.bind(node.replica);
-    node.replica.step = (...event) =>
-      step(...event).map((effect) => {
+    node.replica.step = (event, ...rest) => {
+      if (hasIdempotencyKeys(event)) for (const watch of this.#world.publishWatchers) watch(this.name);
+      return step(event, ...rest).map((effect) => {
         this.#world.invariants.check(watched, effect);
         for (const { segment } of effect.type === 'commit' ? effect.segments : []) {
           watched.disk.noteReceived(segment);
@@ -127,6 +131,19 @@ export class NodeHost implements Host {
         }
         return this.intercept?.(effect) ?? effect;
       });
+    };
+  }
+
+  #watchLeases({ origin, replica }: ClusterNode, driver: QueueDriver): void {
+    const request = driver.request.bind(driver);
+    driver.request = async (asked, ...signals) => {
+      const response = await request(asked, ...signals);
+      for (const delivery of response.type === 'leased' ? response.deliveries : []) {
+        const owner = { origin, sizes: new Map(replica.flushed.vector) };
+        for (const watch of this.#world.leaseWatchers) watch(asked.group, receiptText(delivery), owner);
+      }
+      return response;
+    };
   }
 
   #portsOf(process: SimProcess): NodePorts {
@@ -175,4 +192,10 @@ export class NodeHost implements Host {
       [Symbol.asyncDispose]: datagrams.close,
     };
   }
+}
+
+/** Whether it is a publish that a BFF may repeat at another node. Conditional publishes have a window. */
+function hasIdempotencyKeys(event: ReplicaEvent): boolean {
+  const orders = event.type === 'publish' ? event.orders.filter(({ window }) => window === undefined) : [];
+  return orders.some(({ drafts }) => drafts.some(({ idempotencyKey }) => idempotencyKey !== undefined));
 }

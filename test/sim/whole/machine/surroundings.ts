@@ -3,6 +3,7 @@ import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { type HeadVerifier, headBytes } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Invariants } from '../model/invariants.ts';
+import type { Owner } from '../model/job-ids.ts';
 import { Story } from '../story.ts';
 import { ArchiveServer } from './archive-server.ts';
 import { Connections } from './connections.ts';
@@ -25,6 +26,10 @@ export class Surroundings {
   readonly archive: ArchiveServer;
   /** Whether nodes get `FaultyPorts`, which cost CPU time. */
   watchesPorts = false;
+  /** Called with the name of a node that begins to store a publish with idempotency keys. */
+  readonly publishWatchers = new Set<(node: string) => void>();
+  /** Called with each job that an owner gives to a worker. */
+  readonly leaseWatchers = new Set<(group: string, receipt: string, owner: Owner) => void>();
 
   readonly #verified = new Map<string, boolean>();
 

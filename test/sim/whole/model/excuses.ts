@@ -1,3 +1,4 @@
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import type { Time } from '../machine/time.ts';
@@ -75,7 +76,7 @@ export class Excuses {
   }
 
   /** The nodes that prune and have had a message, but got the record of its erasure only after that was gone too. */
-  nodesThatMissed({ origin = '', seq = 0 }: Written, erasureToken: string): NodeHost[] {
+  nodesThatMissed({ origin, seq }: Pick<Message, 'origin' | 'seq'>, erasureToken: string): NodeHost[] {
     const ends = [...decodeToken(erasureToken)];
     return this.#nodes.filter(({ config, disk }) => {
       if (config.node.pruneAfterSeconds === undefined || !disk.hasCopied(origin, seq)) return false;

@@ -6,13 +6,20 @@ import { maxAgeMs } from '../setting.ts';
 import type { World } from '../world.ts';
 import type { Written } from './excuses.ts';
 
-/** A message that a caller has tried to publish. Its body is its name. */
+/**
+ * A message that a caller has tried to publish, with all copies that its retries have stored. Each author and
+ * idempotency key gets a body of its own, so the body is its name.
+ */
 export interface Sent {
   readonly body: string;
   readonly topic: string;
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly startedMs: number;
+  /** The ids of the copies that callers have seen. */
+  readonly ids: Set<string>;
+  /** The number of nodes for which its publish has waited. */
+  acks?: number;
   /** Whether it was certainly not stored. */
   isRefused?: boolean;
   acknowledged?: Written & { readonly id: string; readonly token: string; readonly endedMs: number };
@@ -30,7 +37,8 @@ export class Ledger {
   }
 
   add(topic: string, key?: string): Sent {
-    const sent = { body: `m${this.#sent.size}.`, topic, startedMs: this.#world.time.nowMs, ...(key && { key }) };
+    const [body, startedMs] = [`m${this.#sent.size}.`, this.#world.time.nowMs];
+    const sent = { body, topic, startedMs, ids: new Set<string>(), ...(key && { key }) };
     this.#sent.set(sent.body, sent);
     return sent;
   }
@@ -57,11 +65,13 @@ export class Ledger {
   }
 
   /** Checks a message that any read, subscription or worker has got. */
-  seen({ body, topic, key, hlc }: Message, by: string): void {
+  seen({ id, body, topic, key, hlc, headers }: Message, by: string): void {
     // The end of a key has no name.
     if (key !== null && body === '') return;
     const sent = this.of(body);
     const { story, excuses } = this.#world;
+    // A redriven dead letter is another message with the same body.
+    if (headers[groupHeader] === undefined) sent?.ids.add(id);
     const startedMs = sent?.startedMs ?? 0;
     // "A node whose clock is more than 30 s from those of most nodes refuses publishes."
     const isDated = hlcMs(BigInt(`0x${hlc}`)) >= trueWallMs(startedMs) - 1 - excuses.clockErrorMs(startedMs);
@@ -89,7 +99,7 @@ export class Ledger {
       story.expect(copies.length < 2, 'a message is stored once', `${node} has ${body} ${copies.length} times`, body);
       const mayLackKey = sent.key === undefined || acknowledged === undefined || excuses.mayBeLost(acknowledged);
       story.expect(mayLackKey || keys.has(sent.key), 'a key keeps a message', `${node} has none of ${sent.key}`, body);
-      const isBack = erased !== undefined && copies.some(({ id }) => id === acknowledged?.id);
+      const isBack = erased !== undefined && copies.length > 0;
       story.expect(!isBack || excuses.mayBeLost(erased), 'nothing erased returns', `${node} has ${body}`, body);
     }
   }

@@ -1,16 +1,16 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import { cancelJob } from '@grapevine/bff-core/cluster-client/queues/cancel-job.ts';
 import { redrive } from '@grapevine/bff-core/cluster-client/queues/dead-letters.ts';
-import { hasEnded } from '@grapevine/shared/contracts/queues/job-api.ts';
 import type { GroupSettings } from '@grapevine/shared/contracts/queues/queue-api.ts';
-import { deadAttemptsIn, deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { deadAttemptsIn, deadLetterTopic, groupHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { trueWallMs } from '../../../node-clock.ts';
 import type { Ledger, Sent } from '../../model/ledger.ts';
 import { datedAhead, readAll } from '../../model/whole-topics.ts';
 import { service, type World } from '../../world.ts';
 import type { Activity, StartActivity } from '../activity.ts';
-import { publish, recentIn } from '../publish.ts';
+import { publishAndRegret, recentIn } from '../publish.ts';
 import { checkReports } from './reports.ts';
+import { ResultReaders } from './result-readers.ts';
 import { type Delivery, Workers } from './workers.ts';
 
 const possibleSettings: readonly GroupSettings[] = [
@@ -33,10 +33,9 @@ class Group implements Activity {
   readonly #name: string;
   readonly #settings: GroupSettings;
   readonly #workers: Workers;
+  readonly #results: ResultReaders;
   /** For the jobs that a caller has tried to cancel: when it learned of its success. */
   readonly #cancelledMs = new Map<string, number>();
-  /** The first final status that a reader got for each job. */
-  readonly #statuses = new Map<string, string>();
   /** The jobs that were settled before a successful replay, and its start. */
   #replay: { readonly bodies: readonly string[]; readonly atMs: number } | undefined;
   #pausedMs = Number.POSITIVE_INFINITY;
@@ -46,7 +45,8 @@ class Group implements Activity {
     this.#ledger = ledger;
     this.#name = name;
     this.#settings = Object.assign({}, ...possibleSettings.filter(() => world.random.float() < 0.25));
-    this.#workers = new Workers(world, ledger, name);
+    this.#workers = new Workers(world, ledger, name, this.#settings.isOrdered);
+    this.#results = new ResultReaders(world, ledger, name, this.#workers);
     this.#workers.onDelivery = (delivery) => this.#checkDelivery(delivery);
   }
 
@@ -55,10 +55,12 @@ class Group implements Activity {
     if (Object.keys(this.#settings).length > 0) await this.#define(this.#settings);
     // Jobs can wait for the first worker.
     world.time.after(world.pick([0, 0, 30_000]) * world.random.float(), () => this.#workers.start());
-    const operate = world.pick([this.#pause, this.#replayAll, this.#redrive, this.#cancel, this.#inspect]).bind(this);
+    const operate = world
+      .pick([this.#pause, this.#replayAll, this.#redrive, this.#cancelRecent, this.#inspect])
+      .bind(this);
     await Promise.all([
       world.repeat(500, () => this.#add()),
-      world.repeat(2_000, () => this.#readStatus()),
+      world.repeat(2_000, () => this.#results.readRecent()),
       world.repeat(4_000, operate),
     ]);
   }
@@ -94,8 +96,9 @@ class Group implements Activity {
     return skipped && `the job ${skipped.body} was not replayed`;
   }
 
-  check(): Promise<void> {
-    return checkReports(this.#world, this.#name, this.#workers);
+  async check(): Promise<void> {
+    await this.#results.checkCopies();
+    await checkReports(this.#world, this.#name, this.#workers);
   }
 
   #wasSaid(outcome: Delivery['outcome'], body: string): boolean {
@@ -108,16 +111,17 @@ class Group implements Activity {
       isOrdered
         ? this.#ledger.add(this.#name, `k${world.random.below(3)}`)
         : Object.assign(this.#ledger.add(this.#name), { headers: world.pick(possibleHeaders) });
-    return publish(world, Array.from({ length: world.pick([1, 1, 3]) }, job));
+    return publishAndRegret(world, Array.from({ length: world.pick([1, 1, 3]) }, job), (sent) => this.#cancel(sent));
   }
 
   #checkDelivery({ job: { message }, askedMs }: Delivery): void {
     const { story, time, excuses, nodes } = this.#world;
-    const { id, body, key } = message;
+    const { id, body, key, headers } = message;
     const sent = this.#ledger.of(body);
     const found = `a worker got ${body}`;
     story.expect(askedMs <= this.#pausedMs, 'a paused group delivers nothing', found, body, 'define');
-    if (sent?.acknowledged?.id !== id || Number.isFinite(this.#workers.replayedMs)) return;
+    const isRedriven = headers[groupHeader] !== undefined;
+    if (sent?.acknowledged === undefined || isRedriven || Number.isFinite(this.#workers.replayedMs)) return;
     story.expect(askedMs <= (this.#cancelledMs.get(body) ?? askedMs), 'a cancelled job is not delivered', found, body);
     const dueMs = sent.startedMs + Number(sent.headers?.['grapevine-delay-ms'] ?? 0);
     story.expect(
@@ -127,7 +131,7 @@ class Group implements Activity {
       body,
     );
     const { heldBy, endedMs } = sent.acknowledged;
-    if (key === null || 2 * heldBy <= nodes.length) return;
+    if (key === null || id !== sent.acknowledged.id || 2 * heldBy <= nodes.length) return;
     // Messages are ordered "by the clocks of the nodes that accepted them".
     const laterMs = endedMs + excuses.clockErrorMs();
     const later = this.#workers.deliveries.find(
@@ -135,22 +139,6 @@ class Group implements Activity {
         gotMs < askedMs && job.message.key === key && (this.#ledger.of(job.message.body)?.startedMs ?? 0) > laterMs,
     )?.job.message.body;
     story.expect(later === undefined, 'the jobs of a key run in order', `${found} after ${later}`, body, `${later}`);
-  }
-
-  /** "All readers get the same result", and it is that of a worker. */
-  async #readStatus(): Promise<void> {
-    const world = this.#world;
-    const { body = '', acknowledged } = recentIn(world, this.#ledger, this.#name, 6) ?? {};
-    if (acknowledged === undefined) return;
-    const read = (bff: ClusterClient) => bff.jobs.read(service, this.#name, acknowledged.id, 2_000);
-    const status = await world.call(`status of ${body}`, read, ['NOT_FOUND']);
-    if (typeof status === 'string' || !hasEnded(status) || Number.isFinite(this.#workers.replayedMs)) return;
-    const text = `${status.state} with ${status.result}`;
-    world.story.note('call', `status of ${body}: ${text}`);
-    const first = this.#statuses.getOrInsert(body, text);
-    const isOfWorker = this.#workers.of(body).some(({ job }) => job.fencingToken === status.result);
-    const isRight = text === first && (status.result === undefined || isOfWorker);
-    world.story.expect(isRight, 'all readers get the same result', `${body} was ${first}, and is ${text}`, body);
   }
 
   async #define(settings: GroupSettings): Promise<void> {
@@ -182,14 +170,20 @@ class Group implements Activity {
     return this.#world.call('redrive', (bff) => redrive(bff, service, this.#name));
   }
 
-  async #cancel(): Promise<void> {
+  async #cancelRecent(): Promise<void> {
+    const sent = recentIn(this.#world, this.#ledger, this.#name, 2);
+    if (sent !== undefined) await this.#cancel(sent);
+  }
+
+  async #cancel({ body, acknowledged }: Sent): Promise<void> {
     const world = this.#world;
-    const { body = '', acknowledged } = recentIn(world, this.#ledger, this.#name, 2) ?? {};
     if (acknowledged === undefined || this.#cancelledMs.has(body)) return;
     this.#cancelledMs.set(body, Number.POSITIVE_INFINITY);
     const cancel = (bff: ClusterClient) => cancelJob(bff, service, this.#name, acknowledged.id);
     const status = await world.call(`cancel ${body}`, cancel, ['NOT_FOUND']);
-    if (typeof status === 'object' && status.state === 'cancelled') this.#cancelledMs.set(body, world.time.nowMs);
+    if (typeof status !== 'object') return;
+    world.story.note('call', `cancel ${body}: ${status.state}`);
+    if (status.state === 'cancelled') this.#cancelledMs.set(body, world.time.nowMs);
   }
 
   #inspect() {

@@ -1,6 +1,6 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import type { Job, SettleRequestInput } from '@grapevine/shared/contracts/queues/queue-api.ts';
-import { idOfRun } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { type Attempt, mayChangeId, nameOfJob, type Owner } from '../../model/job-ids.ts';
 import type { Ledger } from '../../model/ledger.ts';
 import { service, type World } from '../../world.ts';
 
@@ -8,8 +8,7 @@ type Settlement = SettleRequestInput['settlements'][number];
 const outcomes = [...Array<'done'>(12).fill('done'), 'slow', 'retry', 'retry', 'release', 'reject', 'crash'] as const;
 
 /** One time that a worker got a job. */
-export interface Delivery {
-  readonly job: Job;
+export interface Delivery extends Attempt {
   /** When the worker asked for it, and when it got it. */
   readonly askedMs: number;
   readonly gotMs: number;
@@ -19,7 +18,7 @@ export interface Delivery {
   settledMs?: number;
 }
 
-/** The workers of a group. "Once a job is settled, only a replay delivers it again." */
+/** The workers of a group. They see each job under one id. "Once a job is settled, only a replay delivers it again." */
 export class Workers {
   readonly deliveries: Delivery[] = [];
   /** The time of the last request for a replay, or of its end if that is later. */
@@ -28,11 +27,18 @@ export class Workers {
   readonly #world: World;
   readonly #ledger: Ledger;
   readonly #group: string;
+  readonly #isOrdered: boolean;
+  /** By receipt. */
+  readonly #owners = new Map<string, Owner>();
 
-  constructor(world: World, ledger: Ledger, group: string) {
+  constructor(world: World, ledger: Ledger, group: string, isOrdered = false) {
     this.#world = world;
     this.#ledger = ledger;
     this.#group = group;
+    this.#isOrdered = isOrdered;
+    world.leaseWatchers.add((from, receipt, owner) => {
+      if (from === group) this.#owners.set(receipt, owner);
+    });
   }
 
   /** They work until the run ends. */
@@ -64,9 +70,14 @@ export class Workers {
   async #handle(job: Job, askedMs: number): Promise<Delivery | []> {
     const [world, group] = [this.#world, this.#group];
     const { story, time, random } = world;
-    const delivery: Delivery = { job, askedMs, gotMs: time.nowMs };
     const { message, receipt, attempt } = job;
-    story.note('call', `a worker got ${message.body}, attempt ${attempt}`);
+    const owner = this.#owners.get(receipt);
+    if (owner === undefined) throw new Error(`No owner has given out the receipt ${receipt}.`);
+    const delivery: Delivery = { job, owner, askedMs, gotMs: time.nowMs };
+    story.note(
+      'call',
+      `a worker got ${message.body} as ${message.id.slice(0, 6)}, attempt ${attempt}, with ${receipt}`,
+    );
     this.#check(delivery);
     this.deliveries.push(delivery);
     await time.sleep(100 * random.float());
@@ -76,7 +87,9 @@ export class Workers {
       const reports = [{ receipt, progress: '0.5' }];
       await world.call('progress', (bff) => bff.call(service, 'reportProgress', { group, reports }));
       await time.sleep(3_000);
-      await world.call('extend', (bff) => bff.call(service, 'extend', { group, receipts: [receipt] }));
+      const extend = (bff: ClusterClient) => bff.call(service, 'extend', { group, receipts: [receipt] });
+      const extended = await world.call(`extend ${message.body}`, extend);
+      if (extended !== 'failed' && extended.leaseMs[0] !== 0) delivery.isWrittenDown = true;
       await time.sleep(3_000);
     }
     delivery.outcome = outcome === 'slow' ? 'done' : outcome;
@@ -92,12 +105,17 @@ export class Workers {
     const { story } = this.#world;
     const { message, fencingToken } = delivery.job;
     const { body } = message;
-    const runOf = ({ id, headers }: Job['message']): string => idOfRun(id, headers);
+    const settings = { isOrdered: this.#isOrdered, acks: this.#ledger.of(body)?.acks ?? 1 };
     this.#ledger.seen(message, 'a worker');
-    for (const { job, gotMs, settledMs = Number.POSITIVE_INFINITY } of this.of(body)) {
-      if (runOf(job.message) !== runOf(message)) continue;
+    for (const earlier of this.of(body)) {
+      const { job, gotMs, settledMs = Number.POSITIVE_INFINITY } = earlier;
+      if (nameOfJob(job) !== nameOfJob(delivery.job)) continue;
       const isAgain = settledMs < delivery.askedMs && this.replayedMs === Number.NEGATIVE_INFINITY;
       story.expect(!isAgain, 'a settled job is not delivered again', `a worker got ${body}`, body);
+      // The response of a former owner can arrive last.
+      const [first, next] = BigInt(fencingToken) > BigInt(job.fencingToken) ? [earlier, delivery] : [delivery, earlier];
+      const hasOneId = job.message.id === message.id || mayChangeId(first, next.job, settings);
+      story.expect(hasOneId, 'workers see a job under one id', `a worker got ${body} with another id`, body);
       const hasRisen = gotMs >= delivery.askedMs || BigInt(fencingToken) > BigInt(job.fencingToken);
       story.expect(hasRisen, 'fencing tokens rise', `${body} had ${job.fencingToken}, and then ${fencingToken}`, body);
     }
@@ -109,7 +127,9 @@ export class Workers {
     for (const [i, delivery] of deliveries.entries()) {
       const { job, outcome } = delivery;
       story.note('call', `settle ${job.message.body} with ${outcome}: ${results[i]}`);
-      if (results[i] === 'settled' && (outcome === 'done' || outcome === 'reject')) delivery.settledMs = time.nowMs;
+      if (results[i] !== 'settled') continue;
+      if (outcome !== 'release') delivery.isWrittenDown = true;
+      if (outcome === 'done' || outcome === 'reject') delivery.settledMs = time.nowMs;
     }
   }
 }
