@@ -30,9 +30,14 @@ test("a gateway with only one's own routes asks no upstream for revocations", as
 });
 
 test('a gateway warns at its start if it takes an own service for a BFF', async () => {
-  const gateway = await startRunningGateway({ routes: [own] });
-  await gateway.stop();
-  assert.equal(gateway.logs.filter(({ msg }) => /^gateway\.bffs is not set.*: web\. /.test(msg)).length, 1);
+  await using resources = new AsyncDisposableStack();
+  const file = `${resources.use(await temporaryFolder()).path}/grapevine.json`;
+  await writeFile(file, JSON.stringify({ gateway: { routes: [own], upstreams: { web: nowhere } } }));
+  const gateway = await startWorkers(2, {}, ['--config', file]);
+  resources.defer(() => gateway.child.kill() && gateway.exit);
+  await readyPorts(gateway);
+  const warnings = () => gateway.output().match(/"gateway\.bffs is not set.*: web\. /g);
+  assert.equal((await until('the warning is logged', warnings)).length, 1);
 });
 
 test('until a BFF has responded, credentials are accepted only if revocations are not required', async () => {
