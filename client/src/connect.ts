@@ -667,7 +667,7 @@ export class Grapevine {
 
   /** This is private only for the compiler, because `grapevine/apollo` reads it from a bundle of its own. */
   private get transports(): ClientTransports {
-    return { api: this.#api, streams: this.#streams, closing: this.#closing };
+    return { api: this.#api, streams: this.#streams, closing: this.#closing, reads: this.#reads };
   }
 
   /** Sends a document to a node that has everything that this client has written and read. */

@@ -1,12 +1,15 @@
 import { getOperationAST, print } from 'graphql';
 import type { Grapevine, GrapevineError } from '../connect.ts';
+import { consistencyHeader, requiring } from '../reading/consistency.ts';
+import type { CallOptions } from '../transport/api.ts';
+import type { FetchResponse } from '../transport/json-request.ts';
 import type { ClientTransports } from '../transport/resubscribe.ts';
-import { retryForMs } from '../transport/retry.ts';
 import { endedBy } from '../transport/when-aborted.ts';
 import { Failure, report } from './failure.ts';
 import type { Ending, Forward, Operation, Payload, Result, Transport } from './link-types.ts';
+import { objectAt, rootFieldsOf } from './position-fields.ts';
 
-/** Sends operations with the token, the connections and the retries of the library's client. */
+/** Sends operations with the credential, connections, retries and consistency token of the library's client. */
 export class LibraryTransport implements Transport {
   readonly #client: ClientTransports;
   #permissionChanges = 0;
@@ -21,7 +24,8 @@ export class LibraryTransport implements Transport {
   readonly forward: Forward = (operation) => ({
     subscribe: (observer) => {
       const stopped = new AbortController();
-      this.#send(operation, stopped.signal).then(
+      const isQuery = getOperationAST(operation.query)?.operation === 'query';
+      (isQuery ? this.#query(operation, stopped.signal) : this.#mutate(operation, stopped.signal)).then(
         (result) => {
           observer.next(result);
           observer.complete();
@@ -52,10 +56,15 @@ export class LibraryTransport implements Transport {
   }
 
   async #read({ query, variables }: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<Ending> {
-    const { streams } = this.#client;
+    const { api, streams } = this.#client;
     try {
       for await (const events of streams.read(query, variables, signal)) {
-        for (const data of events) onEvent({ data });
+        for (const data of events) {
+          // A subscription has one root field.
+          const token = objectAt(data, Object.keys(Object(data))).consistencyToken;
+          if (token !== undefined) api.coverage.advance(signal, token);
+          onEvent({ data });
+        }
       }
     } catch (error) {
       const { code, isCompletion } = Object(error);
@@ -66,16 +75,41 @@ export class LibraryTransport implements Transport {
     return 'interrupted';
   }
 
-  async #send(operation: Operation, signal: AbortSignal): Promise<Result> {
-    const { query, text = print(query), variables, operationName, extensions } = operation;
-    const body = { query: text, variables, operationName, extensions };
-    // The link cannot know whether a mutation is safe to repeat.
-    const isQuery = getOperationAST(query)?.operation === 'query';
-    const options = { signal, retryForMs: isQuery ? retryForMs : 0 };
+  async #query(operation: Operation, signal: AbortSignal): Promise<Result> {
+    const { api, reads } = this.#client;
     const changesBefore = this.#permissionChanges;
-    const result = await this.#client.api.execute(body, options, Object(operation.getContext?.()).headers);
+    const result = await reads.read(
+      (required, options) => this.#send(operation, required, options, (token, sent) => api.coverage.add(token, sent)),
+      signal,
+    );
     // A response for the previous permissions may have what the user can no longer read.
-    return isQuery && this.#permissionChanges !== changesBefore ? this.#send(operation, signal) : (result as Result);
+    return this.#permissionChanges === changesBefore ? result : this.#query(operation, signal);
+  }
+
+  #mutate(operation: Operation, signal: AbortSignal): Promise<Result> {
+    const { coverage } = this.#client.api;
+    const required = rootFieldsOf(operation.query).includes('publishIf') ? coverage.written : undefined;
+    // The link cannot know whether a mutation is safe to repeat.
+    return this.#send(operation, required, { signal, retryForMs: 0 }, (token) => coverage.wrote(token));
+  }
+
+  /** Sends the consistency token `required`, unless the application has its own. `record` gets the response's. */
+  #send(
+    operation: Operation,
+    required: string | undefined,
+    options: CallOptions,
+    record: (token: string, sent: string | undefined) => void,
+  ): Promise<Result> {
+    const { query, text = print(query), variables, operationName, extensions } = operation;
+    const { headers = {} } = Object(operation.getContext?.());
+    const sent = Object.keys(headers).some((name) => name.toLowerCase() === consistencyHeader) ? undefined : required;
+    const onResponse = (response: FetchResponse): void => {
+      const token = response.headers.get(consistencyHeader);
+      if (token) record(token, sent);
+    };
+    const body = { query: text, variables, operationName, extensions };
+    const result = this.#client.api.execute(body, { ...options, onResponse }, { ...headers, ...requiring(sent) });
+    return result as Promise<Result>;
   }
 }
 

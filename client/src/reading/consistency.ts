@@ -130,7 +130,10 @@ function encode(sizes: ReadonlyMap<string, string>): string {
     .replaceAll('=', '');
 }
 
+/** The header of a request's token, and of a response's. */
+export const consistencyHeader = 'grapevine-consistency';
+
 /** Returns the headers of a call for which a node must have everything that `token` covers. */
 export function requiring(token: string | undefined): Record<string, string> {
-  return token === undefined ? {} : { 'grapevine-consistency': token };
+  return token === undefined ? {} : { [consistencyHeader]: token };
 }

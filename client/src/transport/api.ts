@@ -207,7 +207,9 @@ export class Api {
   execute(body: object, options: CallOptions, headers: Call['headers'] = {}): Promise<unknown> {
     const errorIn = (response: unknown): GrapevineError | undefined => {
       const error = graphqlErrorIn(response);
-      return error?.retryable && options.retryForMs > 0 && !Object(response).data ? error : undefined;
+      // A field that may be null leaves data beside `NOT_YET`, and `OwnReads` has to see that error too.
+      const hasFailed = !Object(response).data || error?.code === 'NOT_YET';
+      return error?.retryable && options.retryForMs > 0 && hasFailed ? error : undefined;
     };
     return this.call({ method: 'POST', path: graphqlPath, body, headers, errorIn }, options);
   }

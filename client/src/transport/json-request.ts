@@ -44,6 +44,8 @@ export interface RequestOptions {
   readonly finishesResponse?: boolean;
   /** Until the response begins, this set has a function that makes the request time out at once. */
   readonly unanswered?: Set<() => void> | undefined;
+  /** Is called with each response as soon as it begins. */
+  readonly onResponse?: (response: FetchResponse) => void;
 }
 
 export type TransportFailure = 'no response' | 'timeout' | 'incomplete response' | 'no JSON' | 'no error code';
@@ -84,7 +86,7 @@ export function isTooLarge(error: unknown): error is GrapevineError {
 export async function sendJson(
   fetch: Fetch,
   { url, ...request }: JsonRequest,
-  { signal, timeoutMs = defaultTimeoutMs, isBrief, finishesResponse, unanswered }: RequestOptions,
+  { signal, timeoutMs = defaultTimeoutMs, isBrief, finishesResponse, unanswered, onResponse }: RequestOptions,
 ): Promise<unknown> {
   throwIfAborted(signal);
   const controller = new AbortController();
@@ -103,6 +105,7 @@ export async function sendJson(
   try {
     response = await fetch(url, { ...request, signal: controller.signal });
     unanswered?.delete(giveUp);
+    onResponse?.(response);
     if (isBrief) {
       clearTimeout(timer);
       limitMs = timeoutMs;

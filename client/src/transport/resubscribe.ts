@@ -1,3 +1,4 @@
+import type { OwnReads } from '../reading/own-reads.ts';
 import type { Api } from './api.ts';
 import { isRetryable, pauseMs, retryForMs } from './retry.ts';
 import type { Streams } from './streams.ts';
@@ -10,6 +11,7 @@ export interface Transports {
 export interface ClientTransports extends Transports {
   /** Is aborted when the client's subscriptions have to end. */
   readonly closing: AbortSignal;
+  readonly reads: OwnReads;
 }
 
 export interface Received<Event> {

@@ -4,6 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { gql } from '@apollo/client';
 import { GrapevineError } from '@grapevine/client/client-error.ts';
 import { useMessages } from '@grapevine/client/react/hooks.ts';
+import { combineTokens, tokenOfPlace } from '@grapevine/client/reading/consistency.ts';
 import { createElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Relay } from '../../fixtures/relay.ts';
@@ -343,6 +344,55 @@ for (const [name, declaration, variables] of [
       .subscribe(({ data }) => bodies.push(data?.messageAdded.message.body));
     await until('the event', () => bodies.includes('meanwhile'));
     assert.deepEqual(bodies, ['meanwhile']);
+  });
+}
+
+/** Each returns the library's client, and functions that run a document with a topic. */
+const adapters = {
+  async 'Apollo Client'(url, getToken) {
+    const { grapevine, client } = await apolloGuide(4, 'apolloHandler', { url, getToken });
+    return {
+      grapevine,
+      mutate: (mutation, topic) => client.mutate({ mutation, variables: { topic } }),
+      query: (query, topic) => client.query({ query, variables: { topic }, fetchPolicy: 'network-only' }),
+      subscribe: (query, topic, next) => client.subscribe({ query, variables: { topic } }).subscribe(next),
+    };
+  },
+  async urql(url, getToken) {
+    const { grapevine, client } = await runBlocks([blockWith('urql', 'connect(')], { GATEWAY: url, getToken });
+    return {
+      grapevine,
+      mutate: (mutation, topic) => client.mutation(mutation, { topic }).toPromise(),
+      query: (query, topic) => client.query(query, { topic }).toPromise(),
+      subscribe: (query, topic, next) => client.subscription(query, { topic }).subscribe(next),
+    };
+  },
+};
+
+for (const [name, start] of Object.entries(adapters)) {
+  test(`a query of ${name} requires what its client has written, read and received`, async (t) => {
+    const { mock } = t.mock.method(globalThis, 'fetch');
+    const { grapevine, mutate, query, subscribe } = await start(cluster.gateway, () => cluster.token('ada'));
+    t.after(() => grapevine.close());
+    const topic = crypto.randomUUID();
+    const newest = gql`query ($topic: String!) { messages(topic: $topic, last: 1) { edges { node { origin seq } } } }`;
+    const requiresNewest = async () => {
+      const { data } = await query(newest, topic);
+      const sent = mock.calls.at(-1).arguments[1].headers['grapevine-consistency'];
+      const { origin, seq } = data.messages.edges[0].node;
+      return sent !== undefined && combineTokens(sent, tokenOfPlace(origin, seq)) === sent;
+    };
+    await mutate(publish, topic);
+    assert.ok(await requiresNewest(), 'its mutation');
+    await grapevine.publish(topic, 'by the library');
+    assert.ok(await requiresNewest(), 'a publish of the library');
+    await cluster.operator.publish(topic, 'by another client');
+    await until('a query requires what the one before has read', requiresNewest);
+    const added = gql`subscription ($topic: String!) { messageAdded(topic: $topic) { message { id } } }`;
+    const event = new Promise((resolve) => subscribe(added, topic, resolve));
+    await cluster.operator.publish(topic, 'an event');
+    await event;
+    assert.ok(await requiresNewest(), 'an event');
   });
 }
 
