@@ -1,15 +1,24 @@
 import type { DocumentNode } from 'graphql';
 import type { Operation } from './link-types.ts';
 import {
+  hasResponse,
   objectAt,
   type PageField,
   type Request,
   type ResumableSubscription,
-  rootFieldsOf,
+  withDefaults,
   withFields,
+  withoutMessages,
   withPageField,
 } from './position-fields.ts';
-import { missingInternal, type ObservableQuery, queryOf, traceSubscriptions, type Watch } from './watched-queries.ts';
+import { checkVersion } from './tested-versions.ts';
+import {
+  managerOf,
+  type ObservableQuery,
+  type QueryManager,
+  traceSubscriptions,
+  type Watch,
+} from './watched-queries.ts';
 
 interface Write extends Request {
   readonly dataId?: string;
@@ -20,36 +29,30 @@ interface Write extends Request {
 interface Cache {
   readonly watches?: Iterable<Watch>;
   diff(options: Request & object): { readonly result?: unknown };
-  watch(options: Watch): unknown;
   write(options: Write): unknown;
   reset(options?: object): unknown;
-  evict(options: { readonly fieldName: string; readonly broadcast: boolean }): unknown;
+  evict(options: { readonly id?: string; readonly fieldName?: string; readonly broadcast: boolean }): unknown;
   gc(): unknown;
 }
 
 /** A list that a component shows. */
 export interface WatchedList extends PageField {
-  readonly isStored: boolean;
+  /** Whether the cache has the server's response. For a topic without messages, that can be null instead of a list. */
+  readonly isLoaded: boolean;
   readonly position: string | undefined;
-  readonly query: ObservableQuery | undefined;
+  readonly query: ObservableQuery;
 }
 
-/** An event of `messageAdded` that the application is handling. */
-export interface Added {
-  readonly selection: string;
+/** An event that the application is handling. */
+export interface Delivery extends Pick<ResumableSubscription, 'kind' | 'selection'> {
+  /** The id of an added message. */
   readonly id: string | undefined;
-  /** Returns the position of a list once it has the event, or undefined if the list must not take it. */
-  positionAfter(list: {
-    readonly name: string;
-    readonly position: string;
-    readonly hasMessage: boolean;
-  }): string | undefined;
+  /** Returns the position of a list with the added message: null if unknown, undefined if it must not take it. */
+  positionAfter(list: { name: string; position: string; hasMessage: boolean }): string | null | undefined;
 }
 
-export interface ListChange {
-  /** The name of a list that gets a new page. */
-  readonly newPageOf?: string;
-}
+/** `newPageOf` is the name of a list that gets a new page. */
+type ChangeListener = (newPageOf?: string) => void;
 
 /** `resetStore` and `clearStore` cancel the queries that are under way, and `cache.reset()` does not. */
 type ResetListener = (reset: { readonly cancelsQueries: boolean }) => void;
@@ -62,31 +65,35 @@ const byCache = new WeakMap<Cache, CachedLists>();
  */
 export class CachedLists {
   readonly #cache: Cache;
-  readonly #listeners = new Map<(change: ListChange) => void, ResumableSubscription>();
+  /** With a version of Apollo that is not tested, no list has a position. */
+  readonly #isTested: boolean;
+  readonly #listeners = new Map<ChangeListener, ResumableSubscription>();
   readonly #resetListeners = new Set<ResetListener>();
   /** The changed documents are kept, because the cache reuses its results only for the same document object. */
   readonly #documents = new WeakMap<DocumentNode, Record<string, DocumentNode>>();
-  #added: Added | undefined;
+  /** That of the latest client. Unlike the cache, it also knows queries that are loading or have `no-cache`. */
+  #manager: QueryManager | undefined;
+  #delivery: (Delivery & { isWritten: boolean }) | undefined;
 
   /** Version 4 passes the client with an operation, and version 3 the cache. */
   static of(operation: Operation): CachedLists | undefined {
     const { client, getContext } = Object(operation);
     const cache: Cache | undefined = (client ?? getContext?.())?.cache;
-    traceSubscriptions(client?.queryManager);
-    return cache && (byCache.get(cache) ?? new CachedLists(cache));
+    if (cache === undefined) return undefined;
+    const lists = byCache.get(cache) ?? new CachedLists(cache, checkVersion(client?.version, cache));
+    lists.#findManagers(client?.queryManager);
+    return lists;
   }
 
-  private constructor(cache: Cache) {
+  private constructor(cache: Cache, isTested: boolean) {
     this.#cache = cache;
+    this.#isTested = isTested;
     byCache.set(cache, this);
-    for (const watch of cache.watches ?? []) traceSubscriptions(queryOf(watch)?.queryManager);
     const write = cache.write.bind(cache);
-    cache.write = (options) => this.#write(options, write);
-    const watch = cache.watch.bind(cache);
-    cache.watch = (options) => {
-      traceSubscriptions(queryOf(options)?.queryManager);
-      for (const { selections } of this.#read(options).lists) this.#notify(selections);
-      return watch(options);
+    cache.write = (options) => {
+      // Whoever writes a list, and whenever, each of its messages is stored once.
+      const result = withoutMessages(options.query, options.result, (id, before) => before.has(id));
+      return this.#write({ ...options, result }, write);
     };
     const reset = cache.reset.bind(cache);
     cache.reset = (options) => {
@@ -97,33 +104,26 @@ export class CachedLists {
     };
   }
 
-  /** Throws `TypeError` if Apollo lacks something private without which lists would silently miss messages. */
-  requireInternals(): void {
-    // `batch` came with version 3.4, since which a watch names its query.
-    const ofCache = ['watches', 'batch'].filter((name) => !(name in this.#cache)).map((name) => `cache.${name}`);
-    const [missing] = [...ofCache, ...this.#watches.flatMap((watch) => missingInternal(watch) ?? [])];
-    if (missing === undefined) return;
-    throw new TypeError(`grapevine/apollo found no ${missing}. Expected Apollo Client 3.14 or 4.3 with InMemoryCache.`);
+  /** The queries that components show. */
+  queries(): ObservableQuery[] {
+    return this.#findManagers().flatMap((manager) => [...(manager.getObservableQueries?.().values() ?? [])]);
   }
 
-  /** The watched lists that fit a subscription, in the queries that `isWanted` selects. */
-  watched(
-    { kind, selection }: ResumableSubscription,
-    isWanted: (query: ObservableQuery | undefined) => boolean = () => true,
-  ): WatchedList[] {
-    return this.#watches.flatMap((watch) => {
-      const query = queryOf(watch);
-      if (!isWanted(query)) return [];
-      const lists = this.#read(watch).lists.filter(({ selections }) => selections[kind] === selection);
-      return lists.map(({ positions, ...list }) => ({ ...list, position: positions?.[kind], query }));
+  /** The lists that fit a subscription, and that these queries show from the cache. */
+  listsOf(queries: readonly ObservableQuery[], { kind, selection }: ResumableSubscription): WatchedList[] {
+    return queries.flatMap((query) => {
+      if (query.options.fetchPolicy === 'no-cache') return [];
+      const { lists } = this.#read(withDefaults({ query: query.query, variables: query.variables ?? {} }));
+      const fitting = lists.filter(({ selections }) => selections[kind] === selection);
+      return fitting.map(({ positions, ...list }) => ({ ...list, position: positions?.[kind], query }));
     });
   }
 
   /**
-   * Calls `listener` when a list that fits the subscription gets a page or a watcher, or is dropped. The returned
+   * Calls `listener` when a list that fits the subscription is loaded, gets a page, or is dropped. The returned
    * function ends this, and calls the other listeners, because one of them may have to take over a list.
    */
-  onChange(subscription: ResumableSubscription, listener: (change: ListChange) => void): () => void {
+  onChange(subscription: ResumableSubscription, listener: ChangeListener): () => void {
     this.#listeners.set(listener, subscription);
     return () => {
       this.#listeners.delete(listener);
@@ -137,66 +137,73 @@ export class CachedLists {
     return () => void this.#resetListeners.delete(listener);
   }
 
-  /** Evicts these fields of `Query`, and refetches the queries that show them. */
-  readAgain(rootFields: ReadonlySet<string>): void {
-    const showing = this.#watches.filter(({ query }) => rootFieldsOf(query).some((name) => rootFields.has(name)));
+  /** Evicts these fields of `Query`, and the results that Apollo keeps of subscriptions and mutations. */
+  evict(rootFields: ReadonlySet<string>): void {
     for (const fieldName of rootFields) this.#cache.evict({ fieldName, broadcast: false });
+    for (const id of ['ROOT_SUBSCRIPTION', 'ROOT_MUTATION']) this.#cache.evict({ id, broadcast: false });
     this.#cache.gc();
     this.#notifyAll();
-    // Each query shows its own error.
-    void Promise.allSettled(showing.map((watch) => queryOf(watch)?.refetch()));
   }
 
-  /** While `deliver` runs, `added` decides whether a write may change a list. */
-  during(added: Added, deliver: () => void): void {
-    this.#added = added;
+  /**
+   * While `deliver` runs, `delivery` decides whether a write may change a list. Returns whether a fitting list was
+   * written meanwhile.
+   */
+  during(delivery: Delivery, deliver: () => void): boolean {
+    const running = { ...delivery, isWritten: false };
+    this.#delivery = running;
     try {
       deliver();
+      return running.isWritten;
     } finally {
-      this.#added = undefined;
+      this.#delivery = undefined;
     }
   }
 
-  get #watches(): Watch[] {
-    return [...(this.#cache.watches ?? [])];
+  #findManagers(ofClient?: QueryManager): QueryManager[] {
+    const found = [ofClient ?? this.#manager, ...[...(this.#cache.watches ?? [])].map(managerOf)];
+    const managers = [...new Set(found)].filter((manager) => manager !== undefined);
+    [this.#manager] = managers;
+    for (const manager of managers) traceSubscriptions(manager);
+    return managers;
   }
 
-  #notify(selections: PageField['selections'], change: ListChange = {}): void {
-    for (const [listener, { kind, selection }] of this.#listeners) if (selections[kind] === selection) listener(change);
+  #notify(selections: PageField['selections'], newPageOf?: string): void {
+    for (const [listener, { kind, selection }] of this.#listeners) {
+      if (selections[kind] === selection) listener(newPageOf);
+    }
   }
 
   #notifyAll(): void {
-    for (const listener of this.#listeners.keys()) listener({});
+    for (const listener of this.#listeners.keys()) listener();
   }
 
   #write(options: Write, write: (options: Write) => unknown): unknown {
     const { query, stored, lists } = this.#read(options, options.dataId);
-    const added = this.#added;
+    const delivery = this.#delivery;
     let { result } = options;
-    const edgesOf = (data: unknown, path: readonly string[]): string => JSON.stringify(objectAt(data, path).edges);
-    let updated = lists.filter(({ selections }) => added && selections.messageAdded === added.selection);
-    // Each of several lists in one query can have its own `subscribeToMore`, which leaves the others as they are.
-    if (updated.length > 1) updated = updated.filter(({ path }) => edgesOf(result, path) !== edgesOf(stored, path));
-    let refused = 0;
-    for (const list of lists) {
-      const { path, positions } = list;
+    for (const { name, path, selections, positions, isLoaded } of lists) {
       const ofPage = objectAt(options.result, path).grapevinePositions;
+      if (ofPage || (!isLoaded && hasResponse(result, path))) this.#notify(selections, ofPage ? name : undefined);
       let fields = { grapevinePositions: ofPage ?? positions ?? null };
-      if (ofPage) this.#notify(list.selections, { newPageOf: list.name });
-      else if (added && positions && updated.includes(list)) {
+      const isDelivered = delivery !== undefined && !ofPage && selections[delivery.kind] === delivery.selection;
+      if (isDelivered) delivery.isWritten = true;
+      // A repeated erasure does no harm, so only `messageAdded` moves the position of a list.
+      if (isDelivered && positions && delivery.kind === 'messageAdded') {
         const old = objectAt(stored, path);
         // The message can be there already: from a mutation's `update`, or from a page that another node has sent.
-        const hasMessage = added.id !== undefined && old.edges?.some(({ node }) => node?.id === added.id) === true;
-        const after = added.positionAfter({ name: list.name, position: positions.messageAdded, hasMessage });
-        if (after === undefined || hasMessage) fields = { ...old, ...fields };
-        if (after !== undefined) fields.grapevinePositions = { ...positions, messageAdded: after };
-        else if (++refused === updated.length) return undefined;
+        const hasMessage =
+          delivery.id !== undefined && old.edges?.some(({ node }) => node?.id === delivery.id) === true;
+        const after = delivery.positionAfter({ name, position: positions.messageAdded, hasMessage });
+        if (after === undefined) return undefined;
+        const grapevinePositions = after === null ? null : { ...positions, messageAdded: after };
+        fields = { ...(hasMessage && old), grapevinePositions };
       }
       result = withFields(result, path, fields);
     }
     // Without any positions, the field may belong to another schema.
-    const hasPositions = lists.some(({ path }) => objectAt(result, path).grapevinePositions);
-    return write(hasPositions ? { ...options, query, result } : options);
+    const isOurs = lists.some((one) => one.positions !== undefined || objectAt(result, one.path).grapevinePositions);
+    return write(isOurs ? { ...options, query, result } : options);
   }
 
   /** Returns the document with a field for the positions of its lists, and what the cache has for it. */
@@ -211,8 +218,9 @@ export class CachedLists {
     const options = { query, variables, id, optimistic: false, returnPartialData: true };
     const stored = this.#cache.diff(options).result;
     const lists = pages.map((page) => {
-      const list = objectAt(stored, page.path);
-      return { ...page, isStored: Object.keys(list).length > 0, positions: list.grapevinePositions };
+      const { grapevinePositions: found } = objectAt(stored, page.path);
+      const positions = found && !this.#isTested ? null : found;
+      return { ...page, isLoaded: hasResponse(stored, page.path), positions };
     });
     return { query, stored, lists };
   }

@@ -22,8 +22,8 @@ interface Reader {
   beforeAttempt?(): Promise<void> | undefined;
   /** Is called before the observer is told of the end. */
   beforeEnd?(): void;
-  /** Is called if the stream has ended for want of credentials. If it returns true, the observer is not told. */
-  awaitCredentials?(): boolean;
+  /** Is called if the stream has ended for want of credentials. The observer is then not told. */
+  readonly awaitCredentials?: (() => void) | undefined;
 }
 
 /** The events of one subscription of an application, over as many connections as it takes. */
@@ -45,8 +45,8 @@ export class EventStream {
         () => signal.aborted || observer.complete(),
         (error) => {
           if (signal.aborted) return;
-          const isSuspended = error instanceof Failure && error.needsCredentials && reader.awaitCredentials?.();
-          if (!isSuspended) report(error, observer);
+          if (error instanceof Failure && error.needsCredentials && reader.awaitCredentials) reader.awaitCredentials();
+          else report(error, observer);
         },
       );
   }

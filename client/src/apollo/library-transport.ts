@@ -1,6 +1,7 @@
 import { getOperationAST, print } from 'graphql';
 import type { Grapevine, GrapevineError } from '../connect.ts';
 import { consistencyHeader, requiring } from '../reading/consistency.ts';
+import { keepTrying } from '../reading/keep-trying.ts';
 import type { CallOptions } from '../transport/api.ts';
 import type { FetchResponse } from '../transport/json-request.ts';
 import type { ClientTransports } from '../transport/resubscribe.ts';
@@ -13,6 +14,7 @@ import { objectAt, rootFieldsOf } from './position-fields.ts';
 export class LibraryTransport implements Transport {
   readonly #client: ClientTransports;
   #permissionChanges = 0;
+  #recoveries = 0;
 
   constructor(grapevine: Grapevine) {
     this.#client = grapevine?.['transports'];
@@ -23,14 +25,15 @@ export class LibraryTransport implements Transport {
   /** Takes the place of an HTTP link. */
   readonly forward: Forward = (operation) => ({
     subscribe: (observer) => {
-      const stopped = new AbortController();
+      const own: AbortSignal | undefined = Object(operation.getContext?.()).fetchOptions?.signal;
+      const stopped = endedBy(own);
       const isQuery = getOperationAST(operation.query)?.operation === 'query';
       (isQuery ? this.#query(operation, stopped.signal) : this.#mutate(operation, stopped.signal)).then(
         (result) => {
           observer.next(result);
           observer.complete();
         },
-        (error) => stopped.signal.aborted || report(failureOf(error), observer),
+        (error) => (stopped.signal.aborted && !own?.aborted) || report(failureOf(error), observer),
       );
       return { unsubscribe: () => stopped.abort() };
     },
@@ -55,6 +58,12 @@ export class LibraryTransport implements Transport {
     streams.switchToken(undefined);
   }
 
+  /** While `recover` runs, queries wait for the end of an outage: in Apollo Client 3, an error ends one for good. */
+  async withoutDeadline(recover: (closing: AbortSignal) => Promise<void>): Promise<void> {
+    this.#recoveries++;
+    await recover(this.#client.closing).finally(() => this.#recoveries--);
+  }
+
   async #read({ query, variables }: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<Ending> {
     const { api, streams } = this.#client;
     try {
@@ -76,12 +85,11 @@ export class LibraryTransport implements Transport {
   }
 
   async #query(operation: Operation, signal: AbortSignal): Promise<Result> {
-    const { api, reads } = this.#client;
+    const { api, reads, closing } = this.#client;
     const changesBefore = this.#permissionChanges;
-    const result = await reads.read(
-      (required, options) => this.#send(operation, required, options, (token, sent) => api.coverage.add(token, sent)),
-      signal,
-    );
+    const record = (token: string, sent?: string): void => api.coverage.add(token, sent);
+    const read = () => reads.read((required, options) => this.#send(operation, required, options, record), signal);
+    const result = await (this.#recoveries > 0 ? keepTrying(read, closing) : read());
     // A response for the previous permissions may have what the user can no longer read.
     return this.#permissionChanges === changesBefore ? result : this.#query(operation, signal);
   }

@@ -49,6 +49,6 @@ export interface Transport {
 /** What `createClient` of graphql-ws returns. */
 export interface SocketClient {
   subscribe(payload: { readonly query: string }, sink: Observer): () => void;
-  on?(event: string, listener: (socket: unknown) => void): unknown;
+  on?(event: string, listener: (socket: unknown) => void): () => void;
   terminate?(): void;
 }

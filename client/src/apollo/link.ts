@@ -27,7 +27,8 @@ type UrqlForwarder = (request: { readonly query?: string | undefined; readonly v
  *
  * `messageAdded` and `messageErased` start at their `since`, or else where the cached list of the same topic ends, or
  * else at the present. They continue after their last event whenever the connection was lost or silent. A list that is
- * far behind is fetched again. Subscriptions report only errors that a retry cannot solve.
+ * far behind is fetched again, and so is the query of a `subscribeToMore` whose event the link cannot find in the
+ * cache. Subscriptions report only errors that a retry cannot solve.
  *
  * @example
  * const link = new ApolloLink(apolloHandler(grapevine, Observable));
@@ -35,7 +36,7 @@ type UrqlForwarder = (request: { readonly query?: string | undefined; readonly v
 export function apolloHandler(grapevine: Grapevine, Observable: ObservableClass): RequestHandler {
   const transport = new LibraryTransport(grapevine);
   const operations = new Operations(transport);
-  grapevine.watchToken(() => operations.readAgain());
+  grapevine.watchToken(() => void transport.withoutDeadline((closing) => operations.readAgain(closing)));
   return <Results>(operation: Operation) =>
     new Observable((observer) => operations.run(operation, transport.forward, observer)) as Results;
 }
@@ -61,7 +62,7 @@ export function urqlForwarder(grapevine: Grapevine): UrqlForwarder {
  * user or the permissions change. It then connects again.
  *
  * @example
- * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams });
+ * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams, retryAttempts: 0 });
  * const link = ApolloLink.from([new ApolloLink(resumeSubscriptions(socket, Observable)), httpLink]);
  */
 export function resumeSubscriptions(socket: SocketClient, Observable: ObservableClass): RequestHandler {

@@ -2,7 +2,6 @@ import { parse } from 'graphql';
 import { count, present } from '../documents/texts.ts';
 import { keepTrying } from '../reading/keep-trying.ts';
 import { briefMs, unlessAborted } from '../transport/retry.ts';
-import { endedBy } from '../transport/when-aborted.ts';
 import { Failure } from './failure.ts';
 import type { Forward, Operation, Result, Variables } from './link-types.ts';
 import { objectAt } from './position-fields.ts';
@@ -21,49 +20,43 @@ export class NodeQuestions {
     this.#forward = forward;
   }
 
-  /** Returns the position of the present. Waits for the end of an outage. */
+  /** Returns the position of the present. */
   presentPosition(signal: AbortSignal): Promise<string> {
+    return this.#ask(present, { topic: anyTopic }, (data) => objectAt(data, ['messages']).consistencyToken, signal);
+  }
+
+  /** Returns how many messages follow a position. */
+  missed(topic: unknown, since: string, signal: AbortSignal): Promise<number> {
+    return this.#ask(count, { topic, since }, (data) => objectAt(data, ['messageCount']).count, signal);
+  }
+
+  /** Waits for the end of an outage. The application's HTTP link may have no timeout, so each attempt has one. */
+  #ask<Value>(text: string, variables: Variables, valueIn: (data: unknown) => Value | undefined, signal: AbortSignal) {
+    let attempts = 0;
     return keepTrying(async () => {
-      const result = await this.#ask(present, { topic: anyTopic }, signal);
-      const token = objectAt(result.data, ['messages']).consistencyToken;
-      if (token === undefined) throw new Failure(result);
-      return token;
+      const result = await this.#send(text, variables, briefMs * ++attempts, signal);
+      const value = valueIn(result.data);
+      if (value === undefined) throw new Failure(result);
+      return value;
     }, signal);
   }
 
-  /** Returns how many messages follow a position. Waits for the end of an outage. */
-  missed(topic: unknown, since: string, signal: AbortSignal): Promise<number> {
-    return keepTrying(() => this.#count(topic, since, signal), signal);
-  }
-
-  /** Like `missed`, but returns undefined if the question fails or is slow. */
-  async missedIfKnown(topic: unknown, since: string, signal: AbortSignal): Promise<number | undefined> {
-    const ended = endedBy(signal);
-    const timer = setTimeout(() => ended.abort(), briefMs);
-    const missed = await this.#count(topic, since, ended.signal).catch(() => undefined);
-    clearTimeout(timer);
-    ended.abort();
-    return missed;
-  }
-
-  async #count(topic: unknown, since: string, signal: AbortSignal): Promise<number> {
-    const result = await this.#ask(count, { topic, since }, signal);
-    const missed = objectAt(result.data, ['messageCount']).count;
-    if (missed === undefined) throw new Failure(result);
-    return missed;
-  }
-
-  #ask(text: string, variables: Variables, signal: AbortSignal): Promise<Result> {
+  #send(text: string, variables: Variables, timeoutMs: number, signal: AbortSignal): Promise<Result> {
     const request = { query: parse(text), text, variables, extensions: {} };
     const operation = changed(this.#operation, { ...request, operationName: undefined, operationType: 'query' });
     let asking: { unsubscribe(): void } | undefined;
+    let timer: ReturnType<typeof setTimeout> | undefined;
     const response = new Promise<Result>((resolve, reject) => {
+      timer = setTimeout(() => resolve({}), timeoutMs);
       asking = this.#forward(operation).subscribe({
         next: resolve,
         error: (error) => reject(new Failure(error)),
         complete: () => resolve({}),
       });
     });
-    return unlessAborted(response, signal).finally(() => asking?.unsubscribe());
+    return unlessAborted(response, signal).finally(() => {
+      clearTimeout(timer);
+      asking?.unsubscribe();
+    });
   }
 }

@@ -4,8 +4,9 @@ import { CachedLists } from './cached-lists.ts';
 import { EventStream } from './event-stream.ts';
 import type { Forward, Observer, Operation, Transport } from './link-types.ts';
 import { NodeQuestions } from './node-questions.ts';
-import { rootFieldsOf, withEventTokens } from './position-fields.ts';
+import { type Request, rootFieldsOf, withEventTokens } from './position-fields.ts';
 import { ReadPages } from './read-pages.ts';
+import { refetch } from './refetch.ts';
 import { ResumedSubscription } from './resumed-subscription.ts';
 
 /** Runs the operations of one link, and holds what they share. */
@@ -35,9 +36,11 @@ export class Operations {
     return () => mutation.unsubscribe();
   }
 
-  /** Drops what the cache has from this link, and refetches the queries that show it. */
-  readAgain(): void {
-    this.#lists?.readAgain(this.#rootFields);
+  /** Drops what the cache has from this link, and refetches the queries that show it, until `closing` is aborted. */
+  async readAgain(closing: AbortSignal): Promise<void> {
+    this.#lists?.evict(this.#rootFields);
+    const isOurs = ({ query }: Request): boolean => rootFieldsOf(query).some((name) => this.#rootFields.has(name));
+    await refetch(() => this.#lists?.queries().filter(isOurs) ?? [], closing);
   }
 
   #query(operation: Operation, forward: Forward, observer: Observer): () => void {
@@ -68,7 +71,6 @@ export class Operations {
     if (resumable === undefined || resumable.since != null) {
       stream.open({ since: resumable?.since, onEvent: (result) => observer.next(result) }, stopped.signal);
     } else {
-      this.#lists?.requireInternals();
       const questions = new NodeQuestions(operation, forward);
       const shared = { pages: this.#pages, lists: this.#lists, erased: this.#erased };
       new ResumedSubscription({ operation, resumable, observer, stream, questions, ...shared }, stopped.signal).start();

@@ -82,10 +82,25 @@ export function withPageField({ query, variables }: Request, added: 'consistency
   return { query: changed, pages: [...pages.values()] };
 }
 
-/** Returns the places of all pages in the result of a query, also of those with older messages. */
-export function pagePathsOf(query: DocumentNode): string[][] {
-  const fields = [...fieldsIn(query, getOperationAST(query)?.selectionSet)];
-  return fields.filter(([field]) => isPage(field)).map(([field, parents]) => [...parents, field].map(keyOf));
+/** Returns the data of a query without the messages that `isUnwanted` selects. `before` has earlier ids. */
+export function withoutMessages(
+  query: DocumentNode,
+  data: unknown,
+  isUnwanted: (id: string, before: ReadonlySet<string>) => boolean,
+): unknown {
+  let rest = data;
+  for (const [field, parents] of fieldsIn(query, getOperationAST(query)?.selectionSet)) {
+    if (!isPage(field)) continue;
+    const path = [...parents, field].map(keyOf);
+    const edges = objectAt(rest, path).edges ?? [];
+    const before = new Set<string>();
+    const kept = edges.filter((edge) => {
+      const { id } = objectAt(edge, ['node']);
+      return id === undefined || (!isUnwanted(id, before) && before.add(id));
+    });
+    if (kept.length < edges.length) rest = withFields(rest, path, { edges: kept });
+  }
+  return rest;
 }
 
 /** Returns the names of the fields at the top of an operation. */
@@ -152,6 +167,13 @@ export function withEventTokens({ query, variables }: Operation): ResumableSubsc
 /** Returns the page or event at `path` in the data of a result; an empty object if there is none. */
 export function objectAt(data: unknown, path: readonly string[]): Found {
   return path.reduce((parent, key) => Object(parent[key]), Object(data));
+}
+
+/** Whether `data` has a value at `path`, or null on the way there. */
+export function hasResponse(data: unknown, [key, ...rest]: readonly string[]): boolean {
+  if (key === undefined) return data !== undefined;
+  const value = Object(data)[key];
+  return value === null || hasResponse(value, rest);
 }
 
 /** Returns a copy of `data`, which can be frozen, in which the page at `path` has these fields. */

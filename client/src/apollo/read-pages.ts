@@ -3,9 +3,9 @@ import type { Forward, Observer, Operation } from './link-types.ts';
 import {
   objectAt,
   type PageField,
-  pagePathsOf,
   type ResumableSubscription,
   withFields,
+  withoutMessages,
   withPageField,
 } from './position-fields.ts';
 
@@ -39,7 +39,8 @@ export class ReadPages {
       next: (result) => {
         let { data } = result;
         for (const page of pages) data = this.#note(page, data);
-        for (const path of pagePathsOf(query)) data = this.#withoutErased(path, data);
+        // An erasure can overtake the page with its message. After `fetchMore`, no subscription would repeat it.
+        data = withoutMessages(query, data, (id) => this.#erased.has(id));
         observer.next(data === result.data ? result : { ...result, data });
       },
       error: (error) => {
@@ -74,14 +75,6 @@ export class ReadPages {
     this.#tokens.set(key, token);
     const [oldest = ''] = this.#tokens.keys();
     if (this.#tokens.size > maxTokens) this.#tokens.delete(oldest);
-  }
-
-  /** An erasure can overtake the page with its message. After `fetchMore`, no subscription would repeat it. */
-  #withoutErased(path: readonly string[], data: unknown): unknown {
-    const { edges } = objectAt(data, path);
-    if (edges == null) return data;
-    const kept = edges.filter((edge) => !this.#erased.has(objectAt(edge, ['node']).id ?? ''));
-    return kept.length === edges.length ? data : withFields(data, path, { edges: kept });
   }
 
   #note({ path, selections }: PageField, data: unknown): unknown {

@@ -1,7 +1,7 @@
 import type { RecentIds } from '../reading/recent-ids.ts';
 import { throwIfAborted } from '../transport/retry.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
-import type { Added, CachedLists, ListChange, WatchedList } from './cached-lists.ts';
+import type { CachedLists, Delivery, WatchedList } from './cached-lists.ts';
 import type { EventStream } from './event-stream.ts';
 import { report } from './failure.ts';
 import type { Observer, Operation, Result } from './link-types.ts';
@@ -9,7 +9,11 @@ import { type FeedHost, ListFeed } from './list-feed.ts';
 import type { NodeQuestions } from './node-questions.ts';
 import { objectAt, type ResumableSubscription } from './position-fields.ts';
 import type { ReadPages } from './read-pages.ts';
-import { isOwner, refetch } from './watched-queries.ts';
+import { refetch, refetcher } from './refetch.ts';
+import { isOwner, type ObservableQuery } from './watched-queries.ts';
+
+/** Apollo does not report that a query has changed to another cached list, so this is checked; in milliseconds. */
+const checkEveryMs = 1_000;
 
 interface Parts {
   readonly operation: Operation;
@@ -23,83 +27,86 @@ interface Parts {
   readonly erased: RecentIds;
 }
 
-/** A subscription moves only down this list, and can skip states. */
-type State =
-  /** It waits for the end of the turn, because a component starts its query and its subscription in any order. */
-  | { readonly name: 'new' }
-  | { readonly name: 'finding its start' }
-  /** The application keeps the events itself, so it gets each of them once. */
-  | { readonly name: 'passing events'; readonly passing: AbortController }
-  /** It has a feed for each position at which its lists end: usually one, and none while they are loading. */
-  | { readonly name: 'feeding lists'; readonly feeds: readonly ListFeed[] }
-  | { readonly name: 'stopped' };
-
-/** Decides where a `messageAdded` or `messageErased` without its own `since` continues. */
+/**
+ * Decides where a `messageAdded` or `messageErased` without its own `since` continues.
+ *
+ * A list continues from its position only if it is the one fitting list of the subscription's query, and the
+ * application writes each event to it during the delivery. Otherwise the events are delivered, and the query refetched.
+ */
 export class ResumedSubscription {
   readonly #parts: Parts;
   readonly #stopped: AbortSignal;
-  /** The names of the lists that the application has updated by hand while it handled an event. */
-  readonly #updatedByHand = new Set<string>();
+  readonly #catchUp: () => void;
   /** The names of the lists that have got a page, and no feed for it yet. */
   readonly #justRead = new Set<string>();
-  #state: State = { name: 'new' };
-  /** Ends the running call of `#place`. */
-  #placing = new AbortController();
+  /** Its events, and the name of the list that they continue, if any. */
+  #feeding: { readonly feed: ListFeed; readonly name?: string | undefined } | undefined;
+  /** Ends the running call of `#place`. Undefined before the first. */
+  #placing: AbortController | undefined;
+  /** The variables of its query at the last call of `#place`. */
+  #placedFor = '';
+  #hadQuery = false;
 
   constructor(parts: Parts, stopped: AbortSignal) {
     this.#parts = parts;
     this.#stopped = stopped;
+    const shownBy = (): ObservableQuery[] => this.#matchingLists().map(({ query }) => query);
+    this.#catchUp = refetcher(() => (this.#hadQuery ? this.#ownQueries() : shownBy()), stopped);
   }
 
   start(): void {
     const { lists, resumable } = this.#parts;
-    const stopListening = lists?.onChange(resumable, (change) => this.#onChange(change));
-    const timer = setTimeout(() => {
-      this.#enter({ name: 'finding its start' });
-      this.#placeSoon();
+    const stopListening = lists?.onChange(resumable, (newPageOf) => {
+      if (newPageOf !== undefined) this.#justRead.add(newPageOf);
+      if (this.#placing !== undefined) this.#placeSoon();
     });
+    // This waits for the end of the turn, because a component starts its query and its subscription in any order.
+    const timer = setTimeout(() => this.#placeSoon());
+    const checks = lists && setInterval(() => this.#variables() === this.#placedFor || this.#placeSoon(), checkEveryMs);
     whenAborted(this.#stopped, () => {
       clearTimeout(timer);
-      this.#placing.abort();
-      this.#enter({ name: 'stopped' });
+      clearInterval(checks);
+      this.#placing?.abort();
+      this.#endEvents();
       stopListening?.();
     });
   }
 
-  /** Ends the streams that the next state does not keep. */
-  #enter(next: State): void {
-    if (this.#state.name === 'passing events') this.#state.passing.abort();
-    const before = this.#feeds;
-    this.#state = next;
-    for (const feed of before) if (!this.#feeds.includes(feed)) feed.stop();
-  }
-
-  get #feeds(): readonly ListFeed[] {
-    return this.#state.name === 'feeding lists' ? this.#state.feeds : [];
+  #endEvents(): void {
+    this.#feeding?.feed.stop();
+    this.#feeding = undefined;
   }
 
   /** The lists that components show with the topic and the filter of this subscription. */
-  #matchingLists(): WatchedList[] {
-    return this.#parts.lists?.watched(this.#parts.resumable) ?? [];
+  #matchingLists(queries = this.#parts.lists?.queries() ?? []): WatchedList[] {
+    return this.#parts.lists?.listsOf(queries, this.#parts.resumable) ?? [];
   }
 
-  /** The matching lists that this subscription updates. */
-  #ownLists(): WatchedList[] {
-    const { lists, resumable, operation } = this.#parts;
-    const owned = lists?.watched(resumable, (query) => isOwner(query, operation)) ?? [];
-    if (this.#updatedByHand.size === 0) return owned;
-    return [...owned, ...this.#matchingLists().filter(({ name }) => this.#updatedByHand.has(name))];
+  /** The query whose `subscribeToMore` this is. */
+  #ownQueries(): ObservableQuery[] {
+    return this.#parts.lists?.queries().filter((query) => isOwner(query, this.#parts.operation)) ?? [];
   }
 
-  #onChange({ newPageOf }: ListChange): void {
-    if (newPageOf !== undefined) this.#justRead.add(newPageOf);
-    if (this.#state.name !== 'new') this.#placeSoon();
+  /** The list that can continue from its position, if there is one. */
+  #ownList(): WatchedList | undefined {
+    const [list, ...others] = this.#matchingLists(this.#ownQueries()).filter(({ isLoaded }) => isLoaded);
+    return list?.position !== undefined && others.every(({ name }) => name === list.name) ? list : undefined;
+  }
+
+  /** Whether its query has fitting lists, and all are loading, evicted or have failed. */
+  #lacksResponse(): boolean {
+    const lists = this.#matchingLists(this.#ownQueries());
+    return lists.length > 0 && !lists.some(({ isLoaded }) => isLoaded);
+  }
+
+  #variables(): string {
+    return JSON.stringify(this.#ownQueries().map(({ variables }) => variables));
   }
 
   /** The cache reports a change while it is making it, so this waits for a microtask. */
   #placeSoon(): void {
-    if (this.#state.name === 'stopped') return;
-    this.#placing.abort();
+    if (this.#stopped.aborted) return;
+    this.#placing?.abort();
     this.#placing = new AbortController();
     const { signal } = this.#placing;
     Promise.resolve()
@@ -109,58 +116,64 @@ export class ResumedSubscription {
 
   async #place(signal: AbortSignal): Promise<void> {
     const { pages, resumable } = this.#parts;
-    this.#feedLists();
+    const isSame = this.#variables() === this.#placedFor;
+    this.#placedFor = this.#variables();
+    const hasQuery = this.#ownQueries().length > 0;
+    this.#hadQuery ||= hasQuery;
+    const list = this.#ownList();
+    if (list?.position !== undefined) return this.#feed(list.position, list.name);
+    // Events that continue no list need no new start.
+    if (isSame && this.#feeding && this.#feeding.name === undefined && !this.#lacksResponse()) return;
+    this.#endEvents();
     await Promise.all(pages.underWay(resumable));
     throwIfAborted(signal);
-    await this.#refetchUnplaced(signal);
-    if (this.#state.name !== 'finding its start' || this.#ownLists().some(({ isStored }) => !isStored)) return;
-    const start = await this.#findStart(signal);
+    if (hasQuery) await this.#fallBack(signal);
+    // While its query is skipped, a `subscribeToMore` has nothing to update.
+    else if (!this.#hadQuery) this.#passEvents(await this.#findStart(signal), signal);
+  }
+
+  /** Follows the topic from the present, and refetches the query for what came before. */
+  async #fallBack(signal: AbortSignal): Promise<void> {
+    // Asking first waits for the network, so an application that starts offline keeps showing its lists.
+    const present = this.#parts.questions.presentPosition(signal);
+    await present.catch(() => undefined);
+    // A query that is refused shows its error. Its next response calls `#place` again.
+    if (this.#lacksResponse() && !(await refetch(() => this.#ownQueries(), signal))) return;
+    const position = await present;
     throwIfAborted(signal);
-    this.#passEvents(start);
+    this.#feed(position, undefined);
+    this.#catchUp();
   }
 
-  /** Gives each of its lists a feed that continues exactly where the list ends. */
-  #feedLists(): void {
-    const running = this.#feeds;
-    const feeds = new Map<string, ListFeed>();
-    const ofNewPages = new Set<ListFeed>();
-    for (const { name, position } of this.#ownLists()) {
-      if (position === undefined) continue;
-      const existing = feeds.get(position) ?? running.find((one) => one.position === position);
-      const feed = existing ?? new ListFeed(this.#feedHost(), position);
-      feed.add(name);
-      feeds.set(position, feed);
-      if (this.#justRead.delete(name)) ofNewPages.add(feed);
-    }
-    if (feeds.size === 0 && this.#state.name !== 'feeding lists') return;
-    this.#enter({ name: 'feeding lists', feeds: [...feeds.values()] });
-    for (const feed of feeds.values()) {
-      const isNewPage = ofNewPages.has(feed);
-      if (!running.includes(feed) || (feed.isSuspended && isNewPage)) feed.open(isNewPage);
-    }
-  }
-
-  #feedHost(): FeedHost {
-    return {
+  #feed(position: string, name: string | undefined): void {
+    const isNewPage = name !== undefined && this.#justRead.delete(name);
+    if (this.#feeding?.feed.position === position && this.#feeding.name === name) return;
+    this.#endEvents();
+    const host: FeedHost = {
       ...this.#parts,
-      lists: () => this.#ownLists(),
-      deliver: (result, positionAfter) => this.#deliver(result, positionAfter),
-      onRefused: (name, position) => {
-        if (!this.#feeds.some((feed) => feed.continues(name, position))) this.#placeSoon();
+      ...(name !== undefined && { list: () => this.#ownList() }),
+      deliver: (result, before, after) => this.#deliverToQuery(result, name, before, after),
+      // The query shows the error. It is read again with the next valid token, and must then not just look live.
+      awaitCredentials: () => {
+        this.#endEvents();
+        void refetch(() => this.#ownQueries(), this.#stopped);
       },
     };
+    this.#feeding = { feed: new ListFeed(host, position, isNewPage), name };
   }
 
-  /** A list that did not come through the link, as from `writeQuery`, gets its position by being read again. */
-  async #refetchUnplaced(signal: AbortSignal): Promise<void> {
-    const lists = this.#state.name === 'finding its start' ? this.#matchingLists() : this.#ownLists();
-    // If a list lacks its position right after a page, its `merge` function drops that, and would do so again.
-    const unplaced = lists.filter(({ name, isStored, position }) => isStored && !position && !this.#justRead.has(name));
-    if (unplaced.length === 0) return;
-    // This waits for the network, so an application that starts offline keeps showing its lists.
-    await this.#parts.questions.presentPosition(signal);
-    await refetch(unplaced, signal);
-    throwIfAborted(signal);
+  /** The list takes an event only if it holds the very token before it, so nobody has to know what a token covers. */
+  #deliverToQuery(result: Result, name: string | undefined, before: string, after: string): void {
+    // `updateQuery` expects a response. An evicted list gets the event with its next page.
+    if (this.#lacksResponse()) return void this.#placeSoon();
+    const isWritten = this.#deliver(result, (list) => {
+      if (list.name !== name) return null;
+      if (list.position === before) return after;
+      // Another subscription has moved the list.
+      if (!list.hasMessage) this.#placeSoon();
+      return undefined;
+    });
+    if (!isWritten || name === undefined || this.#ownList() === undefined) this.#catchUp();
   }
 
   async #findStart(signal: AbortSignal): Promise<string> {
@@ -169,6 +182,8 @@ export class ResumedSubscription {
     if (known !== undefined) return known;
     // Without a token, a connection that is lost before the first event would skip what is published meanwhile.
     const now = await questions.presentPosition(signal);
+    // A list that did not come through the link, as from `writeQuery`, may end before the present.
+    if (this.#matchingLists().some(({ isLoaded }) => isLoaded)) this.#catchUp();
     return pages.recall(resumable.selection) ?? now;
   }
 
@@ -181,49 +196,34 @@ export class ResumedSubscription {
     return positions[missed.indexOf(Math.max(...missed))];
   }
 
-  /** An equal subscription that has run before, as in a component that is shown again, continues at its last event. */
-  #passEvents(start: string): void {
-    const { pages, stream, operation, resumable } = this.#parts;
-    const passing = new AbortController();
-    this.#enter({ name: 'passing events', passing });
+  /** Without a query, the application keeps the events. An equal subscription continues after the last one. */
+  #passEvents(start: string, placing: AbortSignal): void {
+    throwIfAborted(placing);
+    const { pages, operation, resumable } = this.#parts;
     // A `subscribeToMore` is not shared, and must not skip what an equal `useSubscription` has delivered.
     const isUnshared = Object(operation.getContext?.()).queryDeduplication === false;
-    const key = JSON.stringify([stream.query, operation.variables, isUnshared, start]);
-    let last = pages.recall(key) ?? start;
-    const onEvent = (result: Result): void => {
-      const token = objectAt(result.data, resumable.path).consistencyToken ?? last;
-      this.#deliver(result, ({ position }) => (position === last ? token : undefined));
-      last = token;
+    const key = JSON.stringify([this.#parts.stream.query, operation.variables, isUnshared, start]);
+    const deliver = (result: Result, _before: string, token: string): void => {
+      // The application may write the event to a list by hand, and that list may end anywhere.
+      if (this.#deliver(result, () => null)) this.#catchUp();
       if (resumable.kind === 'messageErased') return;
-      const remember = (): void => void (passing.signal.aborted || pages.remember(key, token));
+      const remember = (): void => void (this.#stopped.aborted || pages.remember(key, token));
       // Version 3 stops a subscription only a timer after the application has left it, and drops the events in between.
       if ('client' in operation) remember();
       else setTimeout(remember);
     };
-    stream.open({ since: last, onEvent }, passing.signal);
+    this.#feeding = { feed: new ListFeed({ ...this.#parts, deliver }, pages.recall(key) ?? start, false) };
   }
 
-  #deliver(result: Result, positionAfter: Added['positionAfter']): void {
+  /** Returns whether the application has written the event to a fitting list. */
+  #deliver(result: Result, positionAfter: Delivery['positionAfter']): boolean {
     const { lists, observer, erased, resumable } = this.#parts;
-    // A repeated erasure does no harm, so only `messageAdded` moves the position of a list.
-    if (resumable.kind === 'messageErased' || lists === undefined) return void observer.next(result);
+    if (lists === undefined) {
+      observer.next(result);
+      return false;
+    }
     const id = objectAt(result.data, resumable.path).message?.id;
-    if (id !== undefined && erased.has(id)) return;
-    const added: Added = {
-      selection: resumable.selection,
-      id,
-      // No feed would repeat an event for a list that nobody shows, so such a list takes it and keeps its position.
-      positionAfter: (list) => (this.#adopt(list.name) ? positionAfter(list) : list.position),
-    };
-    lists.during(added, () => observer.next(result));
-  }
-
-  /** Makes a list that the application updates one of its own. Returns false if no component shows that list. */
-  #adopt(name: string): boolean {
-    if (this.#ownLists().some((list) => list.name === name)) return true;
-    if (!this.#matchingLists().some((list) => list.name === name)) return false;
-    this.#updatedByHand.add(name);
-    this.#placeSoon();
-    return true;
+    if (id !== undefined && erased.has(id)) return false;
+    return lists.during({ ...resumable, id, positionAfter }, () => observer.next(result));
   }
 }

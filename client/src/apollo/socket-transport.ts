@@ -3,10 +3,10 @@ import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { closeWhenSilent } from './close-when-silent.ts';
 import { Failure } from './failure.ts';
 import type { Ending, Payload, Result, SocketClient, Transport } from './link-types.ts';
-import { withoutRetries } from './without-retries.ts';
 
 /** The close codes of graphql-ws for an invalid message and the wrong subprotocol. */
 const finalCloseCodes: readonly unknown[] = [4004, 4400, 4401, 4406, 4409, 4429];
+const normalClosure = 1000;
 const refusedCredentials = 4403;
 /** `connectionParams` may return a better token next time. graphql-ws retries as often by default. */
 const maxRefusals = 5;
@@ -14,7 +14,6 @@ const maxRefusals = 5;
 /** Sends subscriptions by the application's client of graphql-ws, with the library's heartbeat and pauses. */
 export class SocketTransport implements Transport {
   readonly #socket: SocketClient;
-  readonly #subscribe: SocketClient['subscribe'];
   /** The connections that were lost, and those that were refused, since one has worked. */
   #losses = 0;
   #refusals = 0;
@@ -23,7 +22,6 @@ export class SocketTransport implements Transport {
 
   constructor(socket: SocketClient) {
     this.#socket = socket;
-    this.#subscribe = withoutRetries(socket);
     closeWhenSilent(socket);
     socket.on?.('message', (message) => {
       this.#refusals = 0;
@@ -51,12 +49,17 @@ export class SocketTransport implements Transport {
   #read(payload: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<void> {
     const ended = endedBy(signal);
     const completion = new Promise<void>((resolve, reject) => {
-      const unsubscribe = this.#subscribe(payload, {
+      const unsubscribe = this.#socket.subscribe(payload, {
         next: (result) => (result.data == null ? reject(new Failure(result)) : onEvent(result)),
         error: (error) => reject(Array.isArray(error) ? new Failure({ errors: error }) : error),
         complete: resolve,
       });
       whenAborted(ended.signal, unsubscribe);
+      // Without `retryAttempts: 0`, graphql-ws would subscribe again unnoticed. The timer lets it report an end first.
+      const stopListening = this.#socket.on?.('closed', (loss) => {
+        if (Object(loss).code !== normalClosure) setTimeout(() => reject(loss));
+      });
+      whenAborted(ended.signal, () => stopListening?.());
     });
     return unlessAborted(completion, signal).finally(() => ended.abort());
   }
@@ -64,13 +67,15 @@ export class SocketTransport implements Transport {
   /** `loss` is a close event or an error of the connection. Throws if another connection cannot help. */
   #pauseAfter(loss: unknown, signal: AbortSignal): Promise<void> {
     const { code, reason } = Object(loss);
+    // What `connectionParams` has thrown has no close code.
+    const isOwnError = loss instanceof Error && typeof code !== 'number';
     const nowMs = performance.now();
     if (nowMs >= this.#nextAttemptMs) {
       this.#nextAttemptMs = nowMs + pauseMs(this.#losses++, undefined);
-      this.#refusals = code === refusedCredentials ? this.#refusals + 1 : 0;
+      this.#refusals = isOwnError || code === refusedCredentials ? this.#refusals + 1 : 0;
     }
     if (finalCloseCodes.includes(code) || this.#refusals > maxRefusals) {
-      throw new Error(`Socket closed with event ${code} ${reason}`);
+      throw isOwnError ? loss : new Error(`Socket closed with event ${code} ${reason}`);
     }
     return pause(this.#nextAttemptMs - nowMs, signal);
   }

@@ -49,7 +49,7 @@ interface Declared {
   readonly App: FunctionComponent<{ topic: string; last: number; onError(error: Error): void }>;
 }
 
-const apolloModules = {
+export const apolloModules = {
   3: { '@apollo/client': 'apollo-client-3/core/index.js', '@apollo/client/react': 'apollo-client-3/react/index.js' },
   4: {},
 };
@@ -119,16 +119,24 @@ export const urql: Client = async ({ url, getToken }) => {
   return { ...callsOf(grapevine), follow };
 };
 
+export interface GuideAccess extends Pick<Access, 'url' | 'getToken'> {
+  /** Another address of the gateway, for WebSockets. */
+  readonly socketUrl?: string;
+}
+
 /** Runs the guide with one of its two set-ups. */
 export function apolloGuide(
   version: ApolloVersion,
   setUp: 'apolloHandler' | 'resumeSubscriptions',
-  { url, getToken }: Pick<Access, 'url' | 'getToken'>,
+  { url, socketUrl = url, getToken }: GuideAccess,
 ): Promise<Declared> {
   const blocks = [setUp, 'function keepLive', 'function Room', 'function follow'].map((text) =>
     blockWith('apollo', text),
   );
-  return runBlocks(blocks, { GATEWAY: url, getToken }, apolloModules[version]);
+  // The first set-up has one address for everything, and retries its queries.
+  if (setUp === 'apolloHandler') return runBlocks(blocks, { GATEWAY: socketUrl, getToken }, apolloModules[version]);
+  const apart = blocks.map((block) => block.replace('uri.replace(', 'uri.replace(GATEWAY, socketUrl).replace('));
+  return runBlocks(apart, { GATEWAY: url, socketUrl, getToken }, apolloModules[version]);
 }
 
 export function apollo(version: ApolloVersion): Client {

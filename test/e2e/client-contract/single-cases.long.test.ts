@@ -11,7 +11,7 @@ import { Relay } from '../../fixtures/relay.ts';
 import { until } from '../../fixtures/until.ts';
 import { type HooksCluster, startHooksCluster } from '../react-hooks/hooks-cluster.ts';
 import { installWindow, mount } from '../react-hooks/mount.ts';
-import { apolloGuide } from './clients.ts';
+import { apolloGuide, apolloModules } from './clients.ts';
 import { blockWith, runBlocks } from './manual-code.ts';
 
 const resources = new AsyncDisposableStack();
@@ -65,6 +65,32 @@ for (const version of [3, 4]) {
       const read = async () => (await declared.client.query({ query: page, variables: { topic } })).data.messages.edges;
       return { ...declared, relay, topic, read };
     }
+
+    test('the list without updateQuery shows new messages, and drops erased ones', async (t) => {
+      const { client, topic } = await start(t);
+      const blocks = [blockWith('apollo', 'function LatestMessages')];
+      const { LatestMessages } = await runBlocks(blocks, { client }, apolloModules[version]);
+      const { shows } = showRoom(t, LatestMessages, topic);
+      const { id } = await cluster.operator.publish(topic, 'a');
+      await shows('a');
+      await cluster.operator.publish(topic, 'b');
+      await shows('ab');
+      await cluster.operator.erase(id);
+      await shows('b');
+    });
+
+    test('the cache keeps no event of a room that the user has lost', async (t) => {
+      let scope = 'messages:read';
+      const { App, client, grapevine, topic } = await start(t, () => cluster.token('ada', scope));
+      const { shows } = showRoom(t, App, topic, () => undefined);
+      await shows('Greet');
+      await cluster.operator.publish(topic, 'secret');
+      await shows('secretGreet');
+      scope = 'messages:read:other';
+      await grapevine.renewToken();
+      assert.doesNotMatch(JSON.stringify(client.extract()), /secret/);
+      await shows('Greet');
+    });
 
     test('the room loads older messages, and sends', async (t) => {
       const { App, topic } = await start(t);
@@ -218,6 +244,18 @@ for (const version of [3, 4]) {
       published.resolve();
       await until('the newest message', () => shown?.at(-1) === '60');
       assert.deepEqual(shown, ['59', '60']);
+    });
+
+    test('the signal in fetchOptions ends a query', async (t) => {
+      const responses = holdResponses(t, 'edges');
+      const { client, topic } = await start(t);
+      const controller = new AbortController();
+      const context = { fetchOptions: { signal: controller.signal } };
+      const query = client.query({ query: page, variables: { topic }, context });
+      await responses.held;
+      controller.abort(new Error('Not needed.'));
+      responses.release();
+      await assert.rejects(query, /Not needed/);
     });
 
     test('after a lost response, a query is sent again, and a mutation is not', async (t) => {

@@ -210,7 +210,7 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
       server.publish();
       server.publish();
       await room.shows('1 2 3 4', 'a');
-      await room.shows('2 3 4', 'b');
+      await room.shows('4', 'b');
     });
 
     test('a subscription starts at the list that is furthest behind, also after a network error', async (t) => {
@@ -236,7 +236,7 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
       server.publish();
       await client.query({ query: page, variables, fetchPolicy: 'network-only' });
       room.follow(['a', 'b']);
-      await room.shows('2 3', 'b');
+      await room.shows('3', 'b');
       await room.shows('1 2 3', 'a');
     });
 
@@ -264,12 +264,12 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
     }
 
     test('follows a list whose merge function drops the position', async (t) => {
-      const merge = t.mock.fn((_, { __typename, edges }) => ({ __typename, edges }));
+      const merge = (_, { __typename, edges }) => ({ __typename, edges });
       const { server, following } = start(t, { policy: { merge } });
       const room = await following({ fetchPolicy: 'network-only' });
       server.publish();
       await room.shows('1 2 3');
-      assert.ok(merge.mock.callCount() <= 3);
+      assert.equal(server.subscriptions, 1);
     });
 
     test('does not repeat what a mutation has added', async (t) => {
@@ -389,14 +389,31 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
       });
     }
 
-    test('names a private member that Apollo lacks', async (t) => {
-      const { client, cache } = start(t);
-      cache.watch({ query: page, variables, callback() {}, watcher: { refetch() {}, queryManager: {} } });
-      const { message } = await new Promise((resolve) => {
-        client.subscribe({ query: added }).subscribe({ next: ({ error }) => resolve(error), error: resolve });
-      });
-      assert.match(message, /found no queryManager.startGraphQLSubscription. Expected Apollo Client 3.14 or 4.3/);
+    test('an untested version gets one warning, and its lists are refetched', async (t) => {
+      const warn = t.mock.method(console, 'warn', () => {});
+      const { server, client, cache, following } = start(t);
+      // Version 3 is recognized only by its cache, so this one has to lack a method.
+      if (version === '4') client.version = '4.2.12';
+      else Object.setPrototypeOf(cache, new Proxy(InMemoryCache.prototype, { has: (_, name) => name === 'watches' }));
+      const room = await following(newestTwo);
+      server.publish();
+      await room.shows('2 3');
+      assert.equal(
+        warn.mock.calls.filter(({ arguments: [text] }) => /grapevine.apollo is tested/.test(text)).length,
+        1,
+      );
     });
+
+    // In version 3, an error ends the query and its subscriptions.
+    for (const fetchPolicy of version === '3' ? [] : ['cache-first', 'network-only']) {
+      test(`a list with ${fetchPolicy} whose first query fails is loaded and live after the outage`, async (t) => {
+        const { server, following } = start(t);
+        server.failingPages = 2;
+        const room = await following({ fetchPolicy });
+        server.publish();
+        await room.shows('1 2 3');
+      });
+    }
 
     test('stores the position of a frozen page', async (t) => {
       const { server, client, cache } = start(t);

@@ -1,4 +1,4 @@
-/** The link's retries on a real client of graphql-ws with its default options, in simulated time. */
+/** The link's retries on a real client of graphql-ws that is set up as in the manual, in simulated time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -13,8 +13,8 @@ class Observable {
   }
 }
 
-/** Starts three subscriptions at a gateway that closes each connection with `code`. */
-function start(t, code) {
+/** Starts three subscriptions at a gateway that closes each connection with `code`, or without one accepts it. */
+function start(t, code, connectionParams = undefined) {
   t.mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
   const attemptsMs = [];
@@ -25,10 +25,18 @@ function start(t, code) {
     static CLOSED = 3;
     constructor() {
       attemptsMs.push(Date.now());
-      setImmediate(() => this.onclose(new CloseEvent('close', { code, reason: 'why' })));
+      setImmediate(() => (code === undefined ? this.onopen() : this.close(code)));
+    }
+    close(code) {
+      this.onclose(new CloseEvent('close', { code, reason: 'why' }));
     }
   }
-  const socket = createClient({ url: 'ws://gateway.invalid', webSocketImpl: Socket });
+  const socket = createClient({
+    url: 'ws://gateway.invalid',
+    webSocketImpl: Socket,
+    retryAttempts: 0,
+    connectionParams,
+  });
   const resume = resumeSubscriptions(socket, Observable);
   const ends = [];
   for (const topic of ['a', 'b', 'c']) {
@@ -70,3 +78,11 @@ for (const [code, attempts] of [
     assert.deepEqual(ends, Array(3).fill(`Socket closed with event ${code} why`));
   });
 }
+
+test('an error of connectionParams that lasts reaches the subscriptions unchanged', async (t) => {
+  const signedOut = Object.assign(new Error('Sign in again.'), { code: 'SIGNED_OUT' });
+  const { ends, wait } = start(t, undefined, () => Promise.reject(signedOut));
+  await wait(60);
+  assert.deepEqual(ends, Array(3).fill('Sign in again.'));
+  assert.equal(signedOut.code, 'SIGNED_OUT');
+});

@@ -1,0 +1,14 @@
+/**
+ * Returns whether the link is tested with this version of Apollo Client, and warns if not. Version 3 shows a link
+ * neither its client nor its number, so only a release before 3.12 is recognized, by a method that its cache lacks.
+ */
+export function checkVersion(version: string | undefined, cache: object): boolean {
+  const [major, minor = 0, patch = 0] = version?.split('.').map((part) => Number.parseInt(part, 10)) ?? [];
+  const isInRange = major === undefined ? 'lookupFragment' in cache : major === 4 && (minor - 3 || patch - 8) >= 0;
+  if (isInRange && 'watches' in cache) return true;
+  console.warn(
+    'grapevine/apollo is tested with InMemoryCache and Apollo Client 3.14.1 or 4.3.8. ' +
+      `With version ${version ?? 3} and this cache, it refetches a list after each event.`,
+  );
+  return false;
+}
