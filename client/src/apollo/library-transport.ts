@@ -22,6 +22,10 @@ export class LibraryTransport implements Transport {
     grapevine.watchToken(() => this.#permissionChanges++);
   }
 
+  get closing(): AbortSignal {
+    return this.#client.closing;
+  }
+
   /** Takes the place of an HTTP link. */
   readonly forward: Forward = (operation) => ({
     subscribe: (observer) => {
@@ -40,31 +44,7 @@ export class LibraryTransport implements Transport {
   });
 
   async subscribe(payload: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<Ending> {
-    const { closing } = this.#client;
-    const ended = endedBy(signal, closing);
-    try {
-      return await this.#read(payload, onEvent, ended.signal);
-    } catch (error) {
-      if (closing.aborted) return 'completed';
-      throw failureOf(error);
-    } finally {
-      ended.abort();
-    }
-  }
-
-  renew(): void {
-    const { api, streams } = this.#client;
-    api.credentials.forget();
-    streams.switchToken(undefined);
-  }
-
-  /** While `recover` runs, queries wait for the end of an outage: in Apollo Client 3, an error ends one for good. */
-  async withoutDeadline(recover: (closing: AbortSignal) => Promise<void>): Promise<void> {
-    this.#recoveries++;
-    await recover(this.#client.closing).finally(() => this.#recoveries--);
-  }
-
-  async #read({ query, variables }: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<Ending> {
+    const { query, variables } = payload;
     const { api, streams } = this.#client;
     try {
       for await (const events of streams.read(query, variables, signal)) {
@@ -78,10 +58,22 @@ export class LibraryTransport implements Transport {
     } catch (error) {
       const { code, isCompletion } = Object(error);
       if (isCompletion) return 'completed';
-      if (code !== 'CONNECTION_FAILED') throw error;
-      await streams.reconnected(signal);
+      if (code !== 'CONNECTION_FAILED') throw failureOf(error);
+      await streams.reconnected(signal).catch((reason) => Promise.reject(failureOf(reason)));
     }
     return 'interrupted';
+  }
+
+  renew(): void {
+    const { api, streams } = this.#client;
+    api.credentials.forget();
+    streams.switchToken(undefined);
+  }
+
+  /** While `recover` runs, queries wait for the end of an outage: in Apollo Client 3, an error ends one for good. */
+  async withoutDeadline(recover: (closing: AbortSignal) => Promise<void>): Promise<void> {
+    this.#recoveries++;
+    await recover(this.#client.closing).finally(() => this.#recoveries--);
   }
 
   async #query(operation: Operation, signal: AbortSignal): Promise<Result> {

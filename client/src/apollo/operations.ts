@@ -1,5 +1,6 @@
 import { getOperationAST } from 'graphql';
 import { RecentIds } from '../reading/recent-ids.ts';
+import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { CachedLists } from './cached-lists.ts';
 import { EventStream } from './event-stream.ts';
 import type { Forward, Observer, Operation, Transport } from './link-types.ts';
@@ -59,7 +60,9 @@ export class Operations {
   }
 
   #subscribe(operation: Operation, forward: Forward, observer: Observer): () => void {
-    const stopped = new AbortController();
+    const { closing } = this.#transport;
+    const stopped = endedBy(closing);
+    whenAborted(stopped.signal, () => closing?.aborted && observer.complete());
     const resumable = withEventTokens(operation);
     const stream = new EventStream({
       operation,

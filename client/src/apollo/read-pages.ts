@@ -14,7 +14,8 @@ const maxTokens = 3_000;
 
 /** Gives the pages of an application's queries their positions, and remembers those that no watched list has. */
 export class ReadPages {
-  readonly #tokens = new Map<string, string>();
+  /** An entry is a new object also if its token is the same, so that a new page shows. */
+  readonly #tokens = new Map<string, { readonly token: string }>();
   /** The pages that queries are reading, by the end of each query. */
   readonly #underWay = new Map<Promise<void>, readonly PageField[]>();
   readonly #erased: RecentIds;
@@ -67,12 +68,19 @@ export class ReadPages {
 
   /** Returns a remembered token. That of a selection is the token of its latest page. */
   recall(key: string): string | undefined {
-    return this.#tokens.get(key);
+    return this.#tokens.get(key)?.token;
+  }
+
+  /** Returns the token of the latest page with this selection, if that has arrived while `read` was running. */
+  async tokenFrom(selection: string, read: () => Promise<unknown>): Promise<string | undefined> {
+    const before = this.#tokens.get(selection);
+    await read();
+    return this.#tokens.get(selection) === before ? undefined : this.recall(selection);
   }
 
   remember(key: string, token: string): void {
     this.#tokens.delete(key);
-    this.#tokens.set(key, token);
+    this.#tokens.set(key, { token });
     const [oldest = ''] = this.#tokens.keys();
     if (this.#tokens.size > maxTokens) this.#tokens.delete(oldest);
   }

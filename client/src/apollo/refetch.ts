@@ -27,14 +27,14 @@ export async function refetch(queries: Queries, signal: AbortSignal): Promise<bo
  * Returns a function that makes queries catch up with what has happened before its call. They are refetched twice:
  * Apollo may give the first refetch the response of an earlier request, or write an event only after its page.
  */
-export function refetcher(queries: Queries, signal: AbortSignal): () => void {
+export function refetcher(refetchOnce: (isLast: () => boolean) => Promise<void>, signal: AbortSignal): () => void {
   let due = 0;
   let isRunning = false;
   const run = async (): Promise<void> => {
     isRunning = true;
     while (due > 0 && !signal.aborted) {
       due--;
-      await refetch(queries, signal);
+      await refetchOnce(() => due === 0);
       await pause(betweenRefetchesMs, signal).catch(() => undefined);
     }
     isRunning = false;

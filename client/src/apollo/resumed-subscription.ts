@@ -50,8 +50,7 @@ export class ResumedSubscription {
   constructor(parts: Parts, stopped: AbortSignal) {
     this.#parts = parts;
     this.#stopped = stopped;
-    const shownBy = (): ObservableQuery[] => this.#matchingLists().map(({ query }) => query);
-    this.#catchUp = refetcher(() => (this.#hadQuery ? this.#ownQueries() : shownBy()), stopped);
+    this.#catchUp = refetcher((isLast) => this.#refetch(isLast), stopped);
   }
 
   start(): void {
@@ -63,6 +62,8 @@ export class ResumedSubscription {
     // This waits for the end of the turn, because a component starts its query and its subscription in any order.
     const timer = setTimeout(() => this.#placeSoon());
     const checks = lists && setInterval(() => this.#variables() === this.#placedFor || this.#placeSoon(), checkEveryMs);
+    // In Node, only a connection may keep the process alive.
+    Object(checks).unref?.();
     whenAborted(this.#stopped, () => {
       clearTimeout(timer);
       clearInterval(checks);
@@ -143,6 +144,15 @@ export class ResumedSubscription {
     throwIfAborted(signal);
     this.#feed(position, undefined);
     this.#catchUp();
+  }
+
+  /** A page can come from a node that lags. The events then continue where it ends, and cause another refetch. */
+  async #refetch(isLast: () => boolean): Promise<void> {
+    const { pages, resumable } = this.#parts;
+    const queries = () => (this.#hadQuery ? this.#ownQueries() : this.#matchingLists().map(({ query }) => query));
+    const position = await pages.tokenFrom(resumable.selection, () => refetch(queries, this.#stopped));
+    const continuesNoList = this.#hadQuery && this.#feeding !== undefined && this.#feeding.name === undefined;
+    if (position !== undefined && continuesNoList && isLast()) this.#feed(position, undefined);
   }
 
   #feed(position: string, name: string | undefined): void {

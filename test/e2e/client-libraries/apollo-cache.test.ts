@@ -22,6 +22,8 @@ const frozen = (value) => JSON.parse(JSON.stringify(value), (_, member) => Objec
 class Server {
   count = 2;
   failingPages = 0;
+  /** So many pages come from a node that has only the first two messages. */
+  laggingPages = 0;
   freezes = false;
   subscriptions = 0;
   events = 0;
@@ -50,8 +52,9 @@ class Server {
   respond({ query, variables }, observer) {
     if (variables.topic === 'room' && this.failingPages-- > 0) return observer.error(new Error('offline'));
     const messages = ({ last, before }) => {
-      const ids = Array.from({ length: before ? before - 1 : this.count }, (_, i) => `${i + 1}`).slice(-last);
-      return { edges: ids.map(nodeOf).map(edgeOf), consistencyToken: tokenAfter(this.count) };
+      const count = variables.topic === 'room' && this.laggingPages-- > 0 ? 2 : this.count;
+      const ids = Array.from({ length: before ? before - 1 : count }, (_, i) => `${i + 1}`).slice(-last);
+      return { edges: ids.map(nodeOf).map(edgeOf), consistencyToken: tokenAfter(count) };
     };
     const messageCount = ({ since }) => ({ count: this.count - countIn(since), exact: true });
     const rootValue = { messages, messageCount, topic: ({ name }) => ({ name, messages }) };
@@ -270,6 +273,30 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
       server.publish();
       await room.shows('1 2 3');
       assert.equal(server.subscriptions, 1);
+    });
+
+    for (const [name, policy] of [
+      ['with a position', {}],
+      ['without a position', { merge: (_, { __typename, edges }) => ({ __typename, edges }) }],
+    ]) {
+      test(`a list ${name} is refetched until a lagging node has its event`, async (t) => {
+        const { server, open } = start(t, { policy });
+        const room = open();
+        room.query.subscribeToMore({ document: added });
+        await until('the subscription', () => server.subscribers.size > 0);
+        server.laggingPages = 3;
+        server.publish();
+        await room.shows('1 2 3');
+      });
+    }
+
+    test('a subscription keeps no process alive by itself', async (t) => {
+      const { mock } = t.mock.method(globalThis, 'setInterval');
+      await start(t).following();
+      assert.deepEqual(
+        mock.calls.map(({ result }) => result.hasRef()),
+        [false],
+      );
     });
 
     test('does not repeat what a mutation has added', async (t) => {

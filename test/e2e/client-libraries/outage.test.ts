@@ -19,6 +19,14 @@ class Socket extends EventTarget {
   close() {}
 }
 
+/** Returns a function that lets seconds pass. */
+function simulateTime(t) {
+  t.mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] });
+  return async (seconds) => {
+    for (let i = 0; i < seconds; i++) await nextTurn().then(() => t.mock.timers.tick(1_000));
+  };
+}
+
 for (const [name, start] of Object.entries(guides)) {
   test(`the list of ${name} is read again after permissions have changed in a long outage`, async (t) => {
     let body = 'before';
@@ -35,10 +43,7 @@ for (const [name, start] of Object.entries(guides)) {
     });
     let scope = 'messages:read';
     const { grapevine, follow } = await start('http://gateway.invalid', () => tokenWith(scope));
-    t.mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'] });
-    const wait = async (seconds) => {
-      for (let i = 0; i < seconds; i++) await nextTurn().then(() => t.mock.timers.tick(1_000));
-    };
+    const wait = simulateTime(t);
     let shown: string | undefined;
     const show = (messages) => {
       shown = messages.map((message) => message.body).join();
@@ -62,5 +67,21 @@ for (const [name, start] of Object.entries(guides)) {
     await grapevine.renewToken();
     await wait(10);
     assert.equal(shown, '');
+  });
+}
+
+for (const [name, start] of Object.entries(guides).filter(([name]) => name !== 'urql')) {
+  test(`closing the client in an outage ends the retries of a list of ${name}`, async (t) => {
+    const { mock } = t.mock.method(globalThis, 'fetch', () => Promise.reject(new TypeError('fetch failed')));
+    const { grapevine, follow } = await start('http://gateway.invalid', () => tokenWith('messages:read'));
+    const wait = simulateTime(t);
+    const ignore = () => undefined;
+    t.after(follow('room', 50, ignore, ignore));
+    await wait(10);
+    grapevine.close();
+    await wait(60);
+    mock.resetCalls();
+    await wait(60);
+    assert.equal(mock.callCount(), 0);
   });
 }
