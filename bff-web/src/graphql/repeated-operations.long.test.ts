@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { getIntrospectionQuery } from 'graphql';
@@ -41,6 +42,22 @@ describe('repeated operations', () => {
     const { data } = (await response.json()) as { data: { messages: { edges: { node: { body: string } }[] } } };
     return { bodies: data.messages.edges.map(({ node }) => node.body), headers: response.headers };
   }
+
+  test('a query for the present, which selects a token without messages, is never cached', async () => {
+    const field = 'messages(topic: "quiet", last: 1)';
+    const queries = [
+      `{ now: ${field} { consistencyToken } }`,
+      `{ now: ${field} { ...Position totalCount } } fragment Position on MessageConnection { consistencyToken }`,
+      `{ now: ${field} { consistencyToken } page: ${field} { edges { cursor } } }`,
+    ];
+    for (const query of queries) {
+      const present = async () => (await web.graph(query)).data.now.consistencyToken;
+      await present();
+      const written = decodeToken(await publish('busy', 'x'));
+      // The wait is shorter than the life of a cached page.
+      await until(query, async () => covers(decodeToken(await present()), written), 20_000);
+    }
+  });
 
   test('a response is cached until its topic changes', async () => {
     await publish('kept', 'one');

@@ -21,6 +21,7 @@ import {
 import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import type { GraphContext } from '../context/graph-context.ts';
 import type { WebMetrics } from '../metrics.ts';
+import { asksForPresent } from './asks-for-present.ts';
 
 interface CachedQuery extends CachedResponse {
   /** The result without `extensions`, which differ between requests. */
@@ -93,7 +94,7 @@ const cacheable = new WeakMap<DocumentNode, boolean>();
 
 function isCacheable({ schema, document, operationName }: ExecutionArgs): boolean {
   if (getOperationAST(document, operationName)?.operation !== 'query') return false;
-  return cacheable.getOrInsertComputed(document, () => standsWithTopics(schema, document));
+  return cacheable.getOrInsertComputed(document, () => standsWithTopics(schema, document) && !asksForPresent(document));
 }
 
 /**

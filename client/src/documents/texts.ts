@@ -34,7 +34,7 @@ export const erase =
 export const eraseVersions =
   'mutation ($id: ID!, $acks: Int) { eraseMessage(id: $id, acks: $acks, allVersions: true) { heldBy consistencyToken } }';
 
-/** The position at which a subscription to new messages starts. */
+/** The position at which a subscription to new messages starts. Without `edges`, it never comes from a cache. */
 export const present = `query ($topic: String!, $consistencyToken: String) {
   messages(topic: $topic, last: 1, consistencyToken: $consistencyToken) { consistencyToken } }`;
 
