@@ -2,7 +2,7 @@ import { failureHeader, partialFailureHeader } from '@grapevine/shared/contracts
 import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { catalogue, type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type ExecutionResult, GraphQLError } from 'graphql';
+import { type ExecutionResult, GraphQLError, isValueNode } from 'graphql';
 import type { GraphQLHTTPExtensions } from 'graphql-yoga';
 import type { ResultType } from './accepted-types.ts';
 
@@ -118,6 +118,9 @@ function codeOf(error: GraphQLError): ErrorCode {
   if (typeof stated === 'string' && Object.hasOwn(renamed, stated)) return renamed[stated] ?? 'INTERNAL';
   if (error.extensions.http?.status === 405) return 'METHOD_NOT_ALLOWED';
   if (isErrorCode(stated)) return stated;
+  // Such an error is about a value that the caller has sent. The execution finds some, such as a variable that is null
+  // in spite of its default. The errors of resolvers and of results point at a field instead.
+  if (error.nodes?.some(isValueNode)) return 'GRAPHQL_VALIDATION_FAILED';
   if (error.path !== undefined) return 'INTERNAL';
   // Nothing was executed, so the request is invalid. Yoga does not catch syntax errors in the JSON parameters of a GET.
   if (error.originalError instanceof SyntaxError) return 'INVALID_JSON';

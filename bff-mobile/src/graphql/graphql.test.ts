@@ -163,3 +163,13 @@ test('a page that GraphQL has cached is the same for other members, also by REST
   assert.ok(calls > 0);
   assert.equal(pageCalls(), calls);
 });
+
+test("null for a variable with a default is the caller's mistake where a value is required", async () => {
+  for (const query of [
+    'query ($v: String = "a") { messages(topic: $v) { items { body } } }',
+    'query ($v: Boolean = true) { messages(topic: "a") { items @include(if: $v) { body } } }',
+  ]) {
+    const [{ extensions }] = (await (await send(query, { v: null })).json()).errors;
+    assert.deepEqual(extensions, { code: 'GRAPHQL_VALIDATION_FAILED', retryable: false }, query);
+  }
+});
