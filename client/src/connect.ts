@@ -50,6 +50,7 @@ import type { Topics } from './reading/selection.ts';
 import { type FoundMessage, messageIn } from './reading/by-id.ts';
 import { type GrapevineError, itemError } from './client-error.ts';
 import { eraseTopic } from './erase-topic.ts';
+import { mayRead } from './reading/may-read.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
 import { Shutdown } from './queues/shutdown.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
@@ -470,8 +471,9 @@ export class Grapevine {
   }
 
   /**
-   * Erases all messages of a topic that this client can read, oldest first, and returns their number. Each takes one
-   * call of `erase`, with its scopes and errors. After a failure, call it again to erase the rest.
+   * Erases all messages of a topic, oldest first, and returns their number. Each takes one call of `erase`, with its
+   * scopes and errors; one that expires meanwhile is not counted. Throws `FORBIDDEN` if this client may not read the
+   * topic. After a failure, call it again to erase the rest.
    *
    * Stop the topic's writers first. It reads the topic until that is empty, but at most five times, so later messages
    * can stay. A call that returns a count of 0 has found the topic empty.
@@ -487,6 +489,7 @@ export class Grapevine {
     return eraseTopic(
       (after) => this.messages(topic, { first: 100, after, signal: options.signal }),
       (id) => this.erase(id, options),
+      () => mayRead((document) => this.#api.graphql(document, { topic }, { signal: options.signal, retryForMs })),
     );
   }
 

@@ -1,3 +1,4 @@
+import { GrapevineError } from './client-error.ts';
 import type { Page } from './reading/pages.ts';
 
 /**
@@ -10,8 +11,11 @@ const maxRounds = 5;
 export async function eraseTopic(
   readPage: (after: string | undefined) => Promise<Page>,
   erase: (id: string) => Promise<unknown>,
+  isReadable: () => Promise<boolean>,
 ): Promise<{ readonly count: number }> {
   let count = 0;
+  // Such a message has expired since it was listed. If it is listed again, the caller may not erase it.
+  const notFound = new Set<string>();
   for (let round = 0; round < maxRounds; round++) {
     // All ids are read first, because erasing is slower than publishing, and might never reach the end.
     const ids: string[] = [];
@@ -20,9 +24,19 @@ export async function eraseTopic(
       page = await readPage(page?.endCursor);
       for (const { id } of page.messages) ids.push(id);
     } while (page.hasNextPage);
-    if (ids.length === 0) break;
-    for (const id of ids) await erase(id);
-    count += ids.length;
+    if (ids.length === 0) {
+      if (await isReadable()) break;
+      throw new GrapevineError('FORBIDDEN', 'Erasing a topic requires the scope messages:read for it.');
+    }
+    for (const id of ids) {
+      try {
+        await erase(id);
+        count++;
+      } catch (error) {
+        if (Object(error).code !== 'NOT_FOUND' || notFound.has(id)) throw error;
+        notFound.add(id);
+      }
+    }
   }
   return { count };
 }

@@ -2,6 +2,7 @@ import { builder } from './builder.ts';
 import './scalars.ts';
 import './node.ts';
 import './messages/topic.ts';
+import './messages/may-read.ts';
 import './messages/message-count.ts';
 import './messages/unread-count.ts';
 import './messages/publish.ts';

@@ -23,6 +23,8 @@ export const filteredPage = `query (${pageVariables}, $filter: MessageFilter) {
 export const count = `query ($topic: String!, $after: String, $since: String, $consistencyToken: String) {
   messageCount(topic: $topic, after: $after, since: $since, consistencyToken: $consistencyToken) { count exact } }`;
 
+export const mayRead = 'query ($topic: String!) { mayRead(topic: $topic) }';
+
 export const placedMessage = `query ($id: ID!) { message(id: $id) { ${placedFields} } }`;
 
 export const revoke = `mutation ($subject: String, $token: String, $tokenId: String, $issuedUntil: DateTime, $expiresAt: DateTime) {

@@ -43,6 +43,7 @@ const argumentsOf = () => ({
     { topic: secret.topic, first: 2, newestPerKey: true },
   ],
   'Query.messageCount': [{ topic: secret.topic }],
+  'Query.mayRead': [{ topic: secret.topic }],
   'Query.message': [{ id: secretId }],
   'Query.inclusionProof': [{ id: secretId }],
   'Query.node': [{ id: secretId }, { id: topicId(secret.topic) }],
@@ -348,3 +349,19 @@ function collect(response) {
     },
   };
 }
+
+test('mayRead is true only if the caller may read every topic of a pattern', async () => {
+  const ask = async (topic, caller) =>
+    (await web.graph('query ($topic: String!) { mayRead(topic: $topic) }', { topic }, caller)).data.mayRead;
+  const expected = {
+    'team-b/x': true,
+    'team-b/*': true,
+    'team-b/x*': true,
+    'team-b': false,
+    'team-*': false,
+    '*': false,
+  };
+  for (const [topic, mayRead] of Object.entries(expected)) {
+    assert.deepEqual([await ask(topic, outsider), await ask(topic, insider)], [mayRead, true], topic);
+  }
+});

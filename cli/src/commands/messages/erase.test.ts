@@ -4,13 +4,22 @@ import { fakeGateway, runCommand, sendJson } from '../command.fixture.ts';
 
 const ids = ['a', 'b', 'c', 'd'].map((digit) => digit.repeat(64));
 
+/** A gateway that responds to `mayRead` itself. */
+function gatewayOf(respond, mayRead = true) {
+  return fakeGateway((request, response) =>
+    request.body?.query?.includes('mayRead')
+      ? sendJson(response, 200, { data: { mayRead } })
+      : respond(request, response),
+  );
+}
+
 /**
  * Runs `erase` against a gateway with one message per page: two by ada, and a redriven copy of hers. Returns what was
  * erased.
  */
 async function erase(args, options = {}) {
   const erased = [];
-  await using gateway = await fakeGateway(({ path, body }, response) => {
+  await using gateway = await gatewayOf(({ path, body }, response) => {
     if (path === '/web/graphql') {
       erased.push(body.variables.id);
       return sendJson(response, 200, { data: { eraseMessage: { consistencyToken: 'AQ' } } });
@@ -58,7 +67,7 @@ test('needs either ids or a selection', async () => {
 
 test('finds an author however the accents of the name are encoded', async () => {
   const page = { items: [{ id: ids[0], author: 'zo\u00eb' }], token: 'AQ', more: false };
-  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, page));
+  await using gateway = await gatewayOf((_request, response) => sendJson(response, 200, page));
   const { stderr } = await runCommand(['erase', '--author', 'zoe\u0308', ...gateway.target]);
   assert.match(stderr, /add --yes to erase one message/);
 });
@@ -69,7 +78,7 @@ for (const selection of [
 ]) {
   test(`${selection[0]} erases the duplicates that its erasures reveal, but no later message`, async () => {
     const copies = ids.slice(0, 3);
-    await using gateway = await fakeGateway(({ path }, response) => {
+    await using gateway = await gatewayOf(({ path }, response) => {
       if (path === '/web/graphql') {
         copies.shift();
         return sendJson(response, 200, { data: { eraseMessage: { consistencyToken: 'AQ' } } });
@@ -86,7 +95,7 @@ for (const selection of [
 test('erasing a topic waits at a rate limit, and then searches at a node that has its erasure', async () => {
   let erasures = 0;
   const required = [];
-  await using gateway = await fakeGateway(({ path, headers }, response) => {
+  await using gateway = await gatewayOf(({ path, headers }, response) => {
     if (path !== '/web/graphql') {
       required.push(headers['grapevine-consistency']);
       return sendJson(response, 200, { items: [{ id: ids[0], author: 'ada' }], token: 'AQ', more: false });
@@ -96,4 +105,45 @@ test('erasing a topic waits at a rate limit, and then searches at a node that ha
   });
   const { code } = await runCommand(['erase', '--topic', 'news', '--yes', ...gateway.target]);
   assert.deepEqual([code, erasures, required], [0, 2, [undefined, 'AQ']]);
+});
+
+/** Runs `erase` on a topic with the messages `stored`. The erasure of the first gets `NOT_FOUND` if it has a `fate`. */
+async function eraseAmong(args, stored, { fate, mayRead } = {}) {
+  const left = new Set(stored);
+  await using gateway = await gatewayOf(({ path, body }, response) => {
+    if (path !== '/web/graphql') {
+      const items = path.includes('since=') ? [] : [...left].map((id) => ({ id, author: 'ada' }));
+      return sendJson(response, 200, { items, token: 'AQ', more: false });
+    }
+    const isRefused = fate !== undefined && body.variables.id === stored[0];
+    if (!isRefused || fate === 'expires') left.delete(body.variables.id);
+    const refusal = { errors: [{ message: 'No such message.', extensions: { code: 'NOT_FOUND' } }] };
+    return sendJson(response, 200, isRefused ? refusal : { data: { eraseMessage: { consistencyToken: 'AQ' } } });
+  }, mayRead);
+  return await runCommand(['erase', ...args, '--yes', ...gateway.target]);
+}
+
+test('passes over a message that has expired since the search, but not one that stays', async () => {
+  const expired = await eraseAmong(['--topic', 'news'], ids, { fate: 'expires' });
+  assert.deepEqual([expired.code, expired.stdout], [0, 'Erased 3 messages.\n']);
+  for (const [args, fate] of [
+    [['--topic', 'news'], 'stays'],
+    [[ids[0]], 'expires'],
+  ]) {
+    const { code, stderr } = await eraseAmong(args, ids, { fate });
+    assert.deepEqual([code, stderr.includes('NOT_FOUND')], [1, true]);
+  }
+});
+
+test('does not take what the token may not read for empty', async () => {
+  for (const args of [
+    ['--topic', 'news'],
+    ['--author', 'ada'],
+  ]) {
+    const { code, stdout, stderr } = await eraseAmong(args, [], { mayRead: false });
+    assert.deepEqual([code, stdout, stderr.includes('FORBIDDEN')], [1, '', true]);
+  }
+  const partly = await eraseAmong(['--author', 'ada'], ids, { mayRead: false });
+  assert.deepEqual([partly.code, partly.stdout], [0, 'Erased 4 messages.\n']);
+  assert.match(partly.stderr, /may not read all topics/);
 });

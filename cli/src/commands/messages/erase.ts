@@ -1,8 +1,10 @@
 import { documents } from '@grapevine/client/documents/documents.ts';
 import { requiring } from '@grapevine/client/reading/consistency.ts';
+import { mayRead } from '@grapevine/client/reading/may-read.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
@@ -33,6 +35,7 @@ interface EraseOptions extends JsonOptions {
 }
 
 const erasedSchema = z.object({ eraseMessage: z.object({ consistencyToken: tokenSchema }) });
+const mayReadSchema = z.object({ mayRead: z.boolean() });
 const syncSchema = z.object({
   items: z.array(
     z.object({ id: hashSchema, author: z.string(), headers: z.record(z.string(), z.string()).optional() }),
@@ -54,7 +57,8 @@ export function addErase(program: Command, context: Context): void {
       'after',
       `
 Body, headers, author and other texts disappear, also from nodes that are away now and from backups that are restored later. The id, the
-position and the proof remain. --author and --topic find the messages that the token may read; repeat them when nodes that were away are back.
+position and the proof remain. Repeat --author and --topic when nodes that were away are back.
+--topic fails if the token may not read the topic. If it may not read all topics, --author warns, or fails if it finds nothing.
 Needs a token with the scope messages:erase, and messages:read for these two. With messages:post, a token erases its own messages, each with
 the earlier ones of its key, unless these are jobs.
 Exit codes: ${exitCodes.ok} erased · ${exitCodes.failed} refused, or not confirmed · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
@@ -73,11 +77,12 @@ Examples:
     if (topic !== undefined) requireTopicName(topic);
     const client = await gatewayFor(context, options);
     const found = ids.length > 0 ? undefined : await findMessages(client, options);
+    if (found !== undefined) await checkReadable(context, client, options, found);
     const all = found?.ids ?? ids;
     if (!yes && all.length > 0) {
       await requireConsent(context, `erase ${countOf(all)}`, `Erase ${countOf(all)} on all nodes for good?`);
     }
-    if (found === undefined) await eraseEach(client, ids);
+    for (const id of ids) await eraseOne(client, id);
     const erased = found === undefined ? ids : await eraseFound(client.withRetries(), options, found);
     context.stdout.write(json ? `${printableJson({ erased })}\n` : `Erased ${countOf(erased)}.\n`);
   });
@@ -87,14 +92,28 @@ function countOf({ length }: readonly string[]): string {
   return length === 1 ? 'one message' : `${length} messages`;
 }
 
-/** Returns the consistency token of the last erasure. */
-async function eraseEach(client: GatewayClient, ids: Iterable<string>): Promise<string | undefined> {
-  let token: string | undefined;
-  for (const id of ids) {
-    const { eraseMessage } = await client.graphql(erasedSchema, documents.erase, { id });
-    token = eraseMessage.consistencyToken;
+/**
+ * A search finds nothing in a topic that the token may not read. Throws `FORBIDDEN` if that can be why nothing was
+ * found, and warns if it can have hidden further messages.
+ */
+async function checkReadable(
+  context: Context,
+  client: GatewayClient,
+  { topic = '*' }: EraseOptions,
+  found: Found,
+): Promise<void> {
+  if (await mayRead((document) => client.withRetries().graphql(mayReadSchema, document, { topic }))) return;
+  const limit = `the token may not read ${topic === '*' ? 'all topics' : `the topic ${topic}`}`;
+  if (found.ids.length === 0) {
+    throw new GrapevineError('FORBIDDEN', `${limit}, so messages can remain although none was found.`);
   }
-  return token;
+  context.stderr.write(`grapevine: warning: ${limit}, so further messages can remain.\n`);
+}
+
+/** Returns the consistency token of the erasure. */
+async function eraseOne(client: GatewayClient, id: string): Promise<string> {
+  const { eraseMessage } = await client.graphql(erasedSchema, documents.erase, { id });
+  return eraseMessage.consistencyToken;
 }
 
 /**
@@ -102,11 +121,21 @@ async function eraseEach(client: GatewayClient, ids: Iterable<string>): Promise<
  * since the search stay, because the user has not agreed to erase them.
  */
 async function eraseFound(client: GatewayClient, options: EraseOptions, found: Found): Promise<readonly string[]> {
-  let erased = new Set<string>();
+  const erased = new Set<string>();
+  // Such a message has expired since the search. If it is found again, the token may not erase it.
+  const notFound = new Set<string>();
+  let required: string | undefined;
   let left = new Set(found.ids);
   while (left.size > 0) {
-    const required = await eraseEach(client, left);
-    erased = erased.union(left);
+    for (const id of left) {
+      try {
+        required = await eraseOne(client, id);
+        erased.add(id);
+      } catch (error) {
+        if (!(error instanceof GrapevineError) || error.code !== 'NOT_FOUND' || notFound.has(id)) throw error;
+        notFound.add(id);
+      }
+    }
     const present = await findMessages(client, options, { required });
     left = new Set(present.ids).difference(erased);
     if (left.size === 0) break;

@@ -69,6 +69,13 @@ export const readingRows: readonly Row[] = [
     prepare: async (stage) => ({ ...(await oneMessage(stage)), shows: '"count":1' }),
   },
   {
+    name: 'ask whether a topic may be read',
+    operations: [],
+    entries: { GraphQL: 'mayRead' },
+    expected,
+    prepare: ({ name }) => ({ values: { topic: name }, shows: '"mayRead":true' }),
+  },
+  {
     name: 'read a message',
     operations: ['readMessage', 'readMessages'],
     entries: { GraphQL: 'message, node', REST: 'getMessage', RPC: 'Messages/Get', library: 'message' },
