@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { sendJson } from '../../client/src/transport/json-request.ts';
 import { lastingPort } from '../../test/fixtures/lasting-port.ts';
@@ -70,6 +72,24 @@ for (const [name, fetch] of Object.entries({ "the platform's fetch": globalThis.
       }
     });
 
+    test('does not time out while a response keeps arriving', { timeout: 30_000 }, async (t) => {
+      const { server, url } = await serve(t);
+      t.mock.timers.enable({ apis: ['setTimeout'] });
+      const timers = t.mock.method(globalThis, 'setTimeout');
+      const limits = () => timers.mock.calls.filter(({ arguments: [, ms] }) => ms === 1_234).length;
+      const sending = sendJson(fetch, { ...get, url }, { timeoutMs: 1_234 });
+      const [, response] = await once(server, 'request');
+      response.flushHeaders();
+      // Single bytes also split a character.
+      for (const [i, byte] of Buffer.from('"🍇"').entries()) {
+        while (limits() < i + 2) await turn(undefined, { signal: t.signal });
+        t.mock.timers.tick(1_000);
+        response.write(Buffer.of(byte));
+      }
+      response.end();
+      assert.equal(await sending, '🍇');
+    });
+
     test('closes the connection of an aborted request', async (t) => {
       const { server, url } = await serve(t);
       const stop = new AbortController();
@@ -84,4 +104,12 @@ for (const [name, fetch] of Object.entries({ "the platform's fetch": globalThis.
 test('a redirect is not followed, and the error says where it leads', async (t) => {
   const { url } = await serve(t, (_, response) => response.writeHead(308, { location: 'https://a.example/' }).end());
   await assert.rejects(sendJson(nodeFetch, { ...get, url }, {}), { message: /redirects to https:\/\/a\.example\// });
+});
+
+test("an application's own fetch needs no body, and its own text() is used", async () => {
+  const text = async () => '"own"';
+  const plain = { ok: true, status: 200, headers: new Headers(), text };
+  for (const response of [plain, { ...plain, body: Readable.from([]) }, Object.assign(new Response('1'), { text })]) {
+    assert.equal(await sendJson(async () => response, { ...get, url: 'http://gateway.invalid' }, {}), 'own');
+  }
 });

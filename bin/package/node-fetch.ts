@@ -40,17 +40,18 @@ function responseOf(incoming: IncomingMessage): FetchResponse {
     status,
     ok: status >= 200 && status < 300,
     headers: { get: (name) => headers[name]?.toString() ?? null },
-    text: () => textOf(incoming),
+    text: (onProgress) => textOf(incoming, onProgress),
   };
 }
 
-function textOf(incoming: IncomingMessage): Promise<string> {
+function textOf(incoming: IncomingMessage, onProgress: () => void): Promise<string> {
   return new Promise((resolve, reject) => {
     if (incoming.errored !== null) throw incoming.errored;
     const isCompressed = incoming.headers['content-encoding'] === 'gzip';
     const body = isCompressed ? incoming.pipe(process.getBuiltinModule('node:zlib').createGunzip()) : incoming;
     const chunks: Buffer[] = [];
     incoming.on('error', reject);
+    incoming.on('data', onProgress);
     body.on('error', reject);
     body.on('data', (chunk: Buffer) => chunks.push(chunk));
     body.on('end', () => resolve(Buffer.concat(chunks).toString()));

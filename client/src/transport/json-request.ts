@@ -1,8 +1,12 @@
 import { type ErrorCode, errorFrom, GrapevineError } from '../client-error.ts';
+import { responseText, type TextSource } from './response-text.ts';
 import { briefMs, throwIfAborted } from './retry.ts';
 import { checkMs } from './waking.ts';
 
-/** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
+/**
+ * Longest wait for a response or for its next part, in milliseconds: above the gateway's own limit, so that its reason
+ * is seen.
+ */
 export const defaultTimeoutMs = 35_000;
 
 /** A brief attempt gets more time for its upload, at the speed of a poor mobile network. */
@@ -30,13 +34,13 @@ export interface FetchInit extends Omit<JsonRequest, 'url'> {
   readonly signal: AbortSignal;
 }
 
-export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'text'> {
+export interface FetchResponse extends Pick<Response, 'ok' | 'status'>, TextSource {
   readonly headers: Pick<Headers, 'get'>;
 }
 
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Longest wait for one response, in milliseconds. */
+  /** Longest wait for a response or for its next part, in milliseconds. */
   readonly timeoutMs?: number;
   /** Whether the response must begin within `briefMs`. Only requests that are repeated have this member. */
   readonly isBrief?: boolean;
@@ -95,6 +99,11 @@ export async function sendJson(
   const uploadMs = Math.round((request.body?.length ?? 0) / uploadCharactersPerMs);
   let limitMs = isBrief ? Math.min(timeoutMs, briefMs + uploadMs) : timeoutMs;
   let timer = setTimeout(abort, limitMs);
+  const onProgress = (): void => {
+    clearTimeout(timer);
+    limitMs = timeoutMs;
+    timer = setTimeout(abort, limitMs);
+  };
   const giveUp = (): void => {
     limitMs = checkMs;
     abort();
@@ -106,13 +115,9 @@ export async function sendJson(
     response = await fetch(url, { ...request, signal: controller.signal });
     unanswered?.delete(giveUp);
     onResponse?.(response);
-    if (isBrief) {
-      clearTimeout(timer);
-      limitMs = timeoutMs;
-      timer = setTimeout(abort, limitMs);
-    }
+    onProgress();
     if (finishesResponse) signal?.removeEventListener('abort', abort);
-    text = await response.text();
+    text = await responseText(response, onProgress);
   } catch (error) {
     throwIfAborted(signal);
     // The application's own `fetch` can end retries in this way.

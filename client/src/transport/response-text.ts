@@ -1,0 +1,21 @@
+export interface TextSource {
+  /** The package for Node calls `onProgress` whenever a part arrives. An application's own `fetch` may ignore it. */
+  text(onProgress: () => void): Promise<string>;
+  /** React Native has no streams. */
+  readonly body?: Response['body'];
+}
+
+/** Returns the text of a response, and calls `onProgress` for each part of it if the response can tell. */
+export async function responseText(response: TextSource, onProgress: () => void): Promise<string> {
+  // The stream is known to have the same content only if `text` is the platform's.
+  const reader = response.text === globalThis.Response?.prototype.text && response.body?.getReader?.();
+  if (!reader) return response.text(onProgress);
+  const decoder = new TextDecoder();
+  let text = '';
+  for (;;) {
+    const { done, value } = await reader.read();
+    text += decoder.decode(value, { stream: !done });
+    if (done) return text;
+    onProgress();
+  }
+}
