@@ -42,13 +42,14 @@ import { readProof } from './reading/proofs.ts';
 import { documents } from './documents/documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
-import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
+import type { Copies, PublishAllOptions, Published } from './publishing/publishing.ts';
 import { publishDraftIf, updateKey } from './publishing/conditional.ts';
 import type { Job } from './queues/job.ts';
 import { Publisher } from './publishing/publisher.ts';
 import type { Topics } from './reading/selection.ts';
 import { type FoundMessage, messageIn } from './reading/by-id.ts';
-import { type GrapevineError, itemError } from './client-error.ts';
+import type { GrapevineError } from './client-error.ts';
+import { type PublishResult, publishAll } from './publishing/publish-all.ts';
 import { eraseTopic } from './erase-topic.ts';
 import { mayRead } from './reading/may-read.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
@@ -115,6 +116,7 @@ export type {
   PresenceOptions,
   Published,
   PublishOptions,
+  PublishResult,
   Queue,
   RefusedMessage,
   Revocation,
@@ -164,11 +166,6 @@ type Publications<Names extends readonly string[]> = IfDeclared<
   { readonly [Index in keyof Names]: Publication<Names[Index]> },
   readonly Publication[]
 >;
-
-/** What became of a message of `publishAll`: it was stored with this id, or refused for good. */
-export type PublishResult =
-  | { readonly id: string; readonly idMayChange: boolean; readonly error?: undefined }
-  | { readonly id?: undefined; readonly error: GrapevineError };
 
 export interface EraseOptions {
   /**
@@ -330,8 +327,9 @@ export class Grapevine {
   }
 
   /**
-   * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others:
-   * its result has the error. Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
+   * Publishes any number of messages in their order, up to 100 in each request. One that is refused does not affect the
+   * others: its result has the error. Only a retryable error, such as `QUEUE_FULL`, also applies to the later ones of
+   * its topic. Retries safely. If it throws, some messages may be stored: with idempotency keys, you can repeat it.
    *
    * @example
    * const results = await grapevine.publishAll([
@@ -348,10 +346,7 @@ export class Grapevine {
     const drafts = await Promise.all(
       messages.map(({ topic, body, ...options }) => readDraft(topic, body, options, this.#api.sealing)),
     );
-    const results = await publishDrafts(this.#api, drafts, rest, { signal, retryForMs });
-    return results.map((result) =>
-      result.id === undefined ? { error: itemError(result.error) } : { id: result.id, idMayChange: result.idMayChange },
-    );
+    return publishAll(this.#api, drafts, rest, { signal, retryForMs });
   }
 
   /**

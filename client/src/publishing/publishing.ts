@@ -22,7 +22,10 @@ export interface Copies {
 export interface PublishAllOptions extends Copies {
   /** Whether all messages after one that gets `QUEUE_FULL` get this error too, so that none overtakes it. */
   readonly inOrder?: boolean | undefined;
-  /** Whether no message is stored if one is refused. The others then get its error too. */
+  /**
+   * Whether no message is stored if one is refused. The others then get its error too. All must fit into one request:
+   * at most 100, and by default 2 MiB.
+   */
   readonly atomic?: boolean | undefined;
 }
 

@@ -93,12 +93,19 @@ export interface GroupSettings {
   readonly skipBefore?: Date;
 }
 
-/** What a group has to do. */
+/** The settings of a group, and what it has to do. */
 export interface GroupReport {
   readonly topics: readonly string[];
   readonly filter?: MessageFilter;
+  readonly ordered: boolean;
+  readonly orderAcrossAuthors: boolean;
+  readonly maxAttempts: number;
+  readonly maxInFlight: number;
   readonly rateLimit?: RateLimit;
   readonly maxDepth?: number;
+  /** Absent if the group uses the cluster's `node.queues.leaseMs`. */
+  readonly leaseMs?: number;
+  readonly keepResults: boolean;
   readonly paused: boolean;
   /** Messages that are not settled. */
   readonly depth: number;
@@ -252,7 +259,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 
   /**
-   * Returns the topics and limits of the group, and how many of its jobs are unsettled, retrying or dead.
+   * Returns the settings of the group, and how many of its jobs are unsettled, retrying or dead.
    *
    * @example
    * const { depth, retrying, deadLetters } = await queue.inspect();
@@ -263,8 +270,14 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     return {
       topics: report.topics,
       ...(report.filter && { filter: report.filter }),
+      ordered: report.ordered,
+      orderAcrossAuthors: report.orderAcrossAuthors,
+      maxAttempts: report.maxAttempts,
+      maxInFlight: report.maxInFlight,
       ...(report.rateLimit && { rateLimit: report.rateLimit }),
       ...(report.maxDepth !== undefined && { maxDepth: report.maxDepth }),
+      ...(report.leaseMs !== undefined && { leaseMs: report.leaseMs }),
+      keepResults: report.keepResults,
       paused: report.paused,
       depth: Number(report.depth),
       oldest: oldestMs === 0 ? undefined : new Date(oldestMs),

@@ -72,7 +72,19 @@ export class MemoryQueue implements EndpointQueue {
   async inspect(): Promise<GroupReport> {
     const retrying = this.#waiting.filter(({ attempts }) => attempts > 0).length;
     const depth = this.#waiting.length;
-    return { topics: [], paused: this.#isPaused, depth, retrying, deadLetters: this.dead.length, oldest: undefined };
+    return {
+      ordered: false,
+      orderAcrossAuthors: false,
+      maxAttempts: 5,
+      maxInFlight: 1_000,
+      keepResults: false,
+      topics: [],
+      paused: this.#isPaused,
+      depth,
+      retrying,
+      deadLetters: this.dead.length,
+      oldest: undefined,
+    };
   }
 
   async work(handle: (job: Job<never>) => unknown, { concurrency = 1, signal }: WorkOptions = {}): Promise<void> {

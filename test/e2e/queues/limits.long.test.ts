@@ -68,6 +68,39 @@ test('workers share the rate limit of their group, which every API shows and end
   assert.equal(await lease(), 1);
 });
 
+test('inspect returns every setting of a group', async () => {
+  const queue = client.queue('settings');
+  const settings = {
+    topics: ['settings/a'],
+    filter: { key: 'eu', headers: { kind: 'order' } },
+    ordered: true,
+    orderAcrossAuthors: true,
+    maxAttempts: 7,
+    maxInFlight: 8,
+    rateLimit: { jobs: 2, perMs: 1_000 },
+    maxDepth: 9,
+    leaseMs: 4_000,
+    keepResults: true,
+    paused: true,
+  };
+  await queue.define(settings);
+  assert.deepEqual(await queue.inspect(), { ...settings, depth: 0, oldest: undefined, retrying: 0, deadLetters: 0 });
+});
+
+test('publishAll keeps the order of several requests, and lets no job overtake a refused one', async () => {
+  await define('many', { maxDepth: 120 });
+  const bodies = Array.from({ length: 250 }, (_, i) => `${i}`);
+  const codes = await codesOf(bodies.map((body) => ({ topic: 'many', body })));
+  const stored = codes.indexOf('QUEUE_FULL');
+  assert.ok(stored > 100);
+  assert.deepEqual(codes.slice(stored), Array(250 - stored).fill('QUEUE_FULL'));
+  const { messages } = await client.messages('many', { last: 100 });
+  assert.deepEqual(
+    messages.map(({ body }) => body),
+    bodies.slice(stored - 100, stored),
+  );
+});
+
 test('a full group refuses only its own new jobs, each by itself', async () => {
   await define('eu', { topics: ['orders'], filter: { key: 'eu' }, maxDepth: 2 });
   const order = (idempotencyKey, more) => ({ topic: 'orders', body: 'x', key: 'eu', idempotencyKey, ...more });
