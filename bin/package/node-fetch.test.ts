@@ -113,3 +113,9 @@ test("an application's own fetch needs no body, and its own text() is used", asy
     assert.equal(await sendJson(async () => response, { ...get, url: 'http://gateway.invalid' }, {}), 'own');
   }
 });
+
+test('a response is read on a platform that has streams but no TextDecoder, such as jsdom', async (t) => {
+  const response = Response.json('🍇');
+  t.mock.property(globalThis, 'TextDecoder', undefined);
+  assert.equal(await sendJson(async () => response, { ...get, url: 'http://gateway.invalid' }, {}), '🍇');
+});

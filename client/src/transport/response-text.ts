@@ -8,7 +8,9 @@ export interface TextSource {
 /** Returns the text of a response, and calls `onProgress` for each part of it if the response can tell. */
 export async function responseText(response: TextSource, onProgress: () => void): Promise<string> {
   // The stream is known to have the same content only if `text` is the platform's.
-  const reader = response.text === globalThis.Response?.prototype.text && response.body?.getReader?.();
+  const isPlatforms = response.text === globalThis.Response?.prototype.text;
+  // An application may have added streams to a platform without `TextDecoder`, such as React Native or jsdom.
+  const reader = isPlatforms && globalThis.TextDecoder && response.body?.getReader?.();
   if (!reader) return response.text(onProgress);
   const decoder = new TextDecoder();
   let text = '';
