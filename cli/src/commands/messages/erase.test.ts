@@ -135,15 +135,15 @@ test('passes over a message that has expired since the search, but not one that 
   }
 });
 
-test('does not take what the token may not read for empty', async () => {
-  for (const args of [
-    ['--topic', 'news'],
-    ['--author', 'ada'],
-  ]) {
-    const { code, stdout, stderr } = await eraseAmong(args, [], { mayRead: false });
-    assert.deepEqual([code, stdout, stderr.includes('FORBIDDEN')], [1, '', true]);
+test('does not take a topic that the token may not read for empty', async () => {
+  const { code, stdout, stderr } = await eraseAmong(['--topic', 'news'], [], { mayRead: false });
+  assert.deepEqual([code, stdout, stderr.includes('FORBIDDEN')], [1, '', true]);
+});
+
+test('--author warns of a token for some topics, and can be repeated with it', async () => {
+  for (const stored of [ids, []]) {
+    const { code, stdout, stderr } = await eraseAmong(['--author', 'ada'], stored, { mayRead: false });
+    assert.deepEqual([code, stdout], [0, `Erased ${stored.length} messages.\n`]);
+    assert.match(stderr, /may not read all topics/);
   }
-  const partly = await eraseAmong(['--author', 'ada'], ids, { mayRead: false });
-  assert.deepEqual([partly.code, partly.stdout], [0, 'Erased 4 messages.\n']);
-  assert.match(partly.stderr, /may not read all topics/);
 });

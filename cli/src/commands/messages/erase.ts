@@ -58,7 +58,7 @@ export function addErase(program: Command, context: Context): void {
       `
 Body, headers, author and other texts disappear, also from nodes that are away now and from backups that are restored later. The id, the
 position and the proof remain. Repeat --author and --topic when nodes that were away are back.
---topic fails if the token may not read the topic. If it may not read all topics, --author warns, or fails if it finds nothing.
+--topic fails if the token may not read the topic. If it may not read all topics, --author prints a warning.
 Needs a token with the scope messages:erase, and messages:read for these two. With messages:post, a token erases its own messages, each with
 the earlier ones of its key, unless these are jobs.
 Exit codes: ${exitCodes.ok} erased · ${exitCodes.failed} refused, or not confirmed · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
@@ -77,7 +77,7 @@ Examples:
     if (topic !== undefined) requireTopicName(topic);
     const client = await gatewayFor(context, options);
     const found = ids.length > 0 ? undefined : await findMessages(client, options);
-    if (found !== undefined) await checkReadable(context, client, options, found);
+    if (found !== undefined) await checkReadable(context, client, options);
     const all = found?.ids ?? ids;
     if (!yes && all.length > 0) {
       await requireConsent(context, `erase ${countOf(all)}`, `Erase ${countOf(all)} on all nodes for good?`);
@@ -93,21 +93,16 @@ function countOf({ length }: readonly string[]): string {
 }
 
 /**
- * A search finds nothing in a topic that the token may not read. Throws `FORBIDDEN` if that can be why nothing was
- * found, and warns if it can have hidden further messages.
+ * A search finds nothing in a topic that the token may not read. Throws `FORBIDDEN` if `--topic` names such a topic.
+ * A search of all topics only gets a warning, because a token for some topics is meant to search no others.
  */
-async function checkReadable(
-  context: Context,
-  client: GatewayClient,
-  { topic = '*' }: EraseOptions,
-  found: Found,
-): Promise<void> {
-  if (await mayRead((document) => client.withRetries().graphql(mayReadSchema, document, { topic }))) return;
-  const limit = `the token may not read ${topic === '*' ? 'all topics' : `the topic ${topic}`}`;
-  if (found.ids.length === 0) {
-    throw new GrapevineError('FORBIDDEN', `${limit}, so messages can remain although none was found.`);
-  }
-  context.stderr.write(`grapevine: warning: ${limit}, so further messages can remain.\n`);
+async function checkReadable(context: Context, client: GatewayClient, { topic }: EraseOptions): Promise<void> {
+  const variables = { topic: topic ?? '*' };
+  if (await mayRead((document) => client.withRetries().graphql(mayReadSchema, document, variables))) return;
+  if (topic !== undefined) throw new GrapevineError('FORBIDDEN', `the token may not read the topic ${topic}.`);
+  context.stderr.write(
+    'grapevine: warning: the token may not read all topics, so messages can remain in the others.\n',
+  );
 }
 
 /** Returns the consistency token of the erasure. */
