@@ -4,7 +4,7 @@ import type { Api, CallOptions } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { itemsPerRequest, type PublishAllOptions, publishDrafts } from './publishing.ts';
 
-/** What became of a message of `publishAll`: it was stored with this id, or refused for good. */
+/** What became of a message of `publishAll`: it was stored with this id, or refused with this error. */
 export type PublishResult =
   | { readonly id: string; readonly idMayChange: boolean; readonly error?: undefined }
   | { readonly id?: undefined; readonly error: GrapevineError };
