@@ -286,7 +286,7 @@ test('the client library is small in a bundle', async (t) => {
   await project.run(node, bundler, 'page.js', '--platform', 'browser', '--minify', '--file', 'bundle.js');
   const { length } = gzipSync(await readFile(join(project.path, 'bundle.js')));
   t.diagnostic(`${length} bytes compressed`);
-  assert.ok(length > 1_000 && length <= 25_320, `${length} bytes compressed`);
+  assert.ok(length > 1_000 && length <= 25_310, `${length} bytes compressed`);
   assert.doesNotMatch(await readFile(join(project.path, 'bundle.js'), 'utf8'), /AES-GCM/);
   // Servers such as that of docs/examples/web send the file that Node resolves to browsers.
   const forNode = await readFile(join(project.path, 'node_modules/grapevine/dist/client-for-node.js'), 'utf8');
