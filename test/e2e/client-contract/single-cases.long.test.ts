@@ -46,11 +46,12 @@ function holdResponses(t, text) {
   const send = fetch;
   t.mock.method(globalThis, 'fetch', async (url, request) => {
     const response = await send(url, request);
-    if (request.body?.includes(text)) {
-      held.resolve();
-      await released.promise;
-    }
-    return response;
+    if (!request.body?.includes(text)) return response;
+    // From memory, the body reaches the client before the response to any later request.
+    const complete = new Response(await response.text(), response);
+    held.resolve();
+    await released.promise;
+    return complete;
   });
   return { held: held.promise, release: released.resolve };
 }
@@ -135,6 +136,8 @@ for (const version of [3, 4]) {
       scope = 'messages:read:other';
       await grapevine.renewToken();
       older.release();
+      // The room may be empty before the older page has been handled.
+      await grapevine.messages(topic);
       await shows('Greet');
     });
 
