@@ -51,6 +51,7 @@ function holdResponses(t, text) {
     const complete = new Response(await response.text(), response);
     held.resolve();
     await released.promise;
+    request.signal?.throwIfAborted();
     return complete;
   });
   return { held: held.promise, release: released.resolve };
