@@ -152,7 +152,7 @@ function reasonOf({ method, reason }: Check, request: RoutedRequest): string {
 function resultOf({ route, checks }: Verdict): string {
   const { respond, redirect, compose } = route.config;
   if (respond !== undefined) {
-    // If a guard responds, only that guard's rules apply, and not those of the route that matches the request.
+    // If a guard responds by itself, its rules replace the rules of the matching route.
     const needs = needsOf(checks);
     const condition = needs.length === 0 ? '' : `, if it has ${needs.join(' and ')}`;
     return `${respond.status}, the fixed response of ${route.name}${condition}`;

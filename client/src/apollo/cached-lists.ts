@@ -91,7 +91,7 @@ export class CachedLists {
     byCache.set(cache, this);
     const write = cache.write.bind(cache);
     cache.write = (options) => {
-      // Whoever writes a list, and whenever, each of its messages is stored once.
+      // Every write to a list drops duplicate messages, including a write by the application.
       const result = withoutMessages(options.query, options.result, (id, before) => before.has(id));
       return this.#write({ ...options, result }, write);
     };

@@ -172,7 +172,7 @@ export class ResumedSubscription {
     this.#feeding = { feed: new ListFeed(host, position, isNewPage), name };
   }
 
-  /** The list takes an event only if it holds the very token before it, so nobody has to know what a token covers. */
+  /** The list accepts an event only if its token equals `before`, so the link never has to decode a token. */
   #deliverToQuery(result: Result, name: string | undefined, before: string, after: string): void {
     // `updateQuery` expects a response. An evicted list gets the event with its next page.
     if (this.#lacksResponse()) return void this.#placeSoon();

@@ -4,7 +4,7 @@ import type { StreamEnd } from '../transport/cut-offs.ts';
  * Gives a generator its `ready`, and lets `return` abort `ended` at once: a generator would wait for its next item
  * first.
  *
- * A loop is one use of the subscription, by whoever begins it. If each of its items counted, a loop over a busy topic
+ * A loop counts as one use of the subscription, when it begins. If each item counted, a loop over a busy topic
  * would seem to belong to every job that runs meanwhile.
  */
 export function asSubscription<Item>(items: AsyncGenerator<Item, void>, ready: Promise<void>, ended: StreamEnd) {

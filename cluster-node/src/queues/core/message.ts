@@ -65,7 +65,7 @@ export interface MessageReader {
    * `read`, it also finds a hidden copy.
    */
   find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;
-  /** Returns the hidden copies of any topic in these ranges, those of each log in ascending order. */
+  /** Returns the hidden copies of any topic in these ranges, in ascending order within each log. */
   hiddenIn(logs: readonly LogRanges[]): Place[];
 }
 
@@ -111,7 +111,7 @@ export interface Message {
   retryMs: number;
   /** The last one. It stays when the message waits again, and then shows that this owner has delivered it. */
   lease: Lease | undefined;
-  /** Like `MessagePosition.copies`, with those that have arrived since the message was read. */
+  /** Like `MessagePosition.copies`, including the copies that arrived after the message was read. */
   copies: readonly MessagePosition[] | undefined;
 }
 

@@ -48,7 +48,7 @@ test('of five voters, two others have to report', () => {
   assert.equal(sync.review(), true);
 });
 
-test('one of two voters asks nobody', () => {
+test('with two voters, the owner needs no votes to deliver a job', () => {
   const { sync } = owner(['a', 'b']);
   assert.deepEqual([sync.hasPredecessorsOf(job), sync.needsVotes], [true, false]);
 });
