@@ -109,6 +109,19 @@ test('a queue names its workers, and a redrive of all letters ends although they
   assert.deepEqual(screen.complaints, []);
 });
 
+test('the console follows a link that is opened before its first page is painted', async (t) => {
+  const profile = await browser.newContext();
+  t.after(() => profile.close());
+  await profile.addInitScript(`new MutationObserver((_, observer) => {
+    if (document.querySelector('main') === null) return;
+    observer.disconnect();
+    location.hash = '#/revocations';
+    dispatchEvent(new HashChangeEvent('hashchange'));
+  }).observe(document, { childList: true, subtree: true })`);
+  const { page } = await ConsolePage.openIn(profile, cluster);
+  await page.locator('nav [aria-current="page"]', { hasText: 'Revocations' }).waitFor();
+});
+
 test('a page explains the response of a proxy, and that of an older server', async (t) => {
   const screen = await open(t);
   const { page } = screen;
