@@ -1,4 +1,5 @@
 /** Tests of `LogStore` and its `Views` for every storage engine (invariants D1 to D3 of log-store.ts). */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
@@ -10,6 +11,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import fc from '../fixtures/fast-check.ts';
+import { keyOwner } from '../fixtures/key-owner.ts';
 import { OriginLog, startHlc, type TestMessage } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 import { ViewsModel } from './views-model.ts';
@@ -236,15 +238,15 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
         { topic: 'shared', ...key, author: 'bob' },
       ]);
       await log.commit([lateSegment]);
-      assert.equal(views.byIdempotencyKey('ann', 'order-1')?.entry.origin, late.id);
+      assert.equal(keyOwner(views, 'ann', 'order-1')?.entry.origin, late.id);
       const earlySegment = early.segment([
         { topic: 'early', ...key },
         { topic: 'shared', ...key },
       ]);
       await log.commit([earlySegment]);
-      assert.equal(views.byIdempotencyKey('ann', 'order-1')?.id, idOf(earlySegment, 0));
-      assert.equal(views.byIdempotencyKey('bob', 'order-1')?.id, idOf(lateSegment, 2));
-      assert.equal(views.byIdempotencyKey('ann', 'order-2'), undefined);
+      assert.equal(keyOwner(views, 'ann', 'order-1')?.id, idOf(earlySegment, 0));
+      assert.equal(keyOwner(views, 'bob', 'order-1')?.id, idOf(lateSegment, 2));
+      assert.equal(keyOwner(views, 'ann', 'order-2'), undefined);
       // A topic whose only message is hidden disappears. The hidden message is in no list, but stays in its log.
       assert.deepEqual(
         views.topics(9).map(({ name, count }) => [name, count]),

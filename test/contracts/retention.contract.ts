@@ -1,4 +1,5 @@
 /** Tests of retention for every storage engine. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
@@ -14,6 +15,7 @@ import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts'
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import fc from '../fixtures/fast-check.ts';
+import { keyOwner } from '../fixtures/key-owner.ts';
 import { OriginLog, type TestMessage } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 import { ViewsModel } from './views-model.ts';
@@ -90,17 +92,17 @@ export function describeRetention(name: string, open: () => Promise<StoreUnderTe
       assert.equal(views.topic('orders')?.count, 2);
       const retention = new RetentionUnderTest(log, [{ topics: '*', maxAgeSeconds: 60 }]);
       await retention.runAt(65);
-      assert.equal(views.byIdempotencyKey('ann', 'k')?.id, idOf(twin, 0));
+      assert.equal(keyOwner(views, 'ann', 'k')?.id, idOf(twin, 0));
       const page = views.page({ topic: 'orders', limit: 9, direction: 'forward' });
       assert.deepEqual(
         page.items.map(({ id }) => id),
         [idOf(twin, 0), idOf(twin, 1)],
       );
       await retention.runAt(75);
-      assert.equal(views.byIdempotencyKey('ann', 'k'), undefined);
+      assert.equal(keyOwner(views, 'ann', 'k'), undefined);
       const again = first.segment([draft], hlcAfter(80));
       await log.commit([again]);
-      assert.equal(views.byIdempotencyKey('ann', 'k')?.id, idOf(again, 0));
+      assert.equal(keyOwner(views, 'ann', 'k')?.id, idOf(again, 0));
       assert.equal(views.topic('orders')?.count, 1);
     });
 

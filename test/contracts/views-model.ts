@@ -10,6 +10,7 @@ import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { keyOwner } from '../fixtures/key-owner.ts';
 
 interface ModelMessage {
   readonly id: string;
@@ -70,7 +71,7 @@ export class ViewsModel {
       const owner = this.#visible.find(
         (message) => message.entry.author === author && message.entry.idempotencyKey === idempotencyKey,
       );
-      assert.equal(views.byIdempotencyKey(author, idempotencyKey)?.id, owner?.id);
+      assert.equal(keyOwner(views, author, idempotencyKey)?.id, owner?.id);
     }
   }
 

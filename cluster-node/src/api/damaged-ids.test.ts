@@ -1,9 +1,11 @@
 /** A bit flips in a leaf of the Merkle tree, which is the id of a message. */
+
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { keyOwner } from '../../../test/fixtures/key-owner.ts';
 import { damaged } from '../storage/store/damage.ts';
 import { everything, tileKey } from '../storage/store/keys.ts';
 import { resultPlaces } from '../storage/views/records/job-results.ts';
@@ -37,7 +39,7 @@ test('a hidden duplicate is erased with its message', async () => {
   const draft = { topic: 'news', author: 'ada', idempotencyKey: 'k', body: 'secret' };
   const segments = ['a', 'b'].map((name) => new OriginLog(name).segment([draft]));
   for (const segment of segments) await node.take(segment);
-  const { id } = node.service.views.byIdempotencyKey('ada', 'k');
+  const { id } = keyOwner(node.service.views, 'ada', 'k');
   const hidden = segments.find(({ leafHashes }) => leafHashes.toHex() !== id);
 
   await flipId(node, { origin: hidden.segment.origin, id: hidden.leafHashes.toHex() });

@@ -12,6 +12,7 @@ import {
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { keyOwner } from '../../../test/fixtures/key-owner.ts';
 import { planDraft } from '../queues/core/plans/plan-bytes.ts';
 import { storedKeys } from '../queues/driver/reading/stored-keys.ts';
 import { replacedPlans } from '../queues/driver/retention/replaced-plans.ts';
@@ -112,7 +113,7 @@ for (const erased of ['nothing', 'another message', 'its message']) {
     const { origin, seq } = await add(1);
     await node.add(message);
     await add(2);
-    const id = isWiped ? node.log.views.byIdempotencyKey('ann', 'once').id : unknownId;
+    const id = isWiped ? keyOwner(node.log.views, 'ann', 'once').id : unknownId;
     if (erased !== 'nothing') await node.add(erasureRecord('ann', [{ id, topic: 'cards' }]));
     assert.equal(await node.left(plansTopic, 25_000), 2);
     assert.equal(await node.left(plansTopic, 25_000), 1);
@@ -128,10 +129,10 @@ test('a repeated plan is wiped if its message was erased, and another one has so
   const { origin, seq } = await add(1);
   await node.add(messages[0]);
   await add(2);
-  const { id } = node.log.views.byIdempotencyKey('ann', 'once');
+  const { id } = keyOwner(node.log.views, 'ann', 'once');
   await node.add(erasureRecord('ann', [{ id, topic: 'cards' }]));
   await node.log.commit([node.origin.segment([{ ...message, body: Uint8Array.of(2) }], packHlc(startMs + 50_000, 0))]);
-  const reuser = node.log.views.byIdempotencyKey('ann', 'once').entry;
+  const reuser = keyOwner(node.log.views, 'ann', 'once').entry;
   assert.deepEqual([reuser.body[0], hlcMs(reuser.hlc)], [2, startMs + 50_000]);
   assert.equal(await node.left(plansTopic, 50_000), 1);
   assert.equal(hasRemains(node.log.flushed, origin, seq), true);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { keyOwner } from '../../../../test/fixtures/key-owner.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { metaKey } from '../../storage/store/keys.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
@@ -24,7 +25,7 @@ async function openStore() {
     for (let seq = 0; seq < origin.size; seq++) {
       const { id } = log.views.entry(origin.id, seq);
       assert.deepEqual(log.views.locate(id), { origin: origin.id, seq });
-      assert.equal(log.views.byIdempotencyKey('ann', `key ${seq}`)?.id, id);
+      assert.equal(keyOwner(log.views, 'ann', `key ${seq}`)?.id, id);
     }
   };
   return { log, addRun, damage, assertFindsAll };

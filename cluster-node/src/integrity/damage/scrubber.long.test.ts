@@ -5,6 +5,7 @@ import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { keyOwner } from '../../../../test/fixtures/key-owner.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { Pruner } from '../../storage/lifecycle/pruning/pruner.ts';
@@ -316,7 +317,7 @@ describe('the scrub', () => {
       assert.throws(() => views.entry(precious.origin, precious.seq), DataDamage);
       assert.throws(() => views.page({ topic: 'news', limit: 100, direction: 'forward' }), DataDamage);
       assert.throws(() => views.since(new Map([[alice.id, 70]]), new Set(), 10), DataDamage);
-      assert.throws(() => views.byIdempotencyKey('ann', 'k'), DataDamage);
+      assert.throws(() => keyOwner(views, 'ann', 'k'), DataDamage);
       assert.deepEqual(log.segmentsFrom(alice.id, 70, 1e9), []);
       assert.equal(log.segmentsFrom(alice.id, 0, 1e9).length, 1, 'segments before it are served');
       assert.equal(log.segmentsFrom(alice.id, 73, 1e9).length, 6, 'segments after it are served');
@@ -455,7 +456,7 @@ describe('the scrub', () => {
     scrubber.start();
     await until(() => scrubber?.counts.repaired === 1);
     assert.deepEqual(store.log.views.topic('news'), peer.log.views.topic('news'));
-    assert.equal(store.log.views.byIdempotencyKey('ann', 'k')?.entry.origin, alice.id);
+    assert.equal(keyOwner(store.log.views, 'ann', 'k')?.entry.origin, alice.id);
     assert.deepEqual(fsck(store), []);
   });
 });

@@ -11,6 +11,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { keyOwner } from '../../../../test/fixtures/key-owner.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
@@ -178,8 +179,8 @@ describe('adopting the other branch of a forked log', () => {
       const id = leafHashes.subarray(0, 32).toHex();
       assert.equal(store.log.views.message(id)?.entry.seq, segment.firstSeq);
     }
-    assert.equal(store.log.views.byIdempotencyKey('ann', 'k')?.entry.origin, bob.segment.origin);
-    assert.equal(store.log.views.byIdempotencyKey('ann', 'new')?.entry.seq, 6);
+    assert.equal(keyOwner(store.log.views, 'ann', 'k')?.entry.origin, bob.segment.origin);
+    assert.equal(keyOwner(store.log.views, 'ann', 'new')?.entry.seq, 6);
     assert.deepEqual(await adopt(), [], 'no fork is left');
   });
 

@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { keyOwner } from '../../../../test/fixtures/key-owner.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { recentMessages } from '../store/indexes/indexes.ts';
@@ -36,7 +37,7 @@ describe('a log store with pending writes', () => {
     assert.deepEqual(views.vector(), new Map([[origin.id, 1]]));
     assert.equal(views.locate(idOf(pending, 0)), undefined);
     assert.equal(views.message(idOf(pending, 0)), undefined);
-    assert.equal(views.byIdempotencyKey('ann', 'k'), undefined);
+    assert.equal(keyOwner(views, 'ann', 'k'), undefined);
     assert.equal(views.topic('new'), undefined);
     assert.equal(views.topic('old')?.count, 1);
     assert.equal(views.page({ topic: 'old', limit: 9, direction: 'backward' }).items.length, 1);
@@ -44,7 +45,7 @@ describe('a log store with pending writes', () => {
     disk.release();
     await committed;
     assert.equal(views.locate(idOf(pending, 0))?.seq, 1);
-    assert.equal(views.byIdempotencyKey('ann', 'k')?.entry.seq, 1);
+    assert.equal(keyOwner(views, 'ann', 'k')?.entry.seq, 1);
   });
 
   test('accepts a commit to a log whose last tile is lost', async () => {
@@ -66,7 +67,7 @@ describe('a log store with pending writes', () => {
     await store.disk.write([{ table: 'tiles', key: tileKey(origin.id, 0, 0), value: undefined }]);
     const { log } = await store.crash();
     await log.commit([origin.segment([{ idempotencyKey: 'last' }])]);
-    assert.equal(log.views.byIdempotencyKey('ann', 'last')?.entry.seq, recentMessages);
+    assert.equal(keyOwner(log.views, 'ann', 'last')?.entry.seq, recentMessages);
   });
 
   test('finds recent messages and accepts commits after its database was closed for a while', async (t) => {
@@ -125,7 +126,7 @@ describe('a log store with pending writes', () => {
     for (const segment of segments.slice(15)) await store.log.commit([segment]);
     for (const { log } of [store, await store.crash()]) {
       assert.equal(log.views.locate(idOf(segments[2] ?? fail(), 3))?.seq, 503);
-      assert.equal(log.views.byIdempotencyKey('ann', '2/3')?.entry.seq, 503);
+      assert.equal(keyOwner(log.views, 'ann', '2/3')?.entry.seq, 503);
       assert.equal(log.views.locate(idOf(segments[19] ?? fail(), 3))?.seq, 4_753);
     }
     assert.equal(store.disk.get('topics', Uint8Array.of(1)), undefined);
@@ -153,7 +154,7 @@ describe('a log store with pending writes', () => {
     for (const one of later) await log.commit([one]);
     assert.equal(log.views.count(), 20 * 250);
     assert.equal(log.views.locate(idOf(later[18] ?? fail(), 1))?.seq, 19 * 250 + 1);
-    assert.equal(log.views.byIdempotencyKey('ann', '19/249')?.entry.seq, 20 * 250 - 1);
+    assert.equal(keyOwner(log.views, 'ann', '19/249')?.entry.seq, 20 * 250 - 1);
   });
 });
 
@@ -166,7 +167,7 @@ test('a message is no duplicate of itself if a rejected branch had its idempoten
   const retry = adopted.segment([{ idempotencyKey: 'k' }]);
   await log.commit([retry]);
   assert.equal(log.views.since(new Map(), new Set(), 9).items.length, 2);
-  assert.equal(log.views.byIdempotencyKey('ann', 'k')?.id, idOf(retry, 0));
+  assert.equal(keyOwner(log.views, 'ann', 'k')?.id, idOf(retry, 0));
 });
 
 describe('opening a log store with invalid data', () => {

@@ -228,16 +228,10 @@ export class Views {
     return this.#entries.stored(origin, seq, firstSeq)?.entry;
   }
 
-  /** The message that owns this author's idempotency key: the one with the smallest `(hlc, origin, seq)`. */
-  byIdempotencyKey(author: string, key: string): StoredEntry | undefined {
-    const owner = ownerOf(this.#reader, this.#indexes, author, key);
-    if (owner === undefined) return undefined;
-    return this.#entries.readable(owner.entry.origin, owner.entry.seq, owner.segment.firstSeq);
-  }
-
   /**
-   * What a publish with this author and idempotency key would repeat: the message that owns the key, or else the note
-   * of one that is erased. Undefined if the key is free. Throws `DataDamage`.
+   * What a publish with this author and idempotency key would repeat: the message that owns the key, which is the one
+   * with the smallest `(hlc, origin, seq)`, or else the note of one that is erased. Undefined if the key is free.
+   * Throws `DataDamage`.
    */
   earlierPublish(author: string, key: string): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);

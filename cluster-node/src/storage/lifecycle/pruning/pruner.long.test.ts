@@ -5,6 +5,7 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { keyOwner } from '../../../../../test/fixtures/key-owner.ts';
 import { OriginScrub } from '../../../integrity/damage/origin-scrub.ts';
 import { ProvenTree } from '../../../integrity/damage/proven-tree.ts';
 import { cutLog } from '../../../integrity/forks/cut-log.ts';
@@ -77,7 +78,7 @@ function assertRetained(store, segments) {
   for (const { segment, leafHashes } of segments) {
     const id = hashAt(leafHashes, 0);
     assert.equal(store.views.message(toHex(id))?.entry.seq, segment.firstSeq);
-    assert.equal(store.views.byIdempotencyKey('ann', `k${segment.firstSeq}`)?.id, toHex(id));
+    assert.equal(keyOwner(store.views, 'ann', `k${segment.firstSeq}`)?.id, toHex(id));
     assert.doesNotThrow(() => provenTree(store).inclusion(segment.firstSeq, id));
     assert.deepEqual(provenTree(store).rootAt(segment.head.size), segment.head.root);
   }
