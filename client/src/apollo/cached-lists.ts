@@ -109,26 +109,20 @@ export class CachedLists {
     return this.#findManagers().flatMap((manager) => [...(manager.getObservableQueries?.().values() ?? [])]);
   }
 
-  /** The lists that fit a subscription, and that these queries show from the cache. */
+  /** The lists of these queries that fit a subscription. With `no-cache`, a list counts as loaded, without position. */
   listsOf(queries: readonly ObservableQuery[], { kind, selection }: ResumableSubscription): WatchedList[] {
     return queries.flatMap((query) => {
-      if (query.options.fetchPolicy === 'no-cache') return [];
       const { lists } = this.#read(withDefaults({ query: query.query, variables: query.variables ?? {} }));
       const fitting = lists.filter(({ selections }) => selections[kind] === selection);
-      return fitting.map(({ positions, ...list }) => ({ ...list, position: positions?.[kind], query }));
+      const uncached = query.options.fetchPolicy === 'no-cache' && { isLoaded: true, position: undefined };
+      return fitting.map(({ positions, ...list }) => ({ ...list, position: positions?.[kind], query, ...uncached }));
     });
   }
 
-  /**
-   * Calls `listener` when a list that fits the subscription is loaded, gets a page, or is dropped. The returned
-   * function ends this, and calls the other listeners, because one of them may have to take over a list.
-   */
+  /** Calls `listener` when a fitting list is loaded, gets a page, or is dropped. The returned function ends this. */
   onChange(subscription: ResumableSubscription, listener: ChangeListener): () => void {
     this.#listeners.set(listener, subscription);
-    return () => {
-      this.#listeners.delete(listener);
-      this.#notify({ [subscription.kind]: subscription.selection });
-    };
+    return () => void this.#listeners.delete(listener);
   }
 
   /** Calls `listener` before the cache is emptied. Adding it again has no effect. The returned function ends this. */

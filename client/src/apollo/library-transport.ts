@@ -12,6 +12,7 @@ import { objectAt, rootFieldsOf } from './position-fields.ts';
 
 /** Sends operations with the credential, connections, retries and consistency token of the library's client. */
 export class LibraryTransport implements Transport {
+  readonly closing: AbortSignal;
   readonly #client: ClientTransports;
   #permissionChanges = 0;
   #recoveries = 0;
@@ -19,11 +20,8 @@ export class LibraryTransport implements Transport {
   constructor(grapevine: Grapevine) {
     this.#client = grapevine?.['transports'];
     if (this.#client === undefined) throw new TypeError('Expected the client that connect() returns.');
+    this.closing = this.#client.closing;
     grapevine.watchToken(() => this.#permissionChanges++);
-  }
-
-  get closing(): AbortSignal {
-    return this.#client.closing;
   }
 
   /** Takes the place of an HTTP link. */
@@ -71,9 +69,9 @@ export class LibraryTransport implements Transport {
   }
 
   /** While `recover` runs, queries wait for the end of an outage: in Apollo Client 3, an error ends one for good. */
-  async withoutDeadline(recover: (closing: AbortSignal) => Promise<void>): Promise<void> {
+  async withoutDeadline(recover: () => Promise<void>): Promise<void> {
     this.#recoveries++;
-    await recover(this.#client.closing).finally(() => this.#recoveries--);
+    await recover().finally(() => this.#recoveries--);
   }
 
   async #query(operation: Operation, signal: AbortSignal): Promise<Result> {

@@ -36,7 +36,7 @@ type UrqlForwarder = (request: { readonly query?: string | undefined; readonly v
 export function apolloHandler(grapevine: Grapevine, Observable: ObservableClass): RequestHandler {
   const transport = new LibraryTransport(grapevine);
   const operations = new Operations(transport);
-  grapevine.watchToken(() => void transport.withoutDeadline((closing) => operations.readAgain(closing)));
+  grapevine.watchToken(() => void transport.withoutDeadline(() => operations.readAgain(transport.closing)));
   return <Results>(operation: Operation) =>
     new Observable((observer) => operations.run(operation, transport.forward, observer)) as Results;
 }

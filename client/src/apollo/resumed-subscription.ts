@@ -2,12 +2,10 @@ import type { RecentIds } from '../reading/recent-ids.ts';
 import { throwIfAborted } from '../transport/retry.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import type { CachedLists, Delivery, WatchedList } from './cached-lists.ts';
-import type { EventStream } from './event-stream.ts';
 import { report } from './failure.ts';
 import type { Observer, Operation, Result } from './link-types.ts';
 import { type FeedHost, ListFeed } from './list-feed.ts';
-import type { NodeQuestions } from './node-questions.ts';
-import { objectAt, type ResumableSubscription } from './position-fields.ts';
+import { objectAt } from './position-fields.ts';
 import type { ReadPages } from './read-pages.ts';
 import { refetch, refetcher } from './refetch.ts';
 import { isOwner, type ObservableQuery } from './watched-queries.ts';
@@ -15,12 +13,9 @@ import { isOwner, type ObservableQuery } from './watched-queries.ts';
 /** Apollo does not report that a query has changed to another cached list, so this is checked; in milliseconds. */
 const checkEveryMs = 1_000;
 
-interface Parts {
+interface Parts extends Pick<FeedHost, 'resumable' | 'stream' | 'questions'> {
   readonly operation: Operation;
-  readonly resumable: ResumableSubscription;
   readonly observer: Observer;
-  readonly stream: EventStream;
-  readonly questions: NodeQuestions;
   readonly pages: ReadPages;
   readonly lists: CachedLists | undefined;
   /** Erasures have a subscription of their own, so one can arrive before its message. */
@@ -151,8 +146,9 @@ export class ResumedSubscription {
     const { pages, resumable } = this.#parts;
     const queries = () => (this.#hadQuery ? this.#ownQueries() : this.#matchingLists().map(({ query }) => query));
     const position = await pages.tokenFrom(resumable.selection, () => refetch(queries, this.#stopped));
-    const continuesNoList = this.#hadQuery && this.#feeding !== undefined && this.#feeding.name === undefined;
-    if (position !== undefined && continuesNoList && isLast()) this.#feed(position, undefined);
+    // Without a fitting list, the page is that of another query, and can be newer than the response.
+    if (position === undefined || this.#matchingLists(this.#ownQueries()).length === 0) return;
+    if (this.#feeding && this.#feeding.name === undefined && isLast()) this.#feed(position, undefined);
   }
 
   #feed(position: string, name: string | undefined): void {
@@ -210,9 +206,7 @@ export class ResumedSubscription {
   #passEvents(start: string, placing: AbortSignal): void {
     throwIfAborted(placing);
     const { pages, operation, resumable } = this.#parts;
-    // A `subscribeToMore` is not shared, and must not skip what an equal `useSubscription` has delivered.
-    const isUnshared = Object(operation.getContext?.()).queryDeduplication === false;
-    const key = JSON.stringify([this.#parts.stream.query, operation.variables, isUnshared, start]);
+    const key = JSON.stringify([this.#parts.stream.query, operation.variables, start]);
     const deliver = (result: Result, _before: string, token: string): void => {
       // The application may write the event to a list by hand, and that list may end anywhere.
       if (this.#deliver(result, () => null)) this.#catchUp();

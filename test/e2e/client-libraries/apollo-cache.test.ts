@@ -25,6 +25,8 @@ class Server {
   /** So many pages come from a node that has only the first two messages. */
   laggingPages = 0;
   freezes = false;
+  /** Is called between reading a response and sending it, which waits for the promise that it may return. */
+  beforeResponse;
   subscriptions = 0;
   events = 0;
   readonly subscribers = new Set();
@@ -49,7 +51,7 @@ class Server {
     return () => this.subscribers.delete(catchUp);
   }
 
-  respond({ query, variables }, observer) {
+  async respond({ query, variables }, observer) {
     if (variables.topic === 'room' && this.failingPages-- > 0) return observer.error(new Error('offline'));
     const messages = ({ last, before }) => {
       const count = variables.topic === 'room' && this.laggingPages-- > 0 ? 2 : this.count;
@@ -59,6 +61,7 @@ class Server {
     const messageCount = ({ since }) => ({ count: this.count - countIn(since), exact: true });
     const rootValue = { messages, messageCount, topic: ({ name }) => ({ name, messages }) };
     const result = graphqlSync({ schema, source: print(query), variableValues: variables, rootValue });
+    if (this.beforeResponse) await this.beforeResponse(result.data);
     observer.next(this.freezes ? { data: frozen(result.data) } : JSON.parse(JSON.stringify(result)));
     observer.complete();
   }
@@ -275,20 +278,61 @@ for (const [version, apollo] of Object.entries({ 3: apollo3, 4: apollo4 })) {
       assert.equal(server.subscriptions, 1);
     });
 
-    for (const [name, policy] of [
+    for (const [name, policy, fetchPolicy = 'cache-first'] of [
       ['with a position', {}],
       ['without a position', { merge: (_, { __typename, edges }) => ({ __typename, edges }) }],
+      ['with no-cache', {}, 'no-cache'],
     ]) {
       test(`a list ${name} is refetched until a lagging node has its event`, async (t) => {
         const { server, open } = start(t, { policy });
-        const room = open();
-        room.query.subscribeToMore({ document: added });
+        // Version 3 shows its queries to the link only if one of them watches the cache.
+        open({ query: gql`{ __typename }` });
+        const { query } = open({ fetchPolicy });
+        query.subscribeToMore({ document: added });
         await until('the subscription', () => server.subscribers.size > 0);
         server.laggingPages = 3;
         server.publish();
-        await room.shows('1 2 3');
+        await until('the event', () => query.getCurrentResult().data?.messages.edges.length === 3);
       });
     }
+
+    test('a query without a list does not skip to the page of another query', async (t) => {
+      const { server, client, open } = start(t);
+      const { query } = open({ query: gql`{ messageCount(topic: "room", since: "0") { count } }` });
+      const count = () => query.getCurrentResult().data?.messageCount.count;
+      await until('the first count', () => count() === 2);
+      // During both refetches, another query reads a message whose event is still on its way.
+      server.beforeResponse = async (data) => {
+        if (data.messageCount === undefined || server.count === 4) return;
+        await until('the subscription', () => server.subscribers.size > 0);
+        server.count++;
+        await client.query({ query: page, variables, fetchPolicy: 'no-cache' });
+      };
+      query.subscribeToMore({ document: added });
+      await until('the second refetch', () => count() >= 3);
+      server.publish(0);
+      await until('the newest count', () => count() === 4);
+    });
+
+    test('a subscribeToMore whose query is shown later misses nothing that an equal subscription got', async (t) => {
+      const { server, client } = start(t);
+      await client.query({ query: page, variables });
+      const event = Promise.withResolvers();
+      const badge = client.subscribe({ query: added }).subscribe(event.resolve);
+      t.after(() => badge.unsubscribe());
+      server.publish();
+      await event.promise;
+      const query = client.watchQuery({ query: page, variables });
+      const updateQuery = ({ messages }, { subscriptionData: { data } }) => ({
+        messages: appended(messages, data.messageAdded.message),
+      });
+      query.subscribeToMore({ document: added, updateQuery });
+      await until('both subscriptions', () => server.subscribers.size === 2);
+      server.publish();
+      const watching = query.subscribe({ next: () => {} });
+      t.after(() => watching.unsubscribe());
+      await until('all messages', () => client.readQuery({ query: page, variables }).messages.edges.length === 4);
+    });
 
     test('a subscription keeps no process alive by itself', async (t) => {
       const { mock } = t.mock.method(globalThis, 'setInterval');
