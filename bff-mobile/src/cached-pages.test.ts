@@ -9,7 +9,7 @@ const etag = 'W/"one"';
 function cacheWith(items, readBytes = JSON.stringify(items).length) {
   const pages = new CachedPages({ changes: { stands: () => true }, clock: { monotonicMs: () => 1 } });
   const source = { topic: 't', vector: new Map(), readBytes };
-  pages.keep(service, request, { headers: { etag }, body: { items }, source, isFirst: true });
+  pages.keep(service, request, { headers: { etag }, body: { items, token: 'AQAA' }, source, isFirst: true });
   return pages;
 }
 

@@ -1,5 +1,6 @@
 import type { BffRequest } from '@grapevine/bff-core/http/bff-server.ts';
 import { clientHas } from '@grapevine/bff-core/http/etag.ts';
+import { CachedText } from '@grapevine/bff-core/page-cache/cached-text.ts';
 import {
   type CachedResponse,
   maxResponseBytes,
@@ -7,14 +8,16 @@ import {
   type PageCachePorts,
   type PageSource,
 } from '@grapevine/bff-core/page-cache/page-cache.ts';
+import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import type { Reply, SerializedBody } from './reply.ts';
+import type { Reply } from './reply.ts';
 
 type PageRequest = Pick<BffRequest, 'headers' | 'originalUrl'>;
 type PageHeaders = Readonly<Record<string, string> & { etag: string }>;
 
 export interface PageBody {
   readonly items: readonly { readonly headers?: object | undefined }[];
+  readonly token: string;
 }
 
 interface ReadPage<Body> {
@@ -28,7 +31,7 @@ interface ReadPage<Body> {
 interface CachedPage extends CachedResponse {
   readonly headers: PageHeaders;
   /** Without it, the cache can only confirm the copy of a client or a gateway. */
-  readonly content?: { readonly body: unknown; readonly serialized: SerializedBody };
+  readonly content?: { readonly body: PageBody; readonly text: CachedText };
 }
 
 /** Approximate memory of a page's headers. */
@@ -51,23 +54,27 @@ export class CachedPages {
     const { headers, body, source, isFirst } = page;
     const bytes = memoryOf(page);
     if (!isFirst || bytes > maxResponseBytes) {
-      this.#cache.keep(identity, originalUrl, { headers, sources: [source], bytes: headerBytes });
+      this.#cache.keep(identity, originalUrl, { headers, sources: [source], bytes: headerBytes, takesToken: true });
       return { headers, body };
     }
-    const content = { body, serialized: { text: JSON.stringify(body), copies: new Map() } };
-    this.#cache.keep(identity, originalUrl, { headers, content, sources: [source], bytes });
-    return { headers, ...content };
+    const text = new CachedText(JSON.stringify(body), [body.token]);
+    const { takesToken } = text;
+    this.#cache.keep(identity, originalUrl, { headers, content: { body, text }, sources: [source], bytes, takesToken });
+    return { headers, body, serialized: text.serialized() };
   }
 
   /** The URL names the endpoint, and so the type of the body. */
   async find<Body>(identity: Identity, request: PageRequest, consistency?: string): Promise<Reply<Body> | undefined> {
     const isEnough = ({ content, headers }: CachedPage): boolean =>
       content !== undefined || clientHas(request, headers.etag);
-    const page = await this.#cache.find(identity, request.originalUrl, consistency, isEnough);
-    if (page === undefined) return undefined;
-    const { headers, content } = page;
-    if (content === undefined) return { status: 304, headers };
-    return { headers, body: content.body as Body, serialized: content.serialized };
+    const hit = await this.#cache.find(identity, request.originalUrl, [consistency], isEnough);
+    if (hit === undefined) return undefined;
+    const { response: page, laterToken } = hit;
+    const headers = laterToken === undefined ? page.headers : { ...page.headers, [consistencyHeader]: laterToken };
+    if (page.content === undefined) return { status: 304, headers };
+    const { body, text } = page.content;
+    const token = laterToken ?? body.token;
+    return { headers, body: { ...body, token } as Body, serialized: text.serialized(laterToken) };
   }
 }
 

@@ -1,18 +1,13 @@
 import type { ServerResponse } from 'node:http';
 import type { BffRequest } from '@grapevine/bff-core/http/bff-server.ts';
 import { clientHas, etagOf } from '@grapevine/bff-core/http/etag.ts';
+import type { SerializedBody } from '@grapevine/bff-core/page-cache/cached-text.ts';
 import { type CompressedCopies, compressAndKeep } from '@grapevine/bff-core/page-cache/compressed-copies.ts';
 import { encodingFor, minCompressedBytes } from '@grapevine/shared/http/compress.ts';
 import { clientCacheHeaders } from './cache-headers.ts';
 
 /** Names are in lower case. */
 type Headers = Readonly<Record<string, string>>;
-
-/** A cached body as JSON. */
-export interface SerializedBody {
-  readonly text: string;
-  readonly copies: CompressedCopies;
-}
 
 /** What a handler returns. The default status is 200. */
 export type Reply<Body> =

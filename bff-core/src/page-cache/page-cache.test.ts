@@ -14,13 +14,14 @@ function response({ topics = ['t'], digest = 'one', bytes = 10, vector = new Map
 }
 
 function setUp() {
-  const now = { digest: 'one', ms: 1 };
+  const now = { digest: 'one', ms: 1, position: undefined };
   const cache = new PageCache({
-    changes: { stands: ({ digest }) => digest === now.digest },
+    changes: { stands: ({ digest }) => digest === now.digest, positionOf: () => now.position },
     quotas: { responseBytes: new Allowance({ amount: 400, seconds: 0 }, () => assert.fail('nobody is refused')) },
     clock: { monotonicMs: () => now.ms },
   });
-  const has = async (request, identity = service, token?) => (await cache.find(identity, request, token)) !== undefined;
+  const has = async (request, identity = service, token?) =>
+    (await cache.find(identity, request, [token])) !== undefined;
   return { cache, now, has };
 }
 
@@ -38,6 +39,19 @@ test('a response is returned until its topic changes, for a minute, if it covers
   assert.equal(await has('q'), true);
   now.ms += 2_000;
   assert.equal(await has('q'), false);
+});
+
+test('a response gets the token of the followed node if it needs and takes it, and that covers all tokens', async () => {
+  const { cache, now, has } = setUp();
+  now.position = { token: tokenOf(9), vector: new Map([[origin, 9]]) };
+  const takingToken = { ...response(), takesToken: true };
+  cache.keep(service, 'q', takingToken);
+  cache.keep(service, 'fixed', response());
+  const find = (...sizes) => cache.find(service, 'q', sizes.map(tokenOf));
+  assert.deepEqual(await find(5), { response: takingToken });
+  assert.deepEqual(await find(5, 6), { response: takingToken, laterToken: tokenOf(9) });
+  assert.equal(await find(9, 10), undefined);
+  assert.equal(await has('fixed', service, tokenOf(6)), false);
 });
 
 test('only callers of one kind who may read all its topics share a response', async () => {

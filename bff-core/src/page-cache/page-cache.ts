@@ -1,5 +1,5 @@
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
-import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
@@ -21,10 +21,18 @@ export interface CachedResponse {
   readonly sources: readonly PageSource[];
   /** The memory that its content can come to take. */
   readonly bytes: number;
+  /** Whether it can be sent with a later token than those of its sources. */
+  readonly takesToken: boolean;
+}
+
+export interface Hit<Response> {
+  readonly response: Response;
+  /** If set, the response must be sent with this token instead of those of its sources. */
+  readonly laterToken?: string;
 }
 
 export interface PageCachePorts {
-  readonly changes: Pick<TopicChanges, 'stands'>;
+  readonly changes: Pick<TopicChanges, 'stands' | 'positionOf'>;
   readonly quotas: Pick<Quotas, 'responseBytes'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
@@ -82,26 +90,37 @@ export class PageCache<Response extends CachedResponse> {
   }
 
   /**
-   * Returns the response if the caller may read it, and it is current, covers `consistency` and is `isEnough`. It then
+   * Returns the response if the caller may read it, and it is current, covers all `tokens` and is `isEnough`. It then
    * counts towards the caller's quota as its pages would. A caller over the quota finds nothing, and is refused by its
    * read.
    */
   async find(
     identity: Identity,
     request: string,
-    consistency: string | undefined,
+    tokens: readonly (string | undefined)[],
     isEnough: (response: Response) => boolean = () => true,
-  ): Promise<Response | undefined> {
+  ): Promise<Hit<Response> | undefined> {
     const { changes, quotas } = this.#ports;
-    const atLeast = consistency === undefined ? undefined : decodeToken(consistency);
-    const isCurrent = (source: PageSource): boolean =>
-      changes.stands(source) && (atLeast === undefined || covers(source.vector, atLeast));
+    const required = tokens.filter((token) => token !== undefined).map(decodeToken);
     const response = this.#responses.get(keyOf(identity, request));
     if (response === undefined || !mayRead(identity, response) || !isEnough(response)) return undefined;
-    if (!response.sources.every(isCurrent)) return undefined;
-    if (!isEndUser(identity)) return response;
+    if (!response.sources.every((source) => changes.stands(source))) return undefined;
+    const hit = this.#covering(response, required);
+    if (hit === undefined || !isEndUser(identity)) return hit;
     const bytes = response.sources.reduce((sum, { readBytes }) => sum + readBytes, 0);
-    return (await quotas.responseBytes.tryTake(identity.subject, bytes)) ? response : undefined;
+    return (await quotas.responseBytes.tryTake(identity.subject, bytes)) ? hit : undefined;
+  }
+
+  /**
+   * Most tokens are newer than a cached page, because they cover all topics. But a page whose topic has not changed is
+   * also the page at the position of the followed node.
+   */
+  #covering(response: Response, required: readonly Vector[]): Hit<Response> | undefined {
+    const coversAll = ({ vector }: { readonly vector: Vector }): boolean =>
+      required.every((one) => covers(vector, one));
+    if (response.sources.every(coversAll)) return { response };
+    const position = response.takesToken ? this.#ports.changes.positionOf(response.sources) : undefined;
+    return position !== undefined && coversAll(position) ? { response, laterToken: position.token } : undefined;
   }
 }
 

@@ -29,6 +29,8 @@ export interface GraphContext extends GraphSources, Transport {
   readonly loaders: Loaders;
   /** Called for every page that was read. */
   readonly reportPage: (page: MessagesResponse) => void;
+  /** Called for every field of the result that is the token of a page. */
+  readonly reportShownToken?: (token: string) => void;
 }
 
 export function contextOf(

@@ -80,6 +80,20 @@ describe('repeated operations', () => {
     assert.match(metrics, /grapevine_kept_answers_total\{outcome="hit",.*\} 2/);
   });
 
+  test('requests share a response across values of $consistencyToken only if it is a valid token, used as one', async () => {
+    const [first, second] = [await publish('variable', 'x'), await publish('variable', 'y')];
+    await publish(first, 'x');
+    const asTopic = 'query ($consistencyToken: String!) { messages(topic: $consistencyToken) { totalCount } }';
+    assert.equal((await web.graph(asTopic, { consistencyToken: first })).data.messages.totalCount, 1);
+    assert.equal((await web.graph(asTopic, { consistencyToken: second })).data.messages.totalCount, 0);
+    const required = `query ($consistencyToken: String!) {
+      messages(topic: "variable", consistencyToken: $consistencyToken) { totalCount } }`;
+    assert.deepEqual((await web.graph(required, { consistencyToken: second })).errors, []);
+    for (const consistencyToken of [undefined, null, 'no token', 7]) {
+      assert.equal((await web.graph(required, { consistencyToken })).errors.length, 1, `${consistencyToken}`);
+    }
+  });
+
   test('a read with the token of a write includes it, however new it is', async () => {
     for (let i = 0; i < 50; i++) {
       const token = await publish('own', `m${i}`);

@@ -2,7 +2,7 @@ import type { CachedResult } from '@grapevine/bff-core/graphql/compressed-result
 import { type CheckedContext, type Cost, withCost } from '@grapevine/bff-core/graphql/operation-checks.ts';
 import { standsWithTopics } from '@grapevine/bff-core/graphql/operation-cost.ts';
 import type { HttpContext } from '@grapevine/bff-core/graphql/transport.ts';
-import type { CompressedCopies } from '@grapevine/bff-core/page-cache/compressed-copies.ts';
+import { CachedText, type SerializedBody } from '@grapevine/bff-core/page-cache/cached-text.ts';
 import {
   type CachedResponse,
   PageCache,
@@ -22,11 +22,11 @@ import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import type { GraphContext } from '../context/graph-context.ts';
 import type { WebMetrics } from '../metrics.ts';
 import { asksForPresent } from './asks-for-present.ts';
+import { misusesTokenVariable, splitVariables } from './token-variable.ts';
 
 interface CachedQuery extends CachedResponse {
   /** The result without `extensions`, which differ between requests. */
-  readonly json: string;
-  readonly copies: CompressedCopies;
+  readonly text: CachedText;
   readonly cost: Cost;
 }
 
@@ -47,24 +47,27 @@ export function useResponseCache(
   metrics.showCacheSize(() => cache.bytes);
   return {
     async onParams({ params, context: { transport }, setResult }) {
-      const key = keyOf(params);
-      if (key === undefined) return;
-      const cached = await cache.find(transport.caller.identity, key, transport.consistency);
-      if (cached === undefined) return;
+      const request = requestOf(params);
+      if (request === undefined) return;
+      const hit = await cache.find(transport.caller.identity, request.key, [transport.consistency, request.token]);
+      if (hit === undefined) return;
+      const { response: cached, laterToken } = hit;
       metrics.countOperation(OperationTypeNode.QUERY);
       metrics.countLookUp('hit');
       transport.reportCost(cached.cost.total);
-      for (const { token } of cached.sources) transport.reportToken(token);
-      setResult(withCost(serializedAs(cached.json, { copies: cached.copies }), params, cached.cost));
+      for (const { token } of cached.sources) transport.reportToken(laterToken ?? token);
+      setResult(withCost(serializedAs(cached.text.serialized(laterToken), {}), params, cached.cost));
     },
     onExecute({ args, context, extendContext }) {
-      const key = isCacheable(args) ? keyOf(context.params) : undefined;
+      const key = isCacheable(args) ? requestOf(context.params)?.key : undefined;
       if (key === undefined) return undefined;
       metrics.countLookUp('miss');
       const { caller, cost, reportPage } = context;
       const { writes } = context.cluster;
       const sources: PageSource[] = [];
+      const shownTokens: string[] = [];
       extendContext({
+        reportShownToken: (token) => void shownTokens.push(token),
         reportPage(page) {
           reportPage(page);
           sources.push(sourceOf(page, writes));
@@ -74,40 +77,46 @@ export function useResponseCache(
         onExecuteDone({ result, setResult }) {
           if (isAsyncIterable(result) || result.errors !== undefined) return;
           const json = JSON.stringify({ data: result.data });
-          const copies = new Map();
-          cache.keep(caller.identity, key, { json, copies, cost, sources, bytes: bytesPerCharacter * json.length });
-          setResult(serializedAs(json, { ...result, copies }));
+          const text = new CachedText(json, shownTokens);
+          const bytes = bytesPerCharacter * json.length;
+          cache.keep(caller.identity, key, { text, cost, sources, bytes, takesToken: text.takesToken });
+          setResult(serializedAs(text.serialized(), result));
         },
       };
     },
   };
 }
 
-/** Undefined for a request that is not cached. */
-function keyOf({ query, operationName, variables }: GraphQLParams): string | undefined {
-  const request = [query, operationName, variables];
-  if (isDeeperThan(maxKeyDepth, request)) return undefined;
-  return JSON.stringify(request);
+/** Returns the key of a request, and the token among its variables. Undefined for a request that is not cached. */
+function requestOf(params: GraphQLParams): { readonly key: string; readonly token: string | undefined } | undefined {
+  const { token, others } = splitVariables(params);
+  // A document can require the variable, so a request without it may have to get an error.
+  const request = [params.query, params.operationName, others, token !== undefined];
+  return isDeeperThan(maxKeyDepth, request) ? undefined : { key: JSON.stringify(request), token };
 }
 
 const cacheable = new WeakMap<DocumentNode, boolean>();
 
 function isCacheable({ schema, document, operationName }: ExecutionArgs): boolean {
   if (getOperationAST(document, operationName)?.operation !== 'query') return false;
-  return cacheable.getOrInsertComputed(document, () => standsWithTopics(schema, document) && !asksForPresent(document));
+  return cacheable.getOrInsertComputed(
+    document,
+    () => standsWithTopics(schema, document) && !asksForPresent(document) && !misusesTokenVariable(document),
+  );
 }
 
 /**
- * Returns a result that Yoga sends as `json`, with the `extensions` that other plugins give it, instead of serializing
+ * Returns a result that Yoga sends as `text`, with the `extensions` that other plugins give it, instead of serializing
  * its data again.
  */
 function serializedAs(
-  json: string,
-  result: CachedResult,
+  { text, copies }: SerializedBody,
+  result: ExecutionResult,
 ): CachedResult & { stringify(result: ExecutionResult): string } {
   return {
     ...result,
+    copies,
     stringify: ({ extensions }) =>
-      extensions === undefined ? json : `${json.slice(0, -1)},"extensions":${JSON.stringify(extensions)}}`,
+      extensions === undefined ? text : `${text.slice(0, -1)},"extensions":${JSON.stringify(extensions)}}`,
   };
 }

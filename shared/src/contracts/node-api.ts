@@ -303,6 +303,11 @@ export type SyncResponse = z.infer<typeof syncResponseSchema>;
 export const changesEventSchema = z.object({
   token: tokenSchema,
   topics: z.array(topicSchema.pick({ name: true, count: true, digest: true })),
+  /**
+   * Whether a read with `token` finds every other topic as it was at the previous event. That is not so after an
+   * erasure, which can hide a message before the digest of its topic changes. Nodes of release 0.7.0 never say it.
+   */
+  isComplete: z.boolean().optional(),
 });
 export type ChangesEvent = z.infer<typeof changesEventSchema>;
 

@@ -18,6 +18,7 @@ export interface DefaultCluster extends Stack {
   readonly gateway: string;
   /** The base URLs of all services. */
   readonly urls: readonly string[];
+  readonly nodeUrls: readonly string[];
   /** May read and write every topic. */
   readonly token: string;
   readonly operatorToken: string;
@@ -40,6 +41,7 @@ export async function startDefaultCluster(
     name,
     gateway: cluster.gateway,
     urls: processes.map(({ http }) => http),
+    nodeUrls: processes.filter(({ name }) => name.startsWith('node')).map(({ http }) => http),
     token: cluster.tokens.web,
     operatorToken: cluster.tokens.operator,
     tokenKey: sharedKeyIn(join(dataDir, 'secrets/jwks.json')),
@@ -50,7 +52,7 @@ export async function startDefaultCluster(
   };
 }
 
-function sharedKeyIn(file: string): TokenKey {
+export function sharedKeyIn(file: string): TokenKey {
   const { keys } = keySetSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
   for (const { kid, k } of keys) if (k !== undefined) return { kid, secret: Buffer.from(k, 'base64url') };
   throw new Error(`Expected a shared key in ${file}.`);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { ada, startClient } from '../cluster-client.fixture.ts';
+import { ada, clientFor, startClient, startScriptedNode } from '../cluster-client.fixture.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import type { TopicState } from './topic-changes.ts';
 
@@ -60,6 +60,35 @@ test('continues at another node when the followed one fails', async () => {
   await until(() => changes.of.live);
   await publish(client, 'a');
   await until(() => !changes.of.stands(kept));
+});
+
+test('a response gets no later position across an event of release 0.7.0, or a new stream', async (t) => {
+  const streams = [];
+  await using node = await startScriptedNode((_request, response) => {
+    streams.push(response.writeHead(200, { 'content-type': 'text/event-stream' }));
+    response.flushHeaders();
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  await using changes = new Followed(client);
+  const at = (size) => ({ vector: new Map([['a'.repeat(32), size]]) });
+  const report = async (size, more) => {
+    const event = { token: encodeToken(at(size).vector), topics: [], ...more };
+    streams.at(-1).write(`event: changes\ndata: ${JSON.stringify(event)}\n\n`);
+    await until(() => changes.of.positionOf([at(size)])?.token === event.token);
+  };
+  const hasPosition = (...sizes) => changes.of.positionOf(sizes.map(at)) !== undefined;
+  await until(() => streams.length === 1);
+  await report(1);
+  await report(2, { isComplete: true });
+  assert.deepEqual([hasPosition(1, 2), hasPosition(1, 3)], [true, false]);
+  await report(3);
+  await report(4, { isComplete: true });
+  assert.deepEqual([hasPosition(3, 4), hasPosition(2, 4)], [true, false]);
+  streams[0].end();
+  await until(() => streams.length === 2);
+  await report(5, { isComplete: true });
+  assert.equal(hasPosition(4), false);
 });
 
 test('follows a node only while somebody needs it', async () => {

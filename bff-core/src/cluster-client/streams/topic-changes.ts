@@ -32,6 +32,14 @@ export interface TopicState {
   readonly writes: number;
 }
 
+/** How far the followed node has reported its changes. */
+export interface FeedPosition {
+  readonly token: string;
+  readonly vector: Vector;
+  /** The vector of the last event that was not complete. Since then, no topic has changed without its digest. */
+  readonly completeFrom: Vector;
+}
+
 /**
  * Follows the changes of one node, so that responses about a topic can be cached exactly until the topic changes. While
  * no node is followed, every cached response is invalid. After a change of node, the current state of the new node
@@ -56,6 +64,7 @@ export class TopicChanges implements Stoppable {
   readonly #digests = new Map<string, string>();
   /** State of the followed node since which `#digests` contains all changes; undefined while no node is followed. */
   #floor: Vector | undefined;
+  #position: FeedPosition | undefined;
 
   /** `closesAfterMs`: time after which an unused stream is closed. */
   constructor(calls: ClusterCalls, writes: OwnWrites, closesAfterMs = unusedMs) {
@@ -89,6 +98,20 @@ export class TopicChanges implements Stoppable {
     const latest = this.#digests.get(topic);
     // The topic has not changed since the floor, so a response that covers the floor is current.
     return latest === undefined ? covers(vector, this.#floor) : latest === digest;
+  }
+
+  /**
+   * Returns the position of the followed node, if a read there would get the same as the reads of `states`, which must
+   * all stand. Its token then covers theirs, and can replace them.
+   */
+  positionOf(states: readonly TopicState[]): FeedPosition | undefined {
+    const position = this.#position;
+    if (position === undefined) return undefined;
+    // An earlier read can show a message that an erasure has hidden since. A later one can have messages that the
+    // position does not cover.
+    const isBetween = ({ vector }: TopicState): boolean =>
+      covers(vector, position.completeFrom) && covers(position.vector, vector);
+    return states.every(isBetween) ? position : undefined;
   }
 
   async stop(): Promise<void> {
@@ -141,10 +164,12 @@ export class TopicChanges implements Stoppable {
     }
   }
 
-  #take({ token, topics }: ChangesEvent): void {
+  #take({ token, topics, isComplete }: ChangesEvent): void {
     const vector = decodeToken(token);
     // After logs were closed, a vector no longer names them, so new responses would not cover the floor.
     const isComparable = this.#floor !== undefined && covers(vector, this.#floor);
+    const previous = isComparable && isComplete === true ? this.#position : undefined;
+    this.#position = { token, vector, completeFrom: previous?.completeFrom ?? vector };
     if (!isComparable || this.#digests.size + topics.length > maxTopics) {
       this.#digests.clear();
       this.#floor = vector;

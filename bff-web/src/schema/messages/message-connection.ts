@@ -43,7 +43,13 @@ export const MessageConnectionType = builder.objectRef<MessagePage>('MessageConn
       },
     }),
     totalCount: t.int({ description: 'Messages in the topic.', resolve: ({ topic }) => topic.count }),
-    consistencyToken: t.exposeString('token', { description: 'Covers everything on this page.' }),
+    consistencyToken: t.string({
+      description: 'Covers everything on this page.',
+      resolve: ({ token }, _args, { reportShownToken }) => {
+        reportShownToken?.(token);
+        return token;
+      },
+    }),
   }),
 });
 

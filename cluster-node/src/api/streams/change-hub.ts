@@ -17,25 +17,32 @@ const maxTopics = 1_000;
 /** Unsent bytes after which a follower is disconnected. It then reconnects and starts with the current state. */
 const maxUnsentBytes = 1024 * 1024;
 
+type ChangingViews = Pick<Views, 'onTopics' | 'vector' | 'reportedVector'>;
+
 /**
  * Reports changed topics to connected followers. Their cached data about other topics remains valid while they are
  * connected.
  */
 export class ChangeHub {
-  readonly #views: Pick<Views, 'onTopics' | 'vector'>;
+  readonly #views: ChangingViews;
+  readonly #holdsReads: () => boolean;
   readonly #followers = new Set<ServerResponse>();
   readonly #unsubscribe: () => void;
   readonly #clock: Clock;
   readonly #heartbeat: Pick<Timer, 'close'>;
   /** The latest state of each changed topic, by name. */
   #changed = new Map<string, ChangesEvent['topics'][number]>();
+  /** Whether an erasure has arrived since the last event. */
+  #hasErasures = false;
   /** Runs while the next event has to wait. */
   #timer: Timer | undefined;
 
-  constructor(views: Pick<Views, 'onTopics' | 'vector'>, clock: Clock) {
+  /** `holdsReads`: whether reads with a consistency token have to wait, because the node may have missed erasures. */
+  constructor(views: ChangingViews, clock: Clock, holdsReads: () => boolean) {
+    this.#holdsReads = holdsReads;
     this.#clock = clock;
     this.#views = views;
-    this.#unsubscribe = views.onTopics((topics) => this.#collect(topics));
+    this.#unsubscribe = views.onTopics((topics, hasErasures) => this.#collect(topics, hasErasures));
     this.#heartbeat = repeat(clock, () => this.#send(': keep-alive\n\n'), streamKeepAliveMs);
   }
 
@@ -77,8 +84,9 @@ export class ChangeHub {
     for (const response of this.#followers) response.end();
   }
 
-  #collect(topics: readonly Topic[]): void {
+  #collect(topics: readonly Topic[], hasErasures: boolean): void {
     if (this.#followers.size === 0) return;
+    this.#hasErasures ||= hasErasures;
     for (const { name, count, digest } of topics) this.#changed.set(name, { name, count, digest });
     if (this.#timer === undefined || this.#changed.size >= maxTopics) this.#flush();
   }
@@ -87,10 +95,24 @@ export class ChangeHub {
     this.#timer?.close();
     this.#timer = undefined;
     if (this.#changed.size === 0) return;
-    const topics = [...this.#changed.values()];
-    this.#changed = new Map();
     this.#timer = this.#clock.setTimer(() => this.#flush(), pauseMs);
-    this.#send(eventOf({ token: encodeToken(this.#views.vector()), topics }));
+    // Followers give the token to pages of all other topics, so it must cover no change that a later event reports.
+    const vector = this.#views.reportedVector();
+    if (vector === undefined) return;
+    const topics = [...this.#changed.values()];
+    const isComplete = !this.#hasErasures && !this.#mayHoldReads();
+    this.#changed = new Map();
+    this.#hasErasures = false;
+    this.#send(eventOf({ token: encodeToken(vector), topics, isComplete }));
+  }
+
+  #mayHoldReads(): boolean {
+    try {
+      return this.#holdsReads();
+    } catch {
+      // The database is damaged or is being opened again. Reads report that, whereas an error here would end the node.
+      return true;
+    }
   }
 
   #send(text: string): void {

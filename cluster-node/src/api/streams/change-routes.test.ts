@@ -9,6 +9,7 @@ import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ChangeHub } from './change-hub.ts';
@@ -73,10 +74,58 @@ test('combines quick changes into a few events, the last of which covers all', a
   follower.leave();
 });
 
+test('the token of an event covers no change that a later event reports', async (t) => {
+  await using node = await TestNode.start();
+  const { views, origin } = node.service;
+  const clock = new ManualClock();
+  const hub = new ChangeHub(views, clock, () => false);
+  t.after(() => hub.close());
+  const response = new ServerResponse(new IncomingMessage(new Socket()));
+  const writes = t.mock.method(response, 'write').mock;
+  hub.open(response);
+  // Two transactions are under way, and become visible together.
+  node.database.hold();
+  const logs = ['a', 'b'].map((name) => new OriginLog(name).segment([{ topic: name }]));
+  const first = node.take(logs[0]);
+  await until(() => node.database.waiting);
+  const second = node.take(logs[1]);
+  await new Promise(setImmediate);
+  node.database.release();
+  await Promise.all([first, second]);
+  clock.advance(5);
+  const events = writes.calls.map(({ arguments: [text] }) => JSON.parse(/^data: (.*)$/m.exec(text)[1]));
+  let reported = 0;
+  for (const { token, topics } of events) {
+    reported += topics.length;
+    assert.equal([...decodeToken(token).keys()].filter((one) => one !== origin).length, reported);
+  }
+  assert.equal(reported, 2);
+});
+
+test('an event is not complete after an erasure, or while reads may be held back', async (t) => {
+  await using node = await TestNode.start();
+  const follower = await follow(node);
+  await follower.next();
+  const publish = () => node.publish({ messages: [{ topic: 't', body: '1' }] });
+  const isNextComplete = async () => (await Promise.all([follower.next(), publish()]))[0].isComplete;
+  const { results } = await publish();
+  assert.equal((await follower.next()).isComplete, true);
+  await node.service.erase('operator', [results[0].id], { acks: 1, timeoutMs: 0 });
+  assert.equal((await follower.next()).isComplete, false);
+  assert.equal(await isNextComplete(), true);
+  const { mock } = t.mock.method(node.service.fitness.comparison, 'reviewReadHold', () => true);
+  assert.equal(await isNextComplete(), false);
+  mock.mockImplementation(() => assert.fail('the database is closed'));
+  assert.equal(await isNextComplete(), false);
+  mock.restore();
+  assert.equal(await isNextComplete(), true);
+  follower.leave();
+});
+
 test('reports a change at once, and those that follow closely a moment later', async (t) => {
   await using node = await TestNode.start();
   const clock = new ManualClock();
-  const hub = new ChangeHub(node.service.views, clock);
+  const hub = new ChangeHub(node.service.views, clock, () => false);
   t.after(() => hub.close());
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   const events = t.mock.method(response, 'write').mock;
@@ -111,7 +160,7 @@ test('ends its streams when the node stops, so that followers continue at other 
 
 test('limits the number of followers, and frees the places of disconnected ones', async (t) => {
   await using node = await TestNode.start();
-  const hub = new ChangeHub(node.service.views, systemClock);
+  const hub = new ChangeHub(node.service.views, systemClock, () => false);
   t.after(() => hub.close());
   const unconnected = (): ServerResponse => new ServerResponse(new IncomingMessage(new Socket()));
   const responses = Array.from({ length: 256 }, unconnected);
@@ -127,7 +176,7 @@ test('limits the number of followers, and frees the places of disconnected ones'
 
 test('disconnects a follower that does not read, instead of buffering', async (t) => {
   await using node = await TestNode.start();
-  const hub = new ChangeHub(node.service.views, systemClock);
+  const hub = new ChangeHub(node.service.views, systemClock, () => false);
   t.after(() => hub.close());
   const stuck = new ServerResponse(new IncomingMessage(new Socket()));
   hub.open(stuck);
@@ -140,7 +189,7 @@ test('disconnects a follower that does not read, instead of buffering', async (t
 
 test('writes nothing to a follower whose response has ended but is not sent yet', async (t) => {
   await using node = await TestNode.start();
-  const hub = new ChangeHub(node.service.views, systemClock);
+  const hub = new ChangeHub(node.service.views, systemClock, () => false);
   t.after(() => hub.close());
   const response = new ServerResponse(new IncomingMessage(new Socket()));
   hub.open(response);

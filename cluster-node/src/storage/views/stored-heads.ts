@@ -1,12 +1,12 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { maxWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
-import { toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { ClosedLogs, NewestClosing } from '../../replication/closed-logs/closed-logs.ts';
 import { LogSizes } from '../../replication/closed-logs/log-sizes.ts';
 import type { Batch } from '../store/batch.ts';
 import { readHead, readHeads } from '../store/head-record.ts';
-import type { KeyValueReader } from '../store/key-value.ts';
+import type { Change, KeyValueReader } from '../store/key-value.ts';
 import type { Clocks } from './reading/read-progress.ts';
 
 /** The end of a log. */
@@ -35,6 +35,8 @@ export class StoredHeads {
    * heads again, because such a transaction can become visible at any moment.
    */
   readonly #changing = new Map<string, number>();
+  /** The changes to heads of each of these transactions. */
+  readonly #unflushed = new Set<readonly Change[]>();
   /** Logs that have not changed since they were closed, the one with the newest entry first. */
   #closed: readonly LogEnd[] = [];
   #closing: NewestClosing | undefined;
@@ -48,10 +50,13 @@ export class StoredHeads {
 
   /** Notes the changes of a transaction before it is written. Returns a callback to run once it is flushed. */
   changing(batch: Batch): () => void {
-    const origins = [...batch.changesTo('heads')].map(({ key }) => toHex(key));
+    const changes = [...batch.changesTo('heads')];
+    const origins = changes.map(({ key }) => toHex(key));
+    this.#unflushed.add(changes);
     for (const origin of origins) this.#changing.set(origin, (this.#changing.get(origin) ?? 0) + 1);
     return () => {
       this.#refresh();
+      this.#unflushed.delete(changes);
       for (const origin of origins) {
         const others = (this.#changing.get(origin) ?? 1) - 1;
         if (others === 0) this.#changing.delete(origin);
@@ -64,6 +69,16 @@ export class StoredHeads {
   forgetChanging(): void {
     this.#refresh();
     this.#changing.clear();
+    this.#unflushed.clear();
+  }
+
+  /** Whether the ends include a transaction whose callback from `changing` has yet to run. */
+  get isAhead(): boolean {
+    const isVisible = ({ key, value }: Change): boolean => {
+      const stored = this.#reader.get('heads', key);
+      return stored === undefined || value === undefined ? stored === value : equalBytes(stored, value);
+    };
+    return this.#unflushed.values().some((changes) => changes.some(isVisible));
   }
 
   /** The number of entries in all logs. */

@@ -73,6 +73,14 @@ export class Views {
     return this.#heads.vector();
   }
 
+  /**
+   * The vector, if `onTopics` has reported all that it covers. Two writes can be flushed together, and reads then see
+   * the second one while the first is reported.
+   */
+  reportedVector(): Vector | undefined {
+    return this.#heads.isAhead ? undefined : this.#heads.vector();
+  }
+
   /** The vector, and the clock value of each origin's newest flushed entry. */
   reach(): { readonly vector: Vector; readonly clocks: Clocks } {
     return { vector: this.#heads.vector(), clocks: this.#heads.clocks() };

@@ -1,0 +1,41 @@
+/** The variable in which the library sends its consistency token. Requests that differ only in it share a page. */
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { type DocumentNode, Kind, visit } from 'graphql';
+import type { GraphQLParams } from 'graphql-yoga';
+
+const tokenName = 'consistencyToken';
+
+interface SplitVariables {
+  readonly token?: string;
+  readonly others: GraphQLParams['variables'];
+}
+
+/** Separates a valid token from the other variables. An invalid one stays among them, and gets its field's error. */
+export function splitVariables({ variables }: GraphQLParams): SplitVariables {
+  const { [tokenName]: token, ...others } = variables ?? {};
+  return isToken(token) ? { token, others } : { others: variables };
+}
+
+function isToken(value: unknown): value is string {
+  if (typeof value !== 'string') return false;
+  try {
+    decodeToken(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Whether a document uses the variable for something else, such as a topic's name. Its value then selects the page. */
+export function misusesTokenVariable(document: DocumentNode): boolean {
+  let misuses = false;
+  // A visitor that returns false skips the node.
+  visit(document, {
+    VariableDefinition: () => false,
+    Argument: ({ name, value }) => (name.value === tokenName && value.kind === Kind.VARIABLE ? false : undefined),
+    Variable({ name }) {
+      misuses ||= name.value === tokenName;
+    },
+  });
+  return misuses;
+}
