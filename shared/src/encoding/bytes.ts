@@ -6,6 +6,8 @@ import { maxPooledBytes, pooledBytes } from './pooled-bytes.ts';
 const two32 = 0x1_0000_0000;
 /** Length up to which a loop is faster than `TextEncoder` or `set`. */
 const maxLoopedLength = 32;
+/** Length up to which V8 keeps the bytes of an array on its heap. */
+const maxHeapLength = 64;
 const u48Max = 0xffff_ffff_ffff;
 const scratch = new DataView(new ArrayBuffer(8));
 
@@ -52,6 +54,17 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && compareBytes(a, b) === 0;
+}
+
+/**
+ * Copies the bytes from `start` on into an array of their own. V8 keeps a short array on its heap, which is several
+ * times cheaper than a buffer outside it, but only until `subarray` or a function of Node asks for its buffer.
+ */
+export function copyOf(bytes: Uint8Array, start = 0): Uint8Array {
+  const copy = new Uint8Array(bytes.length - start);
+  if (copy.length > maxHeapLength) copy.set(bytes.subarray(start, bytes.length));
+  else for (let i = 0; i < copy.length; i++) copy[i] = bytes[start + i] ?? 0;
+  return copy;
 }
 
 /** Reads fields in order. Every method throws `DecodeError` instead of reading past the end. */

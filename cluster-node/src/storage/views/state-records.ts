@@ -51,14 +51,14 @@ export function keyOfTopic(topic: string, key: NonNullable<Entry['key']>): KeyOf
 export function newestKey(key: KeyOfTopic): Uint8Array {
   startKey(newestKind, key.topic);
   writer.bytes(key.hash);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function olderKey(key: KeyOfTopic, place: TopicPlace): Uint8Array {
   startKey(olderKind, key.topic);
   writer.bytes(key.hash);
   writePlace(place);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** The newest messages of all keys, by topic. */
@@ -120,7 +120,7 @@ export function olderBetween(key: KeyOfTopic, fromHlc: bigint, toHlc: bigint): K
 export function shownKey(topic: string, place: TopicPlace): Uint8Array {
   startKey(shownKind, topic);
   writePlace(place);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** The state of `topic` between two clock values, both inclusive, in topic order. */
@@ -138,7 +138,7 @@ export function encodeNewest(message: KeyedMessage): Uint8Array {
   writer.u64(message.hlc);
   writer.hex(message.origin);
   writeRest(message);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function decodeNewest(value: Uint8Array): KeyedMessage {
@@ -154,7 +154,7 @@ export function decodeNewest(value: Uint8Array): KeyedMessage {
 export function encodeRest(message: KeyedMessage): Uint8Array {
   writer.reset();
   writeRest(message);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** Decodes a record whose key ends with the message's place. */

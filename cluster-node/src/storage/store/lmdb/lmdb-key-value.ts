@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { compareBytes, copyOf } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import type { Database as LmdbDatabase, RangeOptions, RootDatabase } from 'lmdb';
@@ -80,8 +80,9 @@ export class LmdbKeyValue implements RawDatabase {
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     if (this.#lacks(table)) return undefined;
-    const temporary = this.#database(table).getBinaryFast(key);
-    return temporary === undefined ? undefined : copyOf(temporary);
+    // LMDB lends a value only until the next read. A pooled copy that is cached would keep its whole pool alive.
+    const lent = this.#database(table).getBinaryFast(key);
+    return lent === undefined ? undefined : copyOf(lent);
   }
 
   /**
@@ -326,16 +327,6 @@ function readChunk(database: BinaryDatabase, bounds: Bounds, limit: number): Chu
   } catch (failure) {
     return { pairs, failure };
   }
-}
-
-/**
- * Copies a value, which LMDB only lends until the next read. Copies share no buffer: one that is cached would keep all
- * of it alive.
- */
-function copyOf(lent: Buffer): Uint8Array {
-  const copy = new Uint8Array(lent.length);
-  lent.copy(copy, 0, 0, lent.length);
-  return copy;
 }
 
 /** Counts the snapshots that cursors hold. LMDB lists a reader as `PID THREAD TRANSACTION`, an idle one with `-`. */

@@ -71,6 +71,13 @@ export class CheckedReader implements KeyValueReader {
     return stripe;
   }
 
+  /** Like `stripeAt`, for a write that changes the stripe. */
+  takeStripe(table: Table, key: Uint8Array): Stripe | undefined {
+    const stripe = this.#hasStripes ? this.stripes.take(table, key) : undefined;
+    if (stripe === undefined) this.distrustStripes();
+    return stripe;
+  }
+
   /** Like `get`, for a key that the stripe covers. */
   valueIn(stripe: Stripe, key: Uint8Array): Uint8Array | undefined {
     const stored = this.#database.get(stripe.table, key);

@@ -4,7 +4,7 @@ import type { Change, Database, KeyRange, KeyValue, RawDatabase, Table } from '.
 import { CheckedReader } from './checked-reader.ts';
 import { type SegmentOrder, segmentOrderIn, sortSegments } from './segment-order.ts';
 import { completeMark } from './stored-stripes.ts';
-import { type Stripe, stripeKey } from './stripe.ts';
+import type { Stripe } from './stripe.ts';
 import { hasSoundKeys, isSearchable, storedRecords } from './striped-records.ts';
 import { buildStripes, updateStripes } from './write-stripes.ts';
 
@@ -127,18 +127,10 @@ export class ParityDatabase implements Database, ParityCheck {
   async #commit(changes: readonly Change[]): Promise<void> {
     if (this.#loss !== undefined) throw this.#loss;
     if (this.#isRepairDue) await this.#repair();
-    const { old, fresh } = updateStripes(this.#reader, changes);
-    const oldKeys = old.map(({ table, to }) => stripeKey(table, to));
-    // The old stripes may come from memory. One with a damaged key would not be replaced, and stay unnoticed.
-    if (oldKeys.some((key) => this.#database.get('parity', key) === undefined)) this.#reader.distrustStripes();
-    if (!this.#reader.hasStripes)
-      return await this.#database.write([...changes, { ...completeMark, value: undefined }]);
-    const kept = new Set(fresh.map(({ to }) => to));
-    const removed = old
-      .filter(({ to }) => !kept.has(to))
-      .map(({ table, to }): Change => ({ table: 'parity', key: stripeKey(table, to), value: undefined }));
-    const all = [...changes, ...removed, ...fresh.map((stripe) => stripe.encode())];
-    await this.#reader.stripes.replace(old, fresh, () => this.#database.write(all));
+    await this.#reader.stripes.during(() => {
+      const ofStripes = updateStripes(this.#reader, changes) ?? [{ ...completeMark, value: undefined }];
+      return this.#database.write([...changes, ...ofStripes]);
+    });
   }
 
   async #repair(): Promise<void> {

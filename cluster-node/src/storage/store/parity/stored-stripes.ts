@@ -6,8 +6,11 @@ import { Stripe, stripeKey } from './stripe.ts';
 /** Says that all stripes are there, and in which version. Its key follows theirs. */
 export const completeMark: Change = { table: 'parity', key: Uint8Array.of(0xfe), value: Uint8Array.of(1) };
 
-/** Stripes of one table in memory. They usually take 1.5 KB each, and describe a quarter of a million records. */
-const maxCached = 8_192;
+/**
+ * Stripes of one table in memory, usually 1.5 KB each. A larger cache costs the garbage collector more time than it
+ * saves when reads are scattered over a large table.
+ */
+const maxCached = 512;
 
 /** Whether a search wants the stripe with a key, or that with the keys just before it. */
 export type Side = 'at' | 'before';
@@ -58,20 +61,28 @@ export class StoredStripes {
     return isBehind(stripe.from, key, side) && !isBehind(stripe.to, key, side) ? stripe : undefined;
   }
 
-  /** Reads can see a write before it resolves, so the stripes that it changes come from the database meanwhile. */
-  async replace(old: readonly Stripe[], fresh: readonly Stripe[], write: () => Promise<void>): Promise<void> {
-    for (const { table, from } of old) {
-      const cached = this.#cachedOf(table);
-      const at = countBefore(cached, from, 'at');
-      if (cached[at]?.covers(from) === true) cached.splice(at, 1);
-    }
+  /**
+   * Runs a write, which gets the stripes that it changes from `take`. Reads can see the write before it resolves, so no
+   * stripe enters the cache meanwhile.
+   */
+  async during(write: () => Promise<void>): Promise<void> {
     this.#isWriting = true;
     try {
       await write();
     } finally {
       this.#isWriting = false;
     }
-    for (const stripe of fresh) this.#remember(stripe);
+  }
+
+  /**
+   * Removes a stripe from the cache, and reads it from the database. A write that used the cached version would not
+   * notice a damaged key of the stored one, and would leave that version behind.
+   */
+  take(table: Table, key: Uint8Array): Stripe | undefined {
+    const cached = this.#cachedOf(table);
+    const at = countBefore(cached, key, 'at');
+    if (cached[at]?.covers(key) === true) cached.splice(at, 1);
+    return this.read(table, key);
   }
 
   forget(): void {

@@ -9,7 +9,8 @@
  * All sums are CRC-32. The parity is odd: it is the inverted XOR of the records, each as `keyLength u16 · valueLength
  * u32 · key · value`, without the bytes 0xff at its end. Together with all other records, it yields a missing one.
  */
-import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { compareBytes, copyOf } from '@grapevine/shared/encoding/bytes.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { type Change, type KeyValue, type Table, tables } from '../key-value.ts';
 import { lastKey } from '../keys.ts';
 import { sumOf } from './checksum.ts';
@@ -18,6 +19,7 @@ import { sumOf } from './checksum.ts';
 const headerBytes = 6;
 /** The parity of no records. */
 const blank = 0xff;
+const noParity = new Uint8Array(0);
 
 export class Stripe {
   readonly table: Table;
@@ -27,7 +29,7 @@ export class Stripe {
   /** The same position in both belongs to one record. They have no order. */
   readonly #keySums: number[] = [];
   readonly #recordSums: number[] = [];
-  #parity = new Uint8Array(0);
+  #parity: Uint8Array = noParity;
 
   constructor(table: Table, from: Uint8Array, to: Uint8Array, records: readonly KeyValue[] = []) {
     this.table = table;
@@ -36,20 +38,21 @@ export class Stripe {
     for (const [key, value] of records) this.add(key, value);
   }
 
-  /** Returns undefined if the record is damaged. */
+  /** Returns undefined if the record is damaged. The stripe shares the bytes of `value`, so do not change it. */
   static decode([key, value]: KeyValue): Stripe | undefined {
     const table = tables[key[0] ?? -1];
-    const bytes = Buffer.from(value.buffer, value.byteOffset, value.length);
-    if (table === undefined || bytes.length < 4) return undefined;
-    if (bytes.readInt32BE(0) !== sumOf(bytes.subarray(4), sumOf(key))) return undefined;
-    const fromEnd = 6 + bytes.readUInt16BE(4);
-    const sumsEnd = fromEnd + 2 + 8 * bytes.readUInt16BE(fromEnd);
-    const stripe = new Stripe(table, new Uint8Array(bytes.subarray(6, fromEnd)), new Uint8Array(key.subarray(1)));
+    if (table === undefined || value.length < 4) return undefined;
+    const fields = new DataView(value.buffer, value.byteOffset, value.length);
+    const part = (start: number, end: number) => new Uint8Array(value.buffer, value.byteOffset + start, end - start);
+    if (fields.getInt32(0) !== sumOf(part(4, value.length), sumOf(key))) return undefined;
+    const fromEnd = 6 + fields.getUint16(4);
+    const sumsEnd = fromEnd + 2 + 8 * fields.getUint16(fromEnd);
+    const stripe = new Stripe(table, part(6, fromEnd), copyOf(key, 1));
     for (let at = fromEnd + 2; at < sumsEnd; at += 8) {
-      stripe.#keySums.push(bytes.readInt32BE(at));
-      stripe.#recordSums.push(bytes.readInt32BE(at + 4));
+      stripe.#keySums.push(fields.getInt32(at));
+      stripe.#recordSums.push(fields.getInt32(at + 4));
     }
-    stripe.#parity = new Uint8Array(bytes.subarray(sumsEnd));
+    stripe.#parity = part(sumsEnd, value.length);
     return stripe;
   }
 
@@ -57,15 +60,17 @@ export class Stripe {
   encode(): Change {
     const key = stripeKey(this.table, this.to);
     const parity = this.#parity.subarray(0, this.#parity.findLastIndex((byte) => byte !== blank) + 1);
-    const value = Buffer.allocUnsafe(8 + this.from.length + 8 * this.count + parity.length);
-    value.set(this.from, value.writeUInt16BE(this.from.length, 4));
-    let at = value.writeUInt16BE(this.count, 6 + this.from.length);
-    for (let i = 0; i < this.count; i++) {
-      at = value.writeInt32BE(this.#keySums[i] ?? 0, at);
-      at = value.writeInt32BE(this.#recordSums[i] ?? 0, at);
+    const value = pooledBytes(8 + this.from.length + 8 * this.count + parity.length);
+    const fields = new DataView(value.buffer, value.byteOffset, value.length);
+    fields.setUint16(4, this.from.length);
+    value.set(this.from, 6);
+    fields.setUint16(6 + this.from.length, this.count);
+    for (let i = 0, at = 8 + this.from.length; i < this.count; i++, at += 8) {
+      fields.setInt32(at, this.#keySums[i] ?? 0);
+      fields.setInt32(at + 4, this.#recordSums[i] ?? 0);
     }
-    value.set(parity, at);
-    value.writeInt32BE(sumOf(value.subarray(4), sumOf(key)), 0);
+    value.set(parity, value.length - parity.length);
+    fields.setInt32(0, sumOf(value.subarray(4), sumOf(key)));
     return { table: 'parity', key, value };
   }
 
@@ -154,7 +159,7 @@ export class Stripe {
 
   #widen(length: number): void {
     if (length <= this.#parity.length) return;
-    const wider = new Uint8Array(length).fill(blank);
+    const wider = pooledBytes(length).fill(blank);
     wider.set(this.#parity);
     this.#parity = wider;
   }
@@ -164,7 +169,7 @@ const lengths = Buffer.alloc(headerBytes);
 
 /** The key of the stripe that ends at `to`. */
 export function stripeKey(table: Table, to: Uint8Array): Uint8Array {
-  const key = new Uint8Array(1 + to.length);
+  const key = pooledBytes(1 + to.length);
   key[0] = tables.indexOf(table);
   key.set(to, 1);
   return key;

@@ -6,7 +6,7 @@ import type { Change, KeyValue, RawDatabase, Table } from '../key-value.ts';
 import { everything, firstKey, lastKey } from '../keys.ts';
 import type { CheckedReader } from './checked-reader.ts';
 import { completeMark } from './stored-stripes.ts';
-import { Stripe } from './stripe.ts';
+import { Stripe, stripeKey } from './stripe.ts';
 import { isSearchable, isStriped, storedRecords, stripedTables } from './striped-records.ts';
 
 /** Records in a stripe. Fewer take more space, and more slow down short ranges, which read whole stripes. */
@@ -14,52 +14,75 @@ const stripeRecords = { min: 8, usual: 32, max: 48 } as const;
 /** Records that are read for one transaction of a build. The largest take 4 KiB of memory each. */
 const builtRecords = 16_384;
 
-/** The `fresh` stripes cover the same keys as the `old` ones. */
-export interface StripeUpdate {
-  readonly old: Stripe[];
-  readonly fresh: Stripe[];
+interface ChangedStripe {
+  readonly stripe: Stripe;
+  /** The changes of records that it includes. */
+  readonly changes: readonly Change[];
+  /** The former ends of the stripes that were joined, under which no stripe may stay stored. */
+  readonly joinedAt: readonly Uint8Array[];
 }
 
-/** The result is worthless if the reader has no stripes afterwards. */
-export function updateStripes(reader: CheckedReader, changes: readonly Change[]): StripeUpdate {
-  const update: StripeUpdate = { old: [], fresh: [] };
-  const after = new Batch(reader);
-  for (const change of changes) if (isStriped(change.table)) after.add(change);
+/**
+ * Returns the changes to the stripes that belong to these changes of records. Returns undefined if the reader has no
+ * stripes, or finds a damaged one.
+ */
+export function updateStripes(reader: CheckedReader, changes: readonly Change[]): Change[] | undefined {
+  const updates: Change[] = [];
+  const newest = batchOf(
+    reader,
+    changes.filter(({ table }) => isStriped(table)),
+  );
   for (const table of stripedTables) {
-    const waiting = after.changedIn(table, { ...everything, reverse: true });
+    const waiting = newest.changedIn(table, { ...everything, reverse: true });
     for (let next = waiting.at(-1); next !== undefined; next = waiting.at(-1)) {
-      const changed = changeStripe(reader, next, waiting, update.old);
-      if (changed === undefined) return update;
-      const { from, to, count } = changed;
-      const parts = count > stripeRecords.max ? cut(table, from, to, [...after.range(table, { from, to })]) : [changed];
-      for (const part of parts) update.fresh.push(part);
+      const changed = changeStripe(reader, next, waiting);
+      if (changed === undefined) return undefined;
+      for (const to of changed.joinedAt) updates.push({ table: 'parity', key: stripeKey(table, to), value: undefined });
+      for (const part of partsOf(reader, changed)) updates.push(part.encode());
     }
   }
-  return update;
+  return reader.hasStripes ? updates : undefined;
 }
 
 /**
  * Returns the new version of the stripe with the change `first`, joined with the following ones while it is too small.
- * Takes their changes from the end of `waiting`, and adds their versions so far to `old`.
+ * Takes their changes from the end of `waiting`.
  */
-function changeStripe(reader: CheckedReader, first: Change, waiting: Change[], old: Stripe[]): Stripe | undefined {
+function changeStripe(reader: CheckedReader, first: Change, waiting: Change[]): ChangedStripe | undefined {
   const { table } = first;
-  let changed: Stripe | undefined;
+  const changes: Change[] = [];
+  const joinedAt: Uint8Array[] = [];
+  let stripe: Stripe | undefined;
   do {
-    const stripe = reader.stripeAt(table, changed?.to ?? first.key);
-    if (stripe === undefined) return undefined;
-    old.push(stripe);
-    changed ??= new Stripe(table, stripe.from, stripe.from);
-    changed.absorb(stripe);
-    const start = waiting.findLastIndex(({ key }) => compareBytes(key, stripe.to) >= 0) + 1;
-    for (const { key, value } of waiting.splice(start)) {
-      const before = stripe.mayHave(key) ? reader.valueIn(stripe, key) : undefined;
+    if (stripe !== undefined) joinedAt.push(stripe.to);
+    const stored = reader.takeStripe(table, stripe?.to ?? first.key);
+    if (stored === undefined) return undefined;
+    stripe ??= new Stripe(table, stored.from, stored.from);
+    stripe.absorb(stored);
+    const start = waiting.findLastIndex(({ key }) => compareBytes(key, stored.to) >= 0) + 1;
+    for (const change of waiting.splice(start)) {
+      const { key, value } = change;
+      const before = stored.mayHave(key) ? reader.valueIn(stored, key) : undefined;
       if (!reader.hasStripes) return undefined;
-      if (before !== undefined) changed.remove(key, before);
-      if (value !== undefined) changed.add(key, value);
+      if (before !== undefined) stripe.remove(key, before);
+      if (value !== undefined) stripe.add(key, value);
+      changes.push(change);
     }
-  } while (changed.count < stripeRecords.min && !changed.isLast);
-  return changed;
+  } while (stripe.count < stripeRecords.min && !stripe.isLast);
+  return { stripe, changes, joinedAt };
+}
+
+/** Divides a changed stripe if it has become too large. */
+function partsOf(reader: CheckedReader, { stripe, changes }: ChangedStripe): Stripe[] {
+  const { table, from, to, count } = stripe;
+  if (count <= stripeRecords.max) return [stripe];
+  return cut(table, from, to, [...batchOf(reader, changes).range(table, { from, to })]);
+}
+
+function batchOf(reader: CheckedReader, changes: readonly Change[]): Batch {
+  const batch = new Batch(reader);
+  for (const change of changes) batch.add(change);
+  return batch;
 }
 
 /** Rewrites all stripes, for the records as they are stored. No other write may come in between. */
