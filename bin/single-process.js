@@ -12,6 +12,8 @@ import { restartNode } from '../shared/src/process/restart-node.js';
 const semiSpace = '--max-semi-space-size=8';
 /** Collects garbage when the heap has grown by this much. Otherwise it may double or triple first. */
 const growth = '--heap-growing-percent=40';
+/** Saves the nodes CPU time. `cluster-node/src/main.ts` has the reason. */
+const noPretenuring = '--no-allocation-site-pretenuring';
 
 /**
  * Replaces the process by a new one with the same command and these settings. Some are read only at the start, and a
@@ -21,5 +23,5 @@ export function saveMemory() {
   if (process.execArgv.includes(semiSpace)) return;
   // Every thread of the C library would otherwise keep its own free memory, 25 MB in total.
   process.env.MALLOC_ARENA_MAX = '1';
-  restartNode(process, [semiSpace, growth]);
+  restartNode(process, [semiSpace, growth, noPretenuring]);
 }

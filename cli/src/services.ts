@@ -15,6 +15,8 @@ export const isInstalled = !import.meta.filename.endsWith('.ts');
  * between two collections. Smaller limits cost bff-web up to a quarter more CPU time.
  */
 const heapLimits = ['--max-semi-space-size=16', '--heap-growing-percent=100'];
+/** Nodes need this also when they share a process with other services. `cluster-node/src/main.ts` has the reason. */
+const noPretenuring = '--no-allocation-site-pretenuring';
 
 /** A service, or all services of a host. */
 export type ProgramName = ServiceName | 'serve';
@@ -22,7 +24,8 @@ export type ProgramName = ServiceName | 'serve';
 /** Returns the arguments with which Node runs a service. A size in the operator's `NODE_OPTIONS` has precedence. */
 export function nodeArgumentsOf(root: string, service: ProgramName, nodeOptions = '', file?: string): string[] {
   const config = file === undefined ? [] : ['--config', file];
-  return [...(/semi.space/.test(nodeOptions) ? [] : heapLimits), entryPointOf(root, service), ...config];
+  const limits = /semi.space/.test(nodeOptions) ? [] : heapLimits;
+  return [...limits, noPretenuring, entryPointOf(root, service), ...config];
 }
 
 /** Returns the file that runs a service. Services are started as separate processes, never imported. */
