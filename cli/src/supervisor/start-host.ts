@@ -2,7 +2,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { fileInventory } from '@grapevine/shared/files/file-inventory.ts';
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { stopDeadlineOf } from '@grapevine/shared/process/lifecycle.ts';
@@ -43,7 +42,7 @@ export async function startHost(
   const startMissing = async ([section, name]: [string, ServiceName]): Promise<void> => {
     if (hosted.has(name) || !(section in file.value)) return;
     const own = renamedLogger(logger, name === 'cluster-node' ? config.node.name : name);
-    const startService = name === 'cluster-node' ? notingNodeName(services[name]) : services[name];
+    const startService = services[name];
     const service = new InProcessService({ startService, sources, logger: own, clock: systemClock });
     hosted.set(name, service);
     await service.start().catch((error: unknown) => {
@@ -78,13 +77,5 @@ export async function startHost(
     ports: {},
     drainMs: (layers.length - 1) * stopDeadlineOf() + stopDeadlineOf(config.gateway.drainMs),
     reload: async () => void (await Promise.all([file, ...hosted.values()].map((one) => one.reload()))),
-  };
-}
-
-function notingNodeName(startNode: Service['start']): Service['start'] {
-  return async (config, logger, sources) => {
-    const node = await startNode(config, logger, sources);
-    fileInventory.startedNodeName = config.node.name;
-    return node;
   };
 }

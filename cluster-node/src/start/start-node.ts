@@ -1,5 +1,6 @@
 import type { ConfigSources } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
+import { fileInventory } from '@grapevine/shared/files/file-inventory.ts';
 import { openTracing } from '@grapevine/shared/run-service/open-tracing.ts';
 import type { StartedService } from '@grapevine/shared/run-service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
@@ -21,6 +22,7 @@ export async function startNode(
   const machine = machinePorts(config, { logger, metrics, tracing }, environment);
   const { ports, reload, ended, stop } = await assembleNode(config, machine);
   opened.defer(stop);
+  fileInventory.startedNodeName = name;
   const running = opened.move();
   return { parts: [{ name, stop: () => running.disposeAsync() }], ports, reload, ended };
 }

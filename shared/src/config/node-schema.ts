@@ -5,6 +5,8 @@ import { parsePeerAddress } from '../registry/peer-address.ts';
 import { file, hostPort, intBetween, nodeHost, port, tls } from './fields.ts';
 import { registry } from './registry-schema.ts';
 
+export const defaultNodeName = 'node-1';
+
 const gossip = z
   .strictObject({
     intervalMs: intBetween(10, 60_000)
@@ -135,7 +137,7 @@ const queues = z
 
 export const node = z
   .strictObject({
-    name: nodeName.default('node-1').describe('Name of the node, unique in the cluster.'),
+    name: nodeName.default(defaultNodeName).describe('Name of the node, unique in the cluster.'),
     host: nodeHost
       .prefault('127.0.0.1')
       .describe('Address to listen on for HTTP and UDP; 0.0.0.0 or :: for all addresses.'),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { rm, writeFile } from 'node:fs/promises';
+import { copyFile, rm, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
@@ -16,7 +16,8 @@ test('a process reports each file that would stop its next start, until it is re
   await using folder = await temporaryFolder();
   await using opened = new AsyncDisposableStack();
   const [file, watched, unwatched, other] = ['grapevine.yaml', 'a', 'b', 'c'].map((name) => `${folder.path}/${name}`);
-  const naming = (path) => `gateway: {auth: {jwksFile: ${watched}}}\nbffWeb: {persistedOperationsFile: ${path}}`;
+  const naming = (path) =>
+    `gateway: {auth: {jwksFile: ${watched}}}\nbffWeb: {persistedOperationsFile: ${path}}\nnode: {name: own}`;
   const texts = { [file]: naming(unwatched), [watched]: '{}', [unwatched]: '{}' };
   for (const [path, text] of Object.entries(texts)) await writeFile(path, text);
   const sources = { file, environment: {} };
@@ -44,7 +45,7 @@ test('a process reports each file that would stop its next start, until it is re
     ]),
     [watched, 'a leaked secret', 'invalid'],
     [file, 'leaked: secret', 'invalid'],
-    [file, `${texts[file]}\nnode: {name: other}`, 'meant for another host'],
+    [file, texts[file].replace('name: own', 'name: other'), 'meant for another host'],
     [file, naming(other), 'missing', other],
     [file, withKey(other), 'missing', other],
     [file, withKey(wrongKey), 'invalid', `${certFile} or ${wrongKey}`],
@@ -87,4 +88,31 @@ test('the default files of a removed section count only if its service would sti
   await writeFile(file, 'node: {}');
   assert.deepEqual((await ofHost()).rejected, []);
   assert.deepEqual((await ofService()).rejected, missing);
+});
+
+test('a certificate that was renewed without its key is reported once, although nothing watches it', async () => {
+  await using folder = await temporaryFolder();
+  const authority = new CertificateAuthority(folder.path, 'ca');
+  const [{ certFile, keyFile }, renewed] = [authority.issue('own'), authority.issue('renewed')];
+  const file = `${folder.path}/grapevine.yaml`;
+  const redis = { url: 'rediss://127.0.0.1:1', tls: { certFile, keyFile } };
+  await writeFile(file, JSON.stringify({ gateway: { rateLimit: { redis } } }));
+  const sources = { file, environment: {} };
+  const read = await nextStartReader(loadConfig(sources), sources);
+  await copyFile(renewed.certFile, certFile);
+  assert.deepEqual((await read()).rejected, [{ path: `${certFile} or ${keyFile}`, flaw: 'invalid' }]);
+  await writeFile(certFile, '');
+  assert.deepEqual((await read()).rejected, [{ path: certFile, flaw: 'empty' }]);
+});
+
+test('a file that names its first node is meant for another host only if a node of another name runs', async (t) => {
+  await using folder = await temporaryFolder();
+  const file = `${folder.path}/grapevine.yaml`;
+  await writeFile(file, 'gateway: {}');
+  const sources = { file, environment: {} };
+  const read = await nextStartReader(loadConfig(sources), sources);
+  await writeFile(file, 'gateway: {}\nnode: {name: added}');
+  assert.deepEqual((await read()).rejected, []);
+  t.mock.property(fileInventory, 'startedNodeName', 'node-1');
+  assert.deepEqual((await read()).rejected, [{ path: file, flaw: 'meant for another host' }]);
 });

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { invalidKeyPairs, namedKeyPairs } from '../config/key-pairs.ts';
 import { type ConfigSources, loadConfig } from '../config/load.ts';
 import { namedFiles } from '../config/missing-files.ts';
+import { defaultNodeName } from '../config/node-schema.ts';
 import type { Config } from '../config/schema.ts';
 import { sharedFiles, sharedSettings } from '../config/shared-options.ts';
 import { decodeText } from '../files/decode-text.ts';
@@ -45,10 +46,11 @@ export async function nextStartReader(
     const written = await readConfig();
     const config = written ?? last?.config ?? running;
     const path = file ?? 'the environment';
-    const rejected = (await flawedIn(last?.needed ?? running)).filter((one) => !unneeded.has(one.path));
+    const needed = last?.needed ?? running;
+    const rejected = (await flawedIn(needed)).filter((one) => !unneeded.has(one.path));
     if (written === undefined && !rejected.some((one) => one.path === path)) rejected.push({ path, flaw: 'invalid' });
     if (isOfOtherHost(config, running)) rejected.push({ path, flaw: 'meant for another host' });
-    rejected.push(...(await invalidNewKeyPairs(config, running)));
+    rejected.push(...(await invalidOtherKeyPairs(needed, rejected)));
     const settings = Object.entries(sharedSettings(config)).map(([option, value]) => ({ option, path, value }));
     // A process can use the file that an option named at its start, or the one that it names now.
     const files = new Map([running, config].flatMap(sharedFiles).map((one) => [`${one.option} ${one.path}`, one]));
@@ -63,14 +65,19 @@ function neededSections(config: Config, text: string, optional: readonly string[
   return Object.fromEntries(Object.entries(config).filter(([section]) => isNeeded(section)));
 }
 
-/** The process watches the certificates that it has started with, but reads others only at its next start. */
-async function invalidNewKeyPairs(next: Config, running: Config): Promise<RejectedFile[]> {
-  const pairs = namedKeyPairs(next);
-  for (const name of namedKeyPairs(running).keys()) pairs.delete(name);
-  return (await invalidKeyPairs(pairs)).map(({ name }) => ({ path: name, flaw: 'invalid' }));
+/** Passes over a pair that is watched, and one with a file that is `rejected`: both are reported already. */
+async function invalidOtherKeyPairs(options: object, rejected: readonly RejectedFile[]): Promise<RejectedFile[]> {
+  const isWatched = (paths: readonly string[]): boolean =>
+    fileInventory.watched.values().some(({ texts }) => paths.every((path) => texts.has(path)));
+  const others = namedKeyPairs(options)
+    .entries()
+    .filter(([, paths]) => !isWatched(paths) && !rejected.some(({ path }) => paths.includes(path)));
+  return (await invalidKeyPairs(new Map(others))).map(({ name }) => ({ path: name, flaw: 'invalid' }));
 }
 
-/** A node keeps its name as long as its data. */
+/** A node keeps its name as long as its data. A host that has had no node may get one with any name. */
 function isOfOtherHost(next: Config, running: Config): boolean {
-  return next.node.name !== (fileInventory.startedNodeName ?? running.node.name);
+  const { startedNodeName } = fileInventory;
+  if (startedNodeName === undefined && running.node.name === defaultNodeName) return false;
+  return next.node.name !== (startedNodeName ?? running.node.name);
 }
