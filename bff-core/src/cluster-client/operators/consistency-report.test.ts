@@ -189,3 +189,17 @@ test('a caller without permission gets an error instead of a report', async () =
     return error instanceof GrapevineError && error.code === 'FORBIDDEN';
   });
 });
+
+test('a report that leaves members out is never equal, and has those that are not alive', async () => {
+  const reportFor = (count, down?) => {
+    const names = Array.from({ length: count }, (_, i) => `node-${i + 1}`);
+    const members = names.map((name) => ({ name, state: name === down ? 'dead' : 'alive' }));
+    const callAt = async (_caller, name) =>
+      name === down ? Promise.reject(new GrapevineError('UNAVAILABLE', 'It is down.')) : { root: 'r', heads: [] };
+    const cluster = { call: async () => ({ members }), callAt, member: async () => ({}), within: (caller) => caller };
+    return consistencyReport(cluster, ada);
+  };
+  assert.deepEqual([(await reportFor(64)).verdict, (await reportFor(65)).verdict], ['equal', 'unreachable']);
+  const { nodes } = await reportFor(65, 'node-65');
+  assert.deepEqual([nodes.length, nodes.at(-1)?.name, nodes.at(-1)?.reachable], [64, 'node-65', false]);
+});

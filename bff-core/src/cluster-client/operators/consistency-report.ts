@@ -117,10 +117,8 @@ export async function consistencyReport(
   // Starts only now, because the call for the members may have waited for a hung node.
   const timed = cluster.within(caller, timeoutMs);
   // The responding node comes first in the list. Sorted by name, the report does not depend on which node responded.
-  const counted = members
-    .filter(({ state }) => state !== 'left')
-    .sort(byName)
-    .slice(0, maxNodes);
+  const all = members.filter(({ state }) => state !== 'left').sort(byName);
+  const counted = all.toSorted(aliveLast).slice(0, maxNodes).sort(byName);
   const reasons = new Map<number, string>();
   const [responses, records] = await Promise.all([
     Promise.all(
@@ -140,7 +138,7 @@ export async function consistencyReport(
     }
   }
   const contestedNames = [...new Set(records.flatMap((own) => own?.contestedNames ?? []))];
-  return { verdict: verdictOf(nodes, pairs), nodes, pairs, contestedNames };
+  return { verdict: verdictOf(nodes, pairs, counted.length === all.length), nodes, pairs, contestedNames };
 }
 
 /**
@@ -158,12 +156,12 @@ export function quickReport(
 
 /**
  * Returns the worst state of all nodes and pairs: forked, then unreachable, behind and equal. An open fork counts even
- * while the other node cannot be reached.
+ * while the other node cannot be reached. The state of members that were left out is unknown too.
  */
-export function verdictOf(nodes: readonly NodeReport[], pairs: readonly PairReport[]): ConsistencyVerdict {
+function verdictOf(nodes: readonly NodeReport[], pairs: readonly PairReport[], hasAll: boolean): ConsistencyVerdict {
   const hasForks = nodes.some(({ forks }) => forks !== null && forks > 0);
   if (hasForks || pairs.some(({ state }) => state === 'forked')) return 'forked';
-  if (nodes.some(({ reachable }) => !reachable) || pairs.some(({ state }) => state === 'unreachable')) {
+  if (!hasAll || nodes.some(({ reachable }) => !reachable) || pairs.some(({ state }) => state === 'unreachable')) {
     return 'unreachable';
   }
   return pairs.every(({ state }) => state === 'equal') ? 'equal' : 'behind';
@@ -171,6 +169,7 @@ export function verdictOf(nodes: readonly NodeReport[], pairs: readonly PairRepo
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 const byName = (a: Member, b: Member): number => compare(a.name, b.name);
+const aliveLast = (a: Member, b: Member): number => Number(a.state === 'alive') - Number(b.state === 'alive');
 
 async function unlessUnreachable<Response>(
   call: Promise<Response>,

@@ -16,7 +16,7 @@ function verdictLine(status: Status, health: Health): readonly ['green' | 'yello
   const { replicas, cause, unchecked } = health;
   if (replicas === 'invalid') return ['red', `invalid: ${cause}; run \`grapevine audit\``];
   if (replicas === 'forked') return ['red', `forked: ${cause} of a log; \`grapevine compare A B\` shows which`];
-  if (consistency.verdict === 'unreachable') return ['red', `unreachable: ${cause ?? 'some replicas responded late'}`];
+  if (consistency.verdict === 'unreachable') return ['red', `unreachable: ${cause ?? whyUnknown(status)}`];
   if (finding.kind === 'incomplete') return ['yellow', `incomplete: ${cause}`];
   if (finding.kind === 'behind' || (consistency.verdict !== 'equal' && !isInStep(finding))) {
     return ['yellow', `behind: ${cause ?? 'some replicas lack messages that others have'}`];
@@ -25,6 +25,12 @@ function verdictLine(status: Status, health: Health): readonly ['green' | 'yello
   const flaw = cause ?? (unchecked.length === 0 ? undefined : 'not everything was checked');
   if (flaw !== undefined) return ['yellow', `${line}, but ${flaw}`];
   return [finding.kind === 'proven' ? 'green' : 'yellow', line];
+}
+
+function whyUnknown({ nodes, consistency }: Status): string {
+  const isLate =
+    nodes.some(({ reachable }) => !reachable) || consistency.pairs.some(({ state }) => state === 'unreachable');
+  return isLate ? 'some replicas responded late' : `only ${nodes.length} of the members were compared`;
 }
 
 function agreementLine({ nodes, consistency, finding, proofAgeMs }: Status, { replicas }: Health): string {
