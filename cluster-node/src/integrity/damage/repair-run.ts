@@ -39,9 +39,9 @@ interface Progress {
 }
 
 /**
- * One repair. It first retries what is already in quarantine, which is quick. Then it checks the logs, one segment per
- * turn of the event loop, and repairs the damage that it finds. It does not touch forked logs: a segment of the other
- * branch is neither damage nor a valid copy.
+ * One repair. It first retries what is already in quarantine, which is quick. Then it checks the parity and the logs,
+ * one step per turn of the event loop, and repairs the damage that it finds. It does not touch forked logs: a segment
+ * of the other branch is neither damage nor a valid copy.
  */
 export class RepairRun implements RepairTask {
   complete = false;
@@ -66,13 +66,13 @@ export class RepairRun implements RepairTask {
 
   async run(): Promise<void> {
     const { store, repairer } = this.#parts;
-    // The indexes come first, because the repair of a segment needs them.
-    this.indexes = await this.#checkParity();
-    this.indexes += this.#request.dryRun
+    // The repair of a segment needs the manifests of the indexes. Reads correct their other records meanwhile.
+    this.indexes = this.#request.dryRun
       ? indexNumbers.filter((index) => !isManifestSound(store.flushed, index)).length
       : await repairer.repairManifests();
     const logs = this.#logs.filter(({ fork }) => fork === undefined);
     for (const log of logs) await this.#repairQuarantined(log);
+    this.indexes += await this.#checkParity();
     for (const log of logs) {
       await this.#repair(log);
       if (!this.#request.dryRun) this.#forgetRepaired(log);

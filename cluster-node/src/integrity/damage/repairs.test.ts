@@ -4,10 +4,11 @@ import {
   type RepairReport,
   type RepairRequestInput,
   repairRequestSchema,
+  repairResponseMs,
 } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
@@ -15,6 +16,7 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import { noParity } from '../../storage/store/parity/no-parity.fixture.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { Repairer } from './repairer.ts';
 import type { Repairs } from './repairs.ts';
@@ -175,6 +177,23 @@ describe('a repair that an operator requests', () => {
     release();
     await stopped;
     assert.ok(store.disk.get('segments', seqKey(alice.id, 3)) !== undefined, 'the repair under way was finished');
+  });
+
+  it('reports what is in quarantine although the check of the parity takes longer than the response', async () => {
+    await damage(3);
+    await repair(createRepairs(store.log));
+    const { promise: isChecking, resolve: check } = Promise.withResolvers<void>();
+    const clock = new ManualClock();
+    function* endless() {
+      for (check(); ; ) yield true;
+    }
+    const repairs = createRepairs(store.log, undefined, { clock, parity: { ...noParity, check: endless } });
+    const reporting = repair(repairs);
+    await isChecking;
+    clock.advance(repairResponseMs);
+    const [found] = originsOf(await reporting, alice);
+    await repairs.stop();
+    assert.deepEqual([found?.state, found?.left[0]?.why], ['damaged', 'No other node is available.']);
   });
 
   async function damage(seq: number): Promise<void> {
