@@ -13,7 +13,7 @@ export const nodeAdapters = [
   /^replication\/transport\/(advertised-host|default-datagram-bytes|host-lookup|sealing-keys|udp-transport)\.ts$/,
   /^storage\/archive\/(call-archive|chunk-window|move-to-s3|open-archive|nats-\w+|s3-\w+)\.ts$/,
   /^storage\/compaction\//,
-  /^storage\/data-folder\/(database-identity|disk-folder|folder-lock)\.ts$/,
+  /^storage\/data-folder\/(database-identity|disk-folder|folder-lock|use-mark)\.ts$/,
   /^storage\/open-node-store\.ts$/,
   /^storage\/store\/(journal\/(?!changes\.ts)|lmdb\/)/,
   /^storage\/store\/disk\/(durable-file|file-system-space)\.ts$/,

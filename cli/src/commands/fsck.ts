@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { damageSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
@@ -96,7 +97,9 @@ async function check(context: Context, folder: string, flags: readonly string[])
   if (report !== undefined) return report;
   const ending = signal ?? `code ${code}`;
   const words = errors.split('\n').at(-1) ?? '';
-  return { origins: [], unsigned: 0, problems: [`The check failed with ${ending}${words === '' ? '' : `: ${words}`}`] };
+  const advice = signal !== null && damageSignals.includes(signal) ? [rebuildAdvice(folder)] : [];
+  const failure = `The check failed with ${ending}${words === '' ? '' : `: ${words}`}`;
+  return { origins: [], unsigned: 0, problems: [[failure, ...advice].join('. ')] };
 }
 
 /**

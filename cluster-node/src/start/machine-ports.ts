@@ -33,7 +33,7 @@ export function machinePorts(
     cpu: new BusyMeter(systemClock),
     verifier: new AheadVerifier(),
     folder: diskFolder(dataDir),
-    openStore: (observer) => openNodeStore(dataDir, observer),
+    openStore: (observer) => openNodeStore(dataDir, observer, observers.logger),
     finishLeftWork: (log) => finishLeftWork(dataDir, log, observers.logger),
     openArchive: () => openArchive(config.archive, name),
     openNetwork: () => openMachineNetwork(config, { ...observers, clock: systemClock }, environment),

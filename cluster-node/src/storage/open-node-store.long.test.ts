@@ -1,15 +1,18 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { fsck } from '../integrity/fsck/fsck.ts';
 import { openNodeStore } from './open-node-store.ts';
+import { journalNames } from './store/journal/journal-format.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-node-store-'));
 after(() => rmSync(root, { recursive: true }));
@@ -80,6 +83,41 @@ describe('a node store', () => {
     assert.deepEqual((await fsck(folder)).problems, []);
     const store = await openNodeStore(folder);
     assert.ok((store.views.vector().get(new OriginLog('a').id) ?? 0) >= acknowledged);
+    await store.close();
+  });
+
+  test('names the rebuild after a crash, before it opens the database, and not after a clean stop', async () => {
+    const folder = join(root, 'crashed');
+    const child = runCommitter(folder, 'a', 10);
+    await once(child.stdout, 'data');
+    child.kill('SIGKILL');
+    await once(child, 'exit');
+    const { log: logger, lines } = recordingLog();
+    const opening = openNodeStore(folder, undefined, logger);
+    assert.ok(JSON.stringify(lines).includes(`grapevine fsck --rebuild ${folder}`));
+    await (await opening).close();
+    await (await openNodeStore(folder, undefined, logger)).close();
+    assert.equal(lines.length, 1);
+  });
+
+  test('names the rebuild if the pages of its tables are destroyed', async () => {
+    const folder = join(root, 'destroyed');
+    await (await openNodeStore(folder)).close();
+    const file = join(folder, 'db/data.mdb');
+    // The first two pages only point to the others.
+    writeFileSync(file, readFileSync(file).fill(0, 2 * 4_096));
+    const { stdout, stderr, status } = spawnSync(process.execPath, ['--input-type=module', '-e', committer, folder]);
+    assert.ok(`${stderr}`.includes(`grapevine fsck --rebuild ${folder}`), `${status} ${stdout} ${stderr}`);
+  });
+
+  test('replaces the files of its journal if they are lost while nothing is written', async (t) => {
+    const folder = join(root, 'lost-journal');
+    t.mock.timers.enable({ apis: ['setInterval'] });
+    const store = await openNodeStore(folder);
+    const paths = journalNames.map((name) => join(folder, name));
+    for (const path of paths) rmSync(path);
+    t.mock.timers.tick(10_000);
+    await until(() => paths.every((path) => existsSync(path)));
     await store.close();
   });
 

@@ -188,6 +188,15 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#database.pack(table, range, (write) => this.#betweenTransfers(write));
   }
 
+  /** Notices lost files of the journal without a write. That is a failure, whose recovery replaces them. */
+  checkFiles(): void {
+    try {
+      this.#journal.requireFiles();
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
   /** Waits until everything is in the database, unless the database has failed, and closes. */
   async close(): Promise<void> {
     this.#isClosing = true;

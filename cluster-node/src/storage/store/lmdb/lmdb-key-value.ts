@@ -18,6 +18,7 @@ import {
   tables,
 } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
+import { damagedDatabase, explainDamage } from './lmdb-damage.ts';
 import { open } from './load-lmdb.ts';
 import { carefulDeletion, type PackedFile, packingChanges } from './pack-pages.ts';
 import { withReadersInMemory } from './readers-in-memory.ts';
@@ -80,9 +81,13 @@ export class LmdbKeyValue implements RawDatabase {
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     if (this.#lacks(table)) return undefined;
-    // LMDB lends a value only until the next read. A pooled copy that is cached would keep its whole pool alive.
-    const lent = this.#database(table).getBinaryFast(key);
-    return lent === undefined ? undefined : copyOf(lent);
+    try {
+      // LMDB lends a value only until the next read. A pooled copy that is cached would keep its whole pool alive.
+      const lent = this.#database(table).getBinaryFast(key);
+      return lent === undefined ? undefined : copyOf(lent);
+    } catch (error) {
+      throw explainDamage(error);
+    }
   }
 
   /**
@@ -98,14 +103,25 @@ export class LmdbKeyValue implements RawDatabase {
     for (let limit = expected; ; limit = Math.min(4 * limit, maxChunkPairs)) {
       const { pairs, continueAfter, failure } = readChunk(this.#database(table), bounds, limit);
       yield* pairs;
-      if (failure !== undefined) throw failure;
+      if (failure !== undefined) throw explainDamage(failure);
       if (continueAfter === undefined) return;
       bounds = { ...bounds, start: continueAfter, exclusiveStart: true };
     }
   }
 
   *scan(table: Table): Generator<KeyValue> {
-    for (const { key, value } of this.#database(table).getRange(wholeTable)) yield [key, value];
+    try {
+      const database = this.#database(table);
+      let { entryCount: left } = entryCountSchema.parse(database.getStats());
+      for (const { key, value } of database.getRange(wholeTable)) {
+        left--;
+        yield [key, value];
+      }
+      // lmdb takes a key whose length has become 0 for the end. A rewrite would then drop all records after it.
+      if (left > 0) throw damagedDatabase(`${left} records of the table ${table} cannot be reached`);
+    } catch (error) {
+      throw explainDamage(error);
+    }
   }
 
   async rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void> {
@@ -210,7 +226,11 @@ export class LmdbKeyValue implements RawDatabase {
   #open(): void {
     const env = openEnvironment(this.#folder, this.#options);
     this.#env = env;
-    this.#databases = databasesOf(env);
+    try {
+      this.#databases = databasesOf(env);
+    } catch (error) {
+      throw explainDamage(error);
+    }
   }
 
   async #commit(changes: readonly Change[]): Promise<void> {
@@ -243,7 +263,9 @@ export class LmdbKeyValue implements RawDatabase {
       const cause = await commitErrorOf(error);
       // LMDB calls it an I/O error when only a part of its pages fitted on the disk.
       const isFull = ((await diskSpace(this.#folder))?.freeBytes ?? Number.POSITIVE_INFINITY) < marginBytes;
-      throw diskTrouble(isFull ? new Error('No space left for the database to grow.', { cause }) : cause);
+      throw diskTrouble(
+        isFull ? new Error('No space left for the database to grow.', { cause }) : explainDamage(cause),
+      );
     } finally {
       this.#pageCounts = undefined;
     }
@@ -354,7 +376,8 @@ function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uin
     if (!options.readOnly) appendFileSync(join(folder, 'lock.mdb'), '');
     return withReadersInMemory(dataFile(folder), openIn);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const explained = explainDamage(error);
+    const reason = explained instanceof Error ? explained.message : String(explained);
     throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${folder}: ${reason}`, { cause: error });
   }
 }
@@ -368,6 +391,7 @@ function databasesOf(env: RootDatabase<Uint8Array, Uint8Array>): ReadonlyMap<Tab
   return new Map(all.filter(([, database]) => database !== undefined));
 }
 
+const entryCountSchema = z.object({ entryCount: z.number() });
 const treeSchema = z.object({
   treeBranchPageCount: z.number(),
   treeLeafPageCount: z.number(),

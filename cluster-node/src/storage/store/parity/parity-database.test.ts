@@ -87,6 +87,46 @@ test('a key that a flipped bit has put out of order in the file hides none of it
   await database.close();
 });
 
+/** Before its key, a record of LMDB has the length of its value in 4 bytes, flags in 2, and the key's length in 2. */
+const [valueLength, keyLength] = [-8, -2];
+
+/** Flips the bits of `mask` in the file, at `offset` from the key of a record. */
+function flipInHeader(folder, key, offset, mask) {
+  const bytes = readFileSync(dataFile(folder));
+  const stored = Buffer.concat([Uint8Array.of(0, 0, key.length, 0), key]);
+  const file = openSync(dataFile(folder), 'r+');
+  for (let at = bytes.indexOf(stored); at !== -1; at = bytes.indexOf(stored, at + 1)) {
+    const place = at + stored.length - key.length + offset;
+    writeSync(file, Uint8Array.of(bytes[place] ^ mask), 0, 1, place);
+  }
+  closeSync(file);
+}
+
+test('a record whose key or value has the wrong length in the file is repaired, and its neighbours stay', async () => {
+  const flips = [valueLength, keyLength].flatMap((offset) => [1, 2, 4, 16, 64].map((mask) => [offset, mask]));
+  for (const [i, [offset, mask]] of flips.entries()) {
+    await using folder = await temporaryFolder();
+    const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+    const { database, model, write } = await filled(raw, 100);
+    flipInHeader(folder.path, keyOf(9 * i), offset, mask);
+    assert.notEqual(damagedStripes(database), 0);
+    await write([]);
+    assert.deepEqual(dump(raw.scan(table)), dump(model.scan(table)), `mask ${mask} at ${offset}`);
+    assert.equal(damagedStripes(database), 0);
+    await database.close();
+  }
+});
+
+test('a key whose length has become 0 is not taken for the end of its table', async () => {
+  await using folder = await temporaryFolder();
+  const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+  const { database } = await filled(raw, 100);
+  flipInHeader(folder.path, keyOf(0), keyLength, keyOf(0).length);
+  assert.notEqual(damagedStripes(database), 0);
+  await assert.rejects(database.write([]), { code: 'DATA_DAMAGED', message: /cannot be reached.*fsck --rebuild/ });
+  await database.close();
+});
+
 test('two lost neighbours fail their reads and all later writes, with the remedy', async () => {
   const raw = new MemoryKeyValue();
   const { database } = await filled(raw, 100);
@@ -185,7 +225,7 @@ test('what an earlier release has written past the journal of a full disk is not
 test('a damaged value is read and repaired without a scan of its table', async (t) => {
   const raw = new MemoryKeyValue();
   const { database, model, write } = await filled(raw, 100);
-  raw.overwrite(table, keyOf(50), [keyOf(50), new Uint8Array(30)]);
+  raw.overwrite(table, keyOf(50), [keyOf(50), raw.get(table, keyOf(50)).map((byte) => ~byte)]);
   const scan = t.mock.method(raw, 'scan');
   for (let i = 0; i < 3; i++) database.get(table, keyOf(50));
   await write([]);

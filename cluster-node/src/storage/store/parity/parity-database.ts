@@ -1,3 +1,4 @@
+import { rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import { type DataDamage, damaged } from '../damage.ts';
 import { isDiskFull } from '../disk/disk-trouble.ts';
 import type { Change, Database, KeyRange, KeyValue, RawDatabase, Table } from '../key-value.ts';
@@ -118,9 +119,7 @@ export class ParityDatabase implements Database, ParityCheck {
   }
 
   #stopWriting({ table }: Stripe): never {
-    this.#loss ??= damaged(
-      `Several records of the table ${table} are damaged. Stop this node, and run \`grapevine fsck --rebuild\`.`,
-    );
+    this.#loss ??= damaged(`Several records of the table ${table} are damaged. ${rebuildAdvice()}`);
     throw this.#loss;
   }
 
@@ -156,7 +155,8 @@ export class ParityDatabase implements Database, ParityCheck {
     const stripes = [...this.#damaged.values()].filter((stripe) => stripe.table === table);
     const areKeysSound = stripes.every((stripe) => hasSoundKeys(this.#database, stripe));
     // No deletion finds a key that is out of order, nor the outdated records that it has hidden from writes.
-    if (!areKeysSound && !isSearchable(this.#database, table)) {
+    const isOutOfOrder = (): boolean => !areKeysSound && !isSearchable(this.#database, table);
+    if (!stripes.every((stripe) => this.#hasSoundLengths(stripe)) || isOutOfOrder()) {
       await this.#database.rewrite(table, ([key, value]) => this.#reader.stripeAt(table, key)?.has(key, value) ?? true);
     }
     for (const { name, from, to } of stripes) {
@@ -165,5 +165,16 @@ export class ParityDatabase implements Database, ParityCheck {
       await this.#database.write([...stored.map(([key]) => ({ table, key, value: undefined })), ...right]);
       this.#damaged.delete(name);
     }
+  }
+
+  /**
+   * Whether each stored record has a true key, and a value of the true length. To delete a record, LMDB moves the
+   * others of its page by the stored lengths, so a wrong one would damage them.
+   */
+  #hasSoundLengths({ table, from, to }: Stripe): boolean {
+    const right = this.#reader.range(table, { from, to });
+    const lengths = new Map(Array.from(right, ([key, value]) => [key.toHex(), value.length]));
+    const stored = storedRecords(this.#database, table, { from, to });
+    return stored.every(([key, value]) => lengths.get(key.toHex()) === value.length);
   }
 }

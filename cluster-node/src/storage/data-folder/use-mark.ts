@@ -1,0 +1,25 @@
+/** A process that crashes inside LMDB can log nothing. It leaves this empty file, so that the next one can. */
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface UseMark {
+  /** Whether the previous process has ended without closing the database. */
+  readonly wasLeft: boolean;
+  remove(): void;
+}
+
+/** The caller holds the folder's lock. Never throws, because a node also starts and stops on a full or failed disk. */
+export function markInUse(dataDir: string): UseMark {
+  const path = join(dataDir, 'in-use');
+  const wasLeft = existsSync(path);
+  if (!wasLeft) attempt(() => writeFileSync(path, ''));
+  return { wasLeft, remove: () => attempt(() => rmSync(path)) };
+}
+
+function attempt(change: () => void): void {
+  try {
+    change();
+  } catch {
+    // At worst, one warning is missing or needless.
+  }
+}
