@@ -53,8 +53,7 @@ services:
   gateway:
     <<: *service
     command: [gateway, --config, /etc/grapevine]
-    # For the console's charts. The admin listener has no login: do not publish its port, or let untrusted containers join this network.
-    environment: {GRAPEVINE_GATEWAY__ADMIN_HOST: 0.0.0.0}
+    # bff-web reads the metrics at the admin listener, which has no login: do not publish its port, or let untrusted containers join this network.
     # Without TLS, tokens must not leave this machine.
     ports: ['${GRAPEVINE_LISTEN:-127.0.0.1:8080}:8080']
     configs: *configs

@@ -55,7 +55,7 @@ spec:
             capabilities: {drop: [ALL]}
           # `gateway.healthPath`: succeeds while the gateway can serve. That depends on the BFFs, so it must not decide about restarts.
           readinessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
-          # The admin listener says whether the process runs. It listens on loopback, which only a command in the container reaches.
+          # The admin listener says whether the process runs. A command in the container reaches it, whatever `adminHost` and the network policy allow.
           livenessProbe:
             exec: {command: [node, -e, "fetch('http://127.0.0.1:9080/healthz').then(({ ok }) => process.exit(ok ? 0 : 1))"]}
             initialDelaySeconds: 30

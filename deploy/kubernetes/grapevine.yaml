@@ -1,4 +1,4 @@
-# The configuration of all services, on Kubernetes and with Compose. `nodes`, `bff-web`, `bff-mobile` and `bff-service` are DNS names of their instances.
+# The configuration of all services, on Kubernetes and with Compose. `nodes`, `bff-web`, `bff-mobile`, `bff-service` and `gateway-metrics` are DNS names of their instances.
 # Paths without a leading slash are relative to this file's folder. Changing this file restarts all pods.
 secrets:
   clusterKeyFile: cluster.key
@@ -14,8 +14,8 @@ node:
 
 bffWeb:
   mode: production
-  # With gateway-metrics.yaml:
-  # gatewayMetrics: {kind: dns, name: gateway-metrics, port: 9080, intervalMs: 5000}
+  # `grapevine status` and the console see the gateways and BFFs through these.
+  gatewayMetrics: {kind: dns, name: gateway-metrics, port: 9080, intervalMs: 5000}
   seeds: ['http://nodes:7101']
 
 bffMobile:
@@ -26,8 +26,8 @@ bffService:
 
 gateway:
   healthPath: /healthz
-  # With gateway-metrics.yaml:
-  # adminHost: 0.0.0.0
+  # For the metrics. gateway-metrics.yaml limits who reaches this listener.
+  adminHost: 0.0.0.0
   # More instances instead of more processes: each gets its own core, and one is restarted while the others work.
   workers: 1
   auth:

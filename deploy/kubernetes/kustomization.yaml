@@ -8,11 +8,10 @@ resources:
   - bff-mobile.yaml
   - bff-service.yaml
   - gateway.yaml
+  - gateway-metrics.yaml
   # If grapevine.yaml has endpoints for webhooks, or routes for the bridge.
   # - webhooks.yaml
   # - bridge.yaml
-  # For Prometheus and the console's charts, together with `adminHost` and `gatewayMetrics` in grapevine.yaml.
-  # - gateway-metrics.yaml
 configMapGenerator:
   - name: grapevine
     files: [grapevine.yaml]

@@ -63,8 +63,8 @@ test('Compose runs the services of Kubernetes, with the same files', () => {
   for (const { command, environment = {}, configs, secrets } of Object.values(compose.services)) {
     const container = containers.find(({ name }) => name === command[0]);
     assert.deepEqual(command, container?.args);
-    // On Kubernetes, the gateway's metrics are optional.
-    const names = Object.keys(environment).filter((name) => !/__(ADMIN_HOST|GATEWAY_METRICS)$/.test(name));
+    // Compose has one gateway, and no name for its metrics.
+    const names = Object.keys(environment).filter((name) => !name.endsWith('__GATEWAY_METRICS'));
     assert.deepEqual(names, container?.env?.map(({ name }) => name) ?? []);
     const targets = [...configs, ...secrets].map(({ target }) => target);
     assert.deepEqual(
@@ -75,15 +75,15 @@ test('Compose runs the services of Kubernetes, with the same files', () => {
   assert.deepEqual(new Set(Object.values(compose.services).map(({ command }) => command[0])).size, containers.length);
 });
 
-test("bff-web reaches the gateway's metrics with Compose, and with the optional lines for Kubernetes", () => {
+test("bff-web reaches the gateway's metrics with Compose, and on Kubernetes", () => {
   const text = read('deploy/kubernetes/grapevine.yaml');
   const { gateway, 'bff-web': web } = compose.services;
   const composed = loadConfig({ text, environment: { ...gateway?.environment, ...web?.environment } });
   const { adminHost, adminPort } = composed.gateway;
   assert.deepEqual([adminHost, composed.bffWeb.gatewayMetrics], ['0.0.0.0', `http://gateway:${adminPort}/metrics`]);
 
-  assert.equal(loadConfig({ text, environment: {} }).gateway.adminHost, '127.0.0.1');
-  const enabled = loadConfig({ text: text.replaceAll(/# With gateway-metrics.yaml:\s+# /g, ''), environment: {} });
+  assert.ok(parse(read('deploy/kubernetes/kustomization.yaml')).resources.includes('gateway-metrics.yaml'));
+  const enabled = loadConfig({ text, environment: {} });
   const { name, port } = enabled.bffWeb.gatewayMetrics;
   const find = (kind, name) => readResources().find((one) => one.kind === kind && one.metadata.name === name).spec;
   assert.deepEqual([enabled.gateway.adminHost, port, find('Service', name).clusterIP], ['0.0.0.0', adminPort, 'None']);

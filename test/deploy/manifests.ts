@@ -13,7 +13,7 @@ export interface Resource {
   readonly kind: string;
 }
 
-const optional = ['webhooks.yaml', 'bridge.yaml', 'gateway-metrics.yaml'];
+const optional = ['webhooks.yaml', 'bridge.yaml'];
 
 /** Returns the resources that `deploy/kubernetes/kustomization.yaml` lists, and the optional ones. */
 export function readResources(): readonly Resource[] {

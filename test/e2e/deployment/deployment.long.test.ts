@@ -40,7 +40,7 @@ const keyScopes = {
   bridge: 'messages:read messages:write queues:work:bridge/*',
 };
 
-test('the services on Kubernetes form a cluster with the keys of `grapevine init`', async () => {
+test('the services on Kubernetes form a cluster with the keys of `grapevine init`, and pass the check', async () => {
   await using folder = await temporaryFolder();
   const deployment = join(folder.path, 'deployment');
   const { stderr } = await grapevine('init', '--nodes', 'localhost', '--out', deployment);
@@ -63,13 +63,16 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
   const seeds = JSON.stringify([`http://127.0.0.1:${ports.node}`]);
   const gateway = await lastingPort();
   const admin = await lastingPort();
-  /** What differs here: all services share one address and the system's DNS. */
+  /** What differs here: all services share one address and the system's DNS, and there is one node. */
   const differences = {
     GRAPEVINE_NODE__HOST: '127.0.0.1',
     GRAPEVINE_NODE__HTTP_PORT: `${ports.node}`,
     GRAPEVINE_NODE__UDP_PORT: `${await lastingPort()}`,
     GRAPEVINE_NODE__DATA_DIR: join(folder.path, 'data'),
     GRAPEVINE_NODE__REGISTRY__SERVERS: servers,
+    GRAPEVINE_NODE__QUEUES__VOTERS: '[node-0]',
+    GRAPEVINE_BFF_WEB__GATEWAY_METRICS__PORT: `${admin}`,
+    GRAPEVINE_BFF_WEB__GATEWAY_METRICS__SERVERS: servers,
     GRAPEVINE_BFF_WEB__HOST: '127.0.0.1',
     GRAPEVINE_BFF_WEB__PORT: `${ports['bff-web']}`,
     GRAPEVINE_BFF_WEB__SEEDS: seeds,
@@ -81,6 +84,7 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
     GRAPEVINE_BFF_SERVICE__SEEDS: seeds,
     GRAPEVINE_GATEWAY__HOST: '127.0.0.1',
     GRAPEVINE_GATEWAY__PORT: `${gateway}`,
+    GRAPEVINE_GATEWAY__ADMIN_HOST: '127.0.0.1',
     GRAPEVINE_GATEWAY__ADMIN_PORT: `${admin}`,
     GRAPEVINE_GATEWAY__UPSTREAMS__WEB__PORT: `${ports['bff-web']}`,
     GRAPEVINE_GATEWAY__UPSTREAMS__WEB__SERVERS: servers,
@@ -124,6 +128,24 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
     assert.equal(published.status, 201);
     const { status, body } = await request(url, { token });
     assert.partialDeepStrictEqual({ status, body }, { status: 200, body: { items: [{ body: 'Hi' }] } });
+    // Kubernetes lists only gateways that are ready, so bff-web has started without this name.
+    dns.zone.set('gateway-metrics', ['127.0.0.1']);
+    await until(
+      'the check passes',
+      async () => {
+        const { ending, stdout } = await grapevine(
+          'status',
+          '--check',
+          '--url',
+          `http://127.0.0.1:${gateway}`,
+          '--token',
+          token,
+        );
+        assert.equal(ending, 0, stdout);
+        return true;
+      },
+      90_000,
+    );
   } finally {
     for (const { child } of services.reverse()) child.kill('SIGTERM');
     await Promise.all(services.map(({ ended }) => ended));
