@@ -93,6 +93,7 @@ export async function startWeb(
       figures,
       checkProcesses: async () => [],
       checkHosts: async () => ({
+        certificates: [],
         observer: 'test',
         silences: [],
         rejectedFiles: [],

@@ -166,6 +166,16 @@ test('without a clipboard, a click shows the whole hash', async (t) => {
   await page.shows('code', node.origin);
 });
 
+test('a node that has just missed a report is listed, but changes neither the headline nor the versions', async (t) => {
+  const page = open(t, '#/', {});
+  const silent = { ...node, name: 'node-2', reachable: false, state: 'suspect' };
+  const nodes = [{ ...node, version: '1.0.0' }, silent, { ...node, name: 'node-3' }];
+  await page.tell({ data: { clusterChanged: { consistency: { verdict: 'unreachable', pairs: [] }, nodes } } });
+  await page.shows('.problems', 'node-2 does not respond');
+  assert.equal(page.find('.verdict[data-tone="waiting"] h1')?.textContent, 'Checking the cluster…');
+  assert.equal(page.find('p', 'an upgrade is not finished'), undefined);
+});
+
 test('the headline says so while the states of gateways and BFFs cannot be read', async (t) => {
   let figures = failure('UNAVAILABLE');
   const page = open(t, '#/', { 'query Figures': () => figures });

@@ -2,9 +2,9 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import type { Transport } from '@grapevine/bff-core/graphql/transport.ts';
 import type { Presence } from '@grapevine/bff-core/presence/presence.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
-import type { HostFacts } from '@grapevine/shared/health/host-facts.ts';
 import type { Registry } from '@prometheus-io/client';
 import type { ProcessReport } from '../hosts/check-process.ts';
+import type { HostComparison } from '../hosts/compare-hosts.ts';
 import type { FigureRing } from '../metric-history/figures.ts';
 import type { GatewayMetrics } from '../metric-history/gateway-metrics.ts';
 import type { OldestMessages } from '../subscriptions/oldest-messages.ts';
@@ -19,7 +19,7 @@ export interface GraphSources {
   readonly figures: FigureRing;
   readonly gateways: GatewayMetrics;
   readonly checkProcesses: () => Promise<ProcessReport[]>;
-  readonly checkHosts: () => Promise<HostFacts>;
+  readonly checkHosts: () => Promise<HostComparison>;
   /** The metrics of this process. */
   readonly registry: Registry;
 }

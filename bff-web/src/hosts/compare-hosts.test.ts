@@ -1,7 +1,7 @@
 /** Three hosts in memory, from their responses to the problems that an operator reads. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { healthOf } from '@grapevine/shared/health/cluster-health.ts';
+import { headlineOf, healthOf } from '@grapevine/shared/health/cluster-health.ts';
 import { compareFiles } from './compare-files.ts';
 import { compareHosts } from './compare-hosts.ts';
 
@@ -63,7 +63,7 @@ test('every observer blames the host with the wrong key, and gives up no data', 
     for (const ageMs of [0, 60_000]) {
       const reportOf = (host) => ({ files: [key(host === faulty ? 'x' : 'k', ageMs)] });
       const health = await healthAt(observer, { reportOf, dead: otherSide(observer, faulty) });
-      assert.equal(health.headline, `cluster.key differs on host ${faulty}`);
+      assert.equal(headlineOf(health), `cluster.key differs on host ${faulty}`);
       assert.deepEqual(
         health.problems.map((one) => one.hosts),
         [[faulty]],
@@ -78,8 +78,9 @@ test('every observer names both ends of a blocked path, and who has seen it', as
     for (const closed of [[9080], [8081], [7101], Object.values(ports)]) {
       for (const observer of hosts) {
         const fault = (one, other, port) => one === from && other === to && closed.includes(port) && 'unreachable';
-        const { problems, headline } = await healthAt(observer, { fault });
-        assert.equal(headline, `Host ${from} does not reach ${to}`);
+        const health = await healthAt(observer, { fault });
+        const { problems } = health;
+        assert.equal(headlineOf(health), `Host ${from} does not reach ${to}`);
         assert.deepEqual(
           problems.map((one) => [one.hosts, one.observers]),
           [[[from, to].sort(), [from]]],
@@ -128,9 +129,9 @@ test('a change of keys is a problem only if it stays unfinished', async () => {
     assert.deepEqual([problems, notes], [[], ['A change of cluster.key is under way.']]);
     assert.match((await healthWith(lists, 4_000_000)).cause, /^the rotation of cluster.key is unfinished/);
   }
-  assert.equal((await healthWith('n n o', 14_000)).headline, undefined);
-  assert.equal((await healthWith('no no o', 16_000)).headline, 'cluster.key differs on host c');
-  assert.equal((await healthWith('x y z', 16_000)).headline, 'cluster.key differs between hosts a, b and c');
+  assert.equal(headlineOf(await healthWith('n n o', 14_000)), undefined);
+  assert.equal(headlineOf(await healthWith('no no o', 16_000)), 'cluster.key differs on host c');
+  assert.equal(headlineOf(await healthWith('x y z', 16_000)), 'cluster.key differs between hosts a, b and c');
 });
 
 test('a rejected file is a problem, and a bad or missing report is unchecked', async () => {
@@ -180,6 +181,19 @@ test('a gateway may have settings of its own, and files with other names', async
     ['files', 'secrets.edgeKeyFile', 'edge.key', 'other.key'],
     ['settings', 'node.retention', 'grapevine.yaml'],
   ]) {
-    assert.match((await healthWith(...mistake)).headline, /differs on host c$/);
+    assert.match(headlineOf(await healthWith(...mistake)), /differs on host c$/);
   }
+});
+
+test('the certificates of a host are listed once, without those of its gateway', async () => {
+  const expiresAt = '2030-01-01T00:00:00.000Z';
+  const certificates = ['node.tls', 'gateway.tls'].map((option) => ({ option, expiresAt }));
+  const report = { processId: 'b', rejected: [], files: [], settings: [], certificates };
+  const found = await compareHosts({
+    plan: () => plan.filter(({ host }) => host === 'b'),
+    checkProcesses: async () => [],
+    ask: async () => JSON.stringify({ version: '1', report }),
+    ...{ processId: 'a', hostName: 'a', rotateAfterMs: 30_000 },
+  });
+  assert.deepEqual(found.certificates, [{ host: 'b', option: 'node.tls', expiresAt }]);
 });

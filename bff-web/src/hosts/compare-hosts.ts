@@ -1,6 +1,7 @@
 import type { PlannedProcess } from '@grapevine/shared/config/planned-processes.ts';
 import { filesHeader } from '@grapevine/shared/contracts/cluster/health-headers.ts';
 import { fileReportSchema } from '@grapevine/shared/files/file-report.ts';
+import type { HostCertificate } from '@grapevine/shared/health/certificate-problems.ts';
 import type { HostFacts } from '@grapevine/shared/health/host-facts.ts';
 import { hostsNamed } from '@grapevine/shared/health/problem.ts';
 import { z } from 'zod';
@@ -19,6 +20,10 @@ export interface HostSources extends ComparisonRules {
   readonly hostName: string;
 }
 
+export interface HostComparison extends HostFacts {
+  readonly certificates: readonly HostCertificate[];
+}
+
 type Reachable = PlannedProcess & { readonly url: string };
 
 /** Each observer checks every process. Five are enough to outvote two. */
@@ -29,7 +34,7 @@ const reportMs = 2 * checkMs;
 const responseSchema = z.object({ version: z.string(), report: fileReportSchema });
 
 /** Asks all planned processes for their files, and other instances of bff-web for their checks. Never rejects. */
-export async function compareHosts(sources: HostSources): Promise<HostFacts> {
+export async function compareHosts(sources: HostSources): Promise<HostComparison> {
   const plan = sources.plan().filter((one): one is Reachable => one.url !== undefined);
   const ownChecks = sources.checkProcesses();
   const peers = plan.filter(({ role }) => role === 'bff-web').slice(0, maxObservers);
@@ -52,6 +57,7 @@ export async function compareHosts(sources: HostSources): Promise<HostFacts> {
     observer,
     silences,
     rejectedFiles: rejectedIn(reports),
+    certificates: certificatesIn(reports),
     differences: compareFiles(reports, sources),
     unchecked: sentenceAbout(unreported, (hosts) => `The files of ${hosts} could not be checked.`),
     notes: sentenceAbout(hidden, (hosts) => `The gateway's port for clients is not checked on ${hosts}.`),
@@ -96,6 +102,14 @@ async function fetchFiles(process: Reachable, ask: AskProcess, signal: AbortSign
 function rejectedIn(reports: readonly ProcessFiles[]): HostFacts['rejectedFiles'] {
   const all = reports.flatMap(({ host, report }) => report.rejected.map((file) => ({ ...file, host })));
   return [...new Map(all.map((one) => [`${one.host} ${one.path}`, one])).values()];
+}
+
+/** Leaves out those of gateways, which `Service.certificates` has. */
+function certificatesIn(reports: readonly ProcessFiles[]): HostCertificate[] {
+  const all = reports.flatMap(({ host, report: { certificates = [] } }) =>
+    certificates.filter(({ option }) => !option.startsWith('gateway.')).map((one) => ({ ...one, host })),
+  );
+  return [...new Map(all.map((one) => [`${one.host} ${one.option}`, one])).values()];
 }
 
 function sentenceAbout(processes: readonly PlannedProcess[], words: (hosts: string) => string): string[] {

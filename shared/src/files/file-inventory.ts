@@ -24,9 +24,11 @@ class FileInventory {
   readonly processId = randomUUID();
   /** Every `WatchedFiles` is in here while it is open. */
   readonly watched = new Set<Watched>();
+  /** When the certificates end that this process shows, by the options that name them; infinite without TLS. */
+  readonly certificateExpiries = new Map<string, number>();
   /** `runService` replaces this. It must not reject. */
   readNextStart = async (): Promise<NextStart> => ({ rejected: [], files: [], settings: [] });
-  /** The name under which `serve` has last started its node. The configuration may have had another one before. */
+  /** The name under which this process has last started a node. The configuration may have had another one before. */
   startedNodeName: string | undefined;
   #checking: Promise<NextStart> | undefined;
   #reporting: Promise<FileReport> | undefined;
@@ -60,7 +62,10 @@ class FileInventory {
       const fingerprints = [await fingerprintOfSetting(value)];
       report.settings.push({ option, path, fingerprints, ageMs: await ageOf(path) });
     }
-    return report;
+    const certificates = [...this.certificateExpiries]
+      .filter(([, expiresMs]) => Number.isFinite(expiresMs))
+      .map(([option, expiresMs]) => ({ option, expiresAt: new Date(expiresMs).toISOString() }));
+    return { ...report, certificates };
   }
 
   #sharedCheck(): Promise<NextStart> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { healthOf } from './cluster-health.ts';
+import { headlineOf, healthOf } from './cluster-health.ts';
 import { readGroups } from './read-groups.ts';
 
 const nowMs = Date.parse('2030-01-01T12:00:00Z');
@@ -107,11 +107,14 @@ const group = {
 };
 
 test('the headline is the short form of the worst problem, and names keep their case', () => {
-  const headlineWith = (changes) => health({ nodes: [node('a', changes), node('b')] }).headline;
+  const headlineWith = (changes) => headlineOf(health({ nodes: [node('a', changes), node('b')] }));
   assert.equal(headlineWith({}), undefined);
   assert.equal(headlineWith({ trouble: 'The disk is full.' }), 'a accepts no messages');
   assert.equal(headlineWith({ forks: 1 }), 'a has found a log with two histories');
-  assert.equal(health({ finding: { kind: 'invalid', reason: 'Wrong key.' } }).headline, 'A statement does not verify');
+  assert.equal(
+    headlineOf(health({ finding: { kind: 'invalid', reason: 'Wrong key.' } })),
+    'A statement does not verify',
+  );
 });
 
 test('queues are problems if they have dead letters, no owner or no worker, or are failing or stuck', () => {
@@ -255,4 +258,57 @@ test('a process that is overloaded is called so, and not silent', () => {
     'b is overloaded, and rejects requests',
     'BFF http://c:8081 (web) is overloaded, and rejects requests',
   ]);
+});
+
+const inDays = (days) => new Date(nowMs + days * 86_400_000).toISOString();
+const certificate = (days, option = 'node.tls') => ({ host: 'a.test', option, expiresAt: inDays(days) });
+
+test('the certificate of a host without a gateway is one problem, however many options name it', () => {
+  assert.deepEqual(sentences({ certificates: [certificate(15)] }), []);
+  assert.deepEqual(sentences({ certificates: [certificate(2), certificate(2, 'bffWeb.tls')] }), [
+    'host a.test: the certificate of bffWeb.tls and node.tls expires at 2030-01-03T12:00:00.000Z',
+  ]);
+});
+
+test('only what leaves the cluster unable to miss a process is blocking, and only imminent harm is urgent', () => {
+  const services = [{ kind: 'gateway', name: 'g', url: 'http://g', available: true, certificates: [] }];
+  const withNode = (changes) => ({ nodes: [node('a', changes), node('b')] });
+  const fullIn = (daysUntilFull) => withNode({ disk: { roomBytes: 1, daysUntilFull } });
+  const withGroup = (changes) => ({ groups: [{ ...group, ...changes }] });
+  const withTrouble = (trouble) => ({ gateways: [{ name: 'g', instances: [], troubles: [trouble] }] });
+  const cases = {
+    minor: [
+      fullIn(3),
+      withGroup({ deadLetters: 1 }),
+      withNode({ damage: { records: 1, lastFoundAt: inDays(0) } }),
+      withTrouble('certificate-failing'),
+      { certificates: [certificate(2)] },
+    ],
+    urgent: [
+      fullIn(0.5),
+      withGroup({ inFlight: 0, activity: { ...activity, idleMs: null } }),
+      withNode({ brokenObjects: ['object'] }),
+      withTrouble('certificate-overdue'),
+      { certificates: [certificate(0.5)] },
+      { unchecked: 'Only the first 500 queues were checked.' },
+    ],
+    blocking: [
+      fullIn(0),
+      withGroup({ owner: null }),
+      withNode({ quarantined: 1 }),
+      withTrouble('config-refused'),
+      withTrouble('of-a-later-release'),
+      { certificates: [certificate(-1)] },
+      { overloaded: ['a'] },
+      { finding: unproven },
+      { services: [] },
+    ],
+  };
+  assert.equal(health({ services }).severity, undefined);
+  for (const [severity, all] of Object.entries(cases)) {
+    for (const changes of all)
+      assert.equal(health({ services, ...changes }).severity, severity, JSON.stringify(changes));
+  }
+  const both = health({ services, ...fullIn(0.5), ...withGroup({ deadLetters: 1 }) });
+  assert.deepEqual([both.severity, ...both.problems.map(({ severity }) => severity)], ['urgent', 'urgent', 'minor']);
 });

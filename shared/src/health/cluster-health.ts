@@ -1,6 +1,7 @@
 /** The one rule by which the console and `grapevine status` judge a cluster. Also runs in browsers. */
 import { knownDifferences } from '../contracts/cluster/agreement-words.ts';
 import type { Finding } from '../verifier/agreement/finding.ts';
+import { type HostCertificate, hostCertificateProblems } from './certificate-problems.ts';
 import { type GatewayFacts, gatewayProblems, type ServiceFacts } from './gateway-problems.ts';
 import { gossipProblems, nameConflicts } from './gossip-problems.ts';
 import type { HostFacts } from './host-facts.ts';
@@ -13,6 +14,7 @@ import { type ProcessFacts, strayNodes, uncheckedProcesses } from './process-pro
 import { queueProblems } from './queue-problems.ts';
 import type { ReadGroups } from './read-groups.ts';
 import { type PairFacts, replicaProblems } from './replica-problems.ts';
+import { compareSeverities, type Severity, severityOfUnchecked } from './severity.ts';
 import { voterProblems } from './voter-problems.ts';
 
 /** What the servers report, and what the nodes have signed. */
@@ -30,6 +32,8 @@ export interface ClusterFacts extends ReadGroups {
   readonly contestedNames?: readonly string[] | undefined;
   /** Names of nodes and URLs of services. Undefined if they have not been read. */
   readonly overloaded?: readonly string[] | undefined;
+  /** Those of planned nodes and BFFs. Undefined if they have not been read. */
+  readonly certificates?: readonly HostCertificate[] | undefined;
   /** What the caller has run into while it read these facts. */
   readonly failures?: readonly Problem[];
   /** Milliseconds since 1970. */
@@ -46,8 +50,8 @@ export interface Health extends HostFindings {
   readonly replicas: ReplicaState;
   /** The sentence about the worst problem, if there is one. */
   readonly cause: string | undefined;
-  /** The short form of `cause`, for the title of a page. */
-  readonly headline: string | undefined;
+  /** The worst one of the problems and of what is unknown. Undefined if all is proven, checked and healthy. */
+  readonly severity: Severity | undefined;
   /** Sentences about the parts of the cluster whose problems are not known. */
   readonly unchecked: readonly string[];
 }
@@ -75,6 +79,7 @@ export function healthOf(facts: ClusterFacts): Health {
     ...voterProblems(nodes),
     ...missingVoters(nodes, unlisted),
     ...gatewayProblems(services, gateways, nowMs),
+    ...hostCertificateProblems(facts.certificates ?? [], nowMs),
     ...failures,
     // Most faults of the cluster also hold up queues.
     ...queueProblems(groups, nowMs).map((problem): Problem => ({ ...problem, rank: 'effect' })),
@@ -83,8 +88,22 @@ export function healthOf(facts: ClusterFacts): Health {
   const advised = found.map((problem) => withAdvice(problem, nodes, running));
   const { problems, notes } = judgeHosts(processes, hosts, advised);
   const worst = disproofs[replicas] ?? problems[0];
-  const headline = worst?.headline ?? worst?.sentence;
-  return { replicas, problems, notes, cause: worst?.sentence, headline, unchecked: uncheckedIn(facts) };
+  const gaps = uncheckedIn(facts);
+  const [severity] = [...problems, ...gaps].map((one) => one.severity).sort(compareSeverities);
+  return {
+    replicas,
+    problems,
+    notes,
+    cause: worst?.sentence,
+    severity: finding.kind === 'proven' ? severity : 'blocking',
+    unchecked: gaps.map(({ sentence }) => sentence),
+  };
+}
+
+/** Returns the short form of the `cause`, for the title of a page. */
+export function headlineOf({ replicas, problems }: Pick<Health, 'replicas' | 'problems'>): string | undefined {
+  const worst = disproofs[replicas] ?? problems[0];
+  return worst?.headline ?? worst?.sentence;
 }
 
 /** Corrects what a proof of agreement has refuted. */
@@ -99,14 +118,23 @@ function afterProof(node: ClusterFacts['nodes'][number]): ClusterFacts['nodes'][
   return { ...node, pruning: { ...node.pruning, heldUpBy } };
 }
 
-function uncheckedIn({ nodes, services, processes, hosts, unchecked }: ClusterFacts): string[] {
+function uncheckedIn(facts: ClusterFacts): { readonly sentence: string; readonly severity: Severity }[] {
+  const { nodes, services, processes, hosts, unchecked } = facts;
+  const about = (part: keyof typeof severityOfUnchecked, sentences: readonly (string | false | undefined)[]) =>
+    sentences.flatMap((sentence) => (sentence ? { sentence, severity: severityOfUnchecked[part] } : []));
+  const sizeless = nodes.filter(({ disk }) => disk?.roomBytes === null);
   return [
-    services?.length === 0 && 'Gateways and BFFs are not checked: bffWeb.gatewayMetrics is not set.',
-    ...uncheckedProcesses(processes),
-    ...(hosts?.unchecked ?? []),
-    ...nodes.map(({ name, disk }) => disk?.roomBytes === null && `The disk of ${name} reports no size.`),
-    unchecked,
-  ].filter((sentence) => typeof sentence === 'string');
+    ...about('processes', [
+      services?.length === 0 && 'Gateways and BFFs are not checked: bffWeb.gatewayMetrics is not set.',
+      ...uncheckedProcesses(processes),
+      ...(hosts?.unchecked ?? []),
+    ]),
+    ...about(
+      'disks',
+      sizeless.map(({ name }) => `The disk of ${name} reports no size.`),
+    ),
+    ...about('queues', [unchecked]),
+  ];
 }
 
 /** The server's word is enough for bad news. Good news needs a proof. */

@@ -1,4 +1,4 @@
-import { certificateWarningMs } from '../contracts/edge/certificate-warning.ts';
+import { expiryProblems } from './certificate-problems.ts';
 import type { Problem } from './problem.ts';
 
 /** The fields of GraphQL's `Service` that show problems. */
@@ -31,10 +31,13 @@ const place = { page: 'gateway' } as const;
 const orderFails = 'docs/reference/runbooks.md#grapevinecertificateorderfails';
 
 /** By the values of `Gateway.troubles`. */
-const troubleWords = new Map<string, readonly [words: string, runbook: Problem['runbook'], rank?: Problem['rank']]>([
+const troubleWords = new Map<string, readonly [words: string, runbook: Problem['runbook'], more?: Partial<Problem>]>([
   ['certificate-missing', ['has no valid certificate', orderFails]],
-  ['certificate-overdue', ['is overdue with the renewal of its certificate', orderFails]],
-  ['certificate-failing', ['cannot obtain a new certificate', orderFails, 'warning']],
+  [
+    'certificate-overdue',
+    ['is overdue with the renewal of its certificate', orderFails, { rank: 'warning', dueInMs: 0 }],
+  ],
+  ['certificate-failing', ['cannot obtain a new certificate', orderFails, { rank: 'warning' }]],
   ['config-refused', ['has rejected its configuration file', 'docs/reference/runbooks.md#grapevineconfigrefused']],
   [
     'credentials-stale',
@@ -66,7 +69,7 @@ export function gatewayProblems(
     ...unexplained.map(outage),
     ...Array.from(byInstance.values(), (one) => ({ ...instanceProblem(one), ...blameFor(one, located) })),
     ...located.flatMap(troubles),
-    ...services.flatMap((service) => expiries(service, nowMs)),
+    ...services.flatMap((service) => expiryProblems(serviceName(service), service.url, service.certificates, nowMs)),
   ];
 }
 
@@ -116,27 +119,9 @@ function blameFor(
 function troubles({ name, url, troubles: found }: LocatedGateway): Problem[] {
   return found.map((trouble) => {
     const [kind = '', ...domains] = trouble.split(' ');
-    const [words, runbook, rank] = troubleWords.get(kind) ?? [`reports ${kind}`, 'docs/reference/runbooks.md#runbooks'];
+    const [words, runbook, more] = troubleWords.get(kind) ?? [`reports ${kind}`, 'docs/reference/runbooks.md#runbooks'];
     const sentence = `gateway ${name} ${words}${domains.length === 0 ? '' : ` for ${domains.join(', ')}`}`;
-    return { headline: `Gateway ${name} ${words}`, sentence, suspects: [url], place, runbook, ...(rank && { rank }) };
-  });
-}
-
-function expiries(service: ServiceFacts, nowMs: number): Problem[] {
-  return service.certificates.flatMap(({ option, expiresAt }) => {
-    const leftMs = Date.parse(expiresAt) - nowMs;
-    if (leftMs > certificateWarningMs(option)) return [];
-    const expiry = leftMs > 0 ? `expires at ${expiresAt}` : `has expired at ${expiresAt}, so others refuse it`;
-    const sentence = `${serviceName(service)}: the certificate of ${option} ${expiry}`;
-    const rank = leftMs > 0 ? 'warning' : 'cause';
-    return {
-      headline: `A certificate of ${serviceName(service)} ${leftMs > 0 ? 'expires soon' : 'has expired'}`,
-      sentence,
-      suspects: [service.url],
-      place,
-      runbook: 'docs/reference/runbooks.md#grapevinecertificateexpires',
-      rank,
-    } as const;
+    return { headline: `Gateway ${name} ${words}`, sentence, suspects: [url], place, runbook, ...more };
   });
 }
 

@@ -5,8 +5,10 @@ import type { HostFacts } from './host-facts.ts';
 import { judgePaths } from './path-problems.ts';
 import { type Problem, ranks } from './problem.ts';
 import { isCalled, type ProcessFacts, withOutages } from './process-problems.ts';
+import { compareSeverities, type Severity, severityOf } from './severity.ts';
 
 export interface HostProblem extends Problem {
+  readonly severity: Severity;
   /** The hosts that it blames; empty if it blames none, or the cluster has no plan. */
   readonly hosts: readonly string[];
   /** The hosts that have seen a failure of another one. */
@@ -14,7 +16,7 @@ export interface HostProblem extends Problem {
 }
 
 export interface HostFindings {
-  /** Causes come before their effects. */
+  /** The worst severity comes first, and within it causes come before their effects. */
   readonly problems: readonly HostProblem[];
   /** Sentences about what is worth knowing, but needs no operator. */
   readonly notes: readonly string[];
@@ -38,7 +40,8 @@ export function judgeHosts(
   return {
     problems: problems
       .sort((a, b) => ranks.indexOf(a.rank ?? 'fault') - ranks.indexOf(b.rank ?? 'fault'))
-      .map((problem) => withHosts(problem, processes)),
+      .map((problem) => ({ ...withHosts(problem, processes), severity: severityOf(problem) }))
+      .sort((a, b) => compareSeverities(a.severity, b.severity)),
     notes: [...differenceNotes(differences, isTroubled), ...(hosts?.notes ?? uncompared)],
   };
 }
@@ -74,7 +77,7 @@ function withObservations(processes: readonly ProcessFacts[], hosts: HostFacts, 
   return withOutages(judged, [...problems, ...remaining]);
 }
 
-function withHosts(problem: Problem, processes: readonly ProcessFacts[]): HostProblem {
+function withHosts(problem: Problem, processes: readonly ProcessFacts[]): Omit<HostProblem, 'severity'> {
   const { place, about, rank, details = [] } = problem;
   const hostOf = (name: string | undefined) => processes.find((one) => isCalled(one, name))?.host;
   const hostsOf = (names: readonly string[]) => [...new Set(names.map((name) => hostOf(name) ?? name))].sort();

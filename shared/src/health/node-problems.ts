@@ -86,7 +86,8 @@ function forks({ name, forks: count }: NodeFacts): Found[] {
 }
 
 function fillingDisk(node: NodeFacts): Found[] {
-  const isFull = node.disk?.daysUntilFull === 0;
+  const days = node.disk?.daysUntilFull ?? Number.POSITIVE_INFINITY;
+  const isFull = days === 0;
   const runbook = isFull
     ? 'docs/reference/runbooks.md#grapevinediskfull'
     : 'docs/reference/runbooks.md#grapevinediskfilling';
@@ -95,6 +96,7 @@ function fillingDisk(node: NodeFacts): Found[] {
     sentence,
     runbook,
     rank: isFull ? 'fault' : 'warning',
+    dueInMs: days * 86_400_000,
   }));
 }
 

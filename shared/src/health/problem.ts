@@ -9,7 +9,7 @@ export type ConsolePage =
 /** In the order in which problems are shown: a `cause` leads to faults, and a `warning` has done no harm yet. */
 export const ranks = ['cause', 'fault', 'effect', 'warning'] as const;
 
-/** Something that needs an operator now. Its texts contain names and reasons from servers, unescaped. */
+/** Something that needs an operator. Its texts contain names and reasons from servers, unescaped. */
 export interface Problem {
   /** Without a full stop, because it can begin with a name and end with a command. */
   readonly sentence: string;
@@ -28,6 +28,8 @@ export interface Problem {
   readonly mayBeLost?: boolean;
   /** Where it stands among the others. Default: `fault`. */
   readonly rank?: (typeof ranks)[number];
+  /** For a `warning`: the milliseconds until it does harm, if that is known. */
+  readonly dueInMs?: number;
   /** The manual's page and anchor. */
   readonly runbook: `docs/reference/runbooks.md#${string}`;
 }

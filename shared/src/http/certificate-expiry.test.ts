@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { fileInventory } from '../files/file-inventory.ts';
 import { ManualClock } from '../ports/clock.ts';
 import { createMetrics } from '../telemetry/metrics.ts';
 import { expiryOf, watchCertificateExpiry } from './certificate-expiry.ts';
@@ -11,7 +12,7 @@ import { MutualTls } from './mutual-tls.ts';
 
 const dayMs = 86_400_000;
 
-test('a certificate that ends soon, or has ended, is a metric and a line in the log', async (t) => {
+test('a certificate that ends soon, or has ended, is in a metric, the report of files and the log', async (t) => {
   await using folder = await temporaryFolder();
   const files = new CertificateAuthority(folder.path, 'ours').issue('node');
   const expiresMs = expiryOf(await readFile(files.certFile, 'utf8'));
@@ -25,9 +26,12 @@ test('a certificate that ends soon, or has ended, is a metric and a line in the 
   };
   assert.equal(await secondsLeftAt(expiresMs - 15 * dayMs, tls), `${15 * 86_400}`);
   assert.deepEqual(lines, []);
+  const expiresAt = new Date(expiresMs).toISOString();
+  assert.deepEqual((await fileInventory.report()).certificates, [{ option: 'node.tls', expiresAt }]);
   assert.equal(await secondsLeftAt(expiresMs - dayMs, tls), '86400');
   assert.match(lines.join(), /expires soon/);
   assert.equal(await secondsLeftAt(expiresMs + 1_000, tls), '-1');
   assert.match(lines.join(), /has expired/);
   assert.match((await secondsLeftAt(0, undefined)) ?? '', /Inf/);
+  assert.deepEqual((await fileInventory.report()).certificates, []);
 });

@@ -3,6 +3,7 @@ import type { SecureContextOptions } from 'node:tls';
 import type { Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
 import { certificateWarningMs } from '../contracts/edge/certificate-warning.ts';
+import { fileInventory } from '../files/file-inventory.ts';
 import type { Clock } from '../ports/clock.ts';
 import { exposeGauge } from '../telemetry/scraped-metrics.ts';
 
@@ -21,9 +22,9 @@ export function expiryOf(pem: string): number {
 }
 
 /**
- * Shows as a metric how long the certificates last that this process shows to others, and warns in the log when one is
- * read and has expired, or has to be replaced. Others refuse an expired one. `certificates` are named by the options
- * that configure them, and undefined where these are not set.
+ * Shows as a metric, and in the report of files, how long the certificates last that this process shows to others.
+ * Warns in the log when one is read and has expired, or has to be replaced. Others refuse an expired one.
+ * `certificates` are named by the options that configure them, and undefined where these are not set.
  */
 export function watchCertificateExpiry(
   registry: Registry,
@@ -37,6 +38,7 @@ export function watchCertificateExpiry(
       if (shown !== undefined && shown.credentials.cert === undefined) return void expiries.delete(option);
       const expiresMs = expiryOf(String(shown?.credentials.cert ?? ''));
       expiries.set(option, expiresMs);
+      fileInventory.certificateExpiries.set(option, expiresMs);
       const leftMs = expiresMs - clock.wallMs();
       if (leftMs >= certificateWarningMs(option)) return;
       const found = { option, expires: new Date(expiresMs).toISOString() };

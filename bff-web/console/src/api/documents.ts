@@ -1,6 +1,7 @@
 import { documents as library, placedDocuments } from '@grapevine/client/documents/documents.ts';
 import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { nodeSpaceFields } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import { hostCertificateFields } from '@grapevine/shared/health/certificate-problems.ts';
 import { hostFields } from '@grapevine/shared/health/host-facts.ts';
 import { processFields } from '@grapevine/shared/health/process-problems.ts';
 
@@ -36,6 +37,7 @@ export const documents = {
   hosts: `query Hosts { cluster { ${hostFields} } }`,
   contestedNames: 'query ContestedNames { cluster { contestedNames } }',
   overloaded: 'query Overloaded { cluster { overloaded } }',
+  certificates: `query Certificates { cluster { ${hostCertificateFields} } }`,
   routes: 'query Routes { cluster { gateways { name routes { name path methods action upstream } } } }',
   space: `query Space { cluster { nodes { name ${nodeSpaceFields} ${agreementFields} } } }`,
   heads: `query Heads { cluster { nodes { name heads { ${headFields} } } } }`,

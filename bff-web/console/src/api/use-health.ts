@@ -27,8 +27,9 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   const hosts = usePolledQuery('hosts', {});
   // A failure of this query also affects `space`, which reports it.
   const names = usePolledQuery('contestedNames', {});
-  // A bff-web of 0.7.0 refuses this query. Any other failure also affects `space`, which reports it.
+  // A bff-web of 0.7.0 refuses these queries. Any other failure also affects `space`, which reports it.
   const overloaded = usePolledQuery('overloaded', {});
+  const certificates = usePolledQuery('certificates', {});
   const may = useMay();
   const areScopesKnown = useContext(Scopes).length > 0;
   const mayInspect = may('cluster:inspect') || may('queues:work');
@@ -47,6 +48,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
     hosts: hosts.data?.cluster.hosts,
     contestedNames: names.data?.cluster.contestedNames,
     overloaded: overloaded.data?.cluster.overloaded,
+    certificates: certificates.data?.cluster.certificates,
     gateways: gateways.data?.cluster.gateways ?? [],
     groups: queues?.groups ?? [],
     unchecked: queues?.unchecked,
@@ -67,6 +69,7 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
     hosts.data ?? hosts.problem,
     names.data ?? names.problem,
     overloaded.data ?? overloaded.problem,
+    certificates.data ?? certificates.problem,
   ].includes(undefined);
   return { ...health, finding, unchecked, isLoading, processes, space };
 }

@@ -98,7 +98,9 @@ function Overview({ cluster, news, sampled }: OverviewPageProps & { readonly clu
 /** Says so if the processes run different versions, as during an upgrade. */
 function Versions({ cluster, services }: { readonly cluster: Cluster; readonly services: readonly Service[] }) {
   const running = [...cluster.nodes.filter(({ reachable }) => reachable), ...services.filter((one) => one.available)];
-  const releases = new Set(running.map(({ version, commit }) => `${version} ${commit}`));
+  // A process that has missed a report has no version.
+  const known = running.filter(({ version }) => version !== null);
+  const releases = new Set(known.map(({ version, commit }) => `${version} ${commit}`));
   return releases.size < 2 ? null : (
     <p class="trouble">{counted(releases.size, 'different version')} are running: an upgrade is not finished.</p>
   );

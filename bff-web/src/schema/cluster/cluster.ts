@@ -16,7 +16,7 @@ import { ComparisonType } from './comparison.ts';
 import { ConsistencyReportType } from './consistency.ts';
 import { FiguresType } from './figures.ts';
 import { GatewayType } from './gateway.ts';
-import { HostComparisonType } from './host-comparison.ts';
+import { HostCertificateType, HostComparisonType } from './host-comparison.ts';
 import { PlannedProcessType } from './planned-process.ts';
 import { ServiceType } from './service.ts';
 
@@ -103,6 +103,11 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
       type: HostComparisonType,
       description: 'Compares the hosts in `bffWeb.processesFile`. It needs no node.',
       resolve: (_look, _args, { checkHosts }) => checkHosts(),
+    }),
+    certificates: t.field({
+      type: [HostCertificateType],
+      description: 'Those of the nodes and BFFs in `bffWeb.processesFile`. Those of gateways are in `services`.',
+      resolve: async (_look, _args, { checkHosts }) => [...(await checkHosts()).certificates],
     }),
     callerScopes: t.stringList({
       description: 'The scopes of the caller, so that a console can offer only the actions that they allow.',

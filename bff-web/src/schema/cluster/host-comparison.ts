@@ -1,3 +1,4 @@
+import type { HostCertificate } from '@grapevine/shared/health/certificate-problems.ts';
 import type { Difference, Failure, HostFacts, Silence, Variant } from '@grapevine/shared/health/host-facts.ts';
 import { builder } from '../builder.ts';
 
@@ -52,6 +53,15 @@ const DifferenceType = builder.objectRef<Difference>('HostDifference').implement
         '`spreading` just after a change, then `different`. If all hosts accept the keys of each other: `rotating`, then `unfinished`.',
     }),
     variants: t.expose('variants', { type: [VariantType], description: 'The most common one comes first.' }),
+  }),
+});
+
+export const HostCertificateType = builder.objectRef<HostCertificate>('HostCertificate').implement({
+  description: 'A certificate that a node or a BFF shows to others.',
+  fields: (t) => ({
+    host: t.exposeString('host'),
+    option: t.exposeString('option', { description: 'The option that names its files.' }),
+    expiresAt: t.field({ type: 'DateTime', resolve: ({ expiresAt }) => Date.parse(expiresAt) }),
   }),
 });
 

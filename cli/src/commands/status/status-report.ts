@@ -7,6 +7,7 @@ import { unfitnessFields, unfitnessSchema } from '@grapevine/shared/contracts/cl
 import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hostCertificateFields, hostCertificateSchema } from '@grapevine/shared/health/certificate-problems.ts';
 import { hostFactsSchema, hostFields } from '@grapevine/shared/health/host-facts.ts';
 import { type HostProblem, judgeHosts } from '@grapevine/shared/health/host-problems.ts';
 import type { Problem } from '@grapevine/shared/health/problem.ts';
@@ -71,6 +72,7 @@ const reportSchema = z.object({
   hosts: hostFactsSchema.optional(),
   contestedNames: z.array(z.string()).optional(),
   overloaded: z.array(z.string()).optional(),
+  certificates: z.array(hostCertificateSchema).optional(),
   consistency: z.object({
     verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
     pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
@@ -106,8 +108,8 @@ export function senderOf(client: GatewayClient): SendDocument {
 
 export async function fetchReport(client: GatewayClient): Promise<Report & Partial<CellList>> {
   const ask = (newFields: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(newFields));
-  const { cluster } = await ask('overloaded').catch((error: unknown) => {
-    // A bff-web of 0.7.0 lacks the field.
+  const { cluster } = await ask(`overloaded ${hostCertificateFields}`).catch((error: unknown) => {
+    // A bff-web of 0.7.0 lacks both fields.
     if (!(error instanceof Error && error.message.includes('Cannot query field "overloaded"'))) throw error;
     return ask('');
   });

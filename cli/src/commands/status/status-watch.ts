@@ -49,6 +49,6 @@ export async function watch(
 export function unreachable(error: unknown): Snapshot {
   if (!isRetryable(error)) throw error;
   const headline = `unreachable: ${printableLine((error as Error).message)}`;
-  const json = JSON.stringify({ verdict: 'unreachable', nodes: [], pairs: [] });
+  const json = JSON.stringify({ verdict: 'unreachable', nodes: [], pairs: [], severity: 'blocking' });
   return { headline, text: headline, json, exitCode: exitCodes.unreachable };
 }

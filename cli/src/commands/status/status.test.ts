@@ -126,7 +126,7 @@ test('problems are named in the first line and have a runbook; old damage is onl
     [
       0,
       'equal: all 2 replicas agree, but the queue mails has 2 dead letters',
-      'the queue mails has 2 dead letters\n  see docs/reference/runbooks.md#grapevinedeadletters',
+      'the queue mails has 2 dead letters\n  see docs/reference/runbooks.md#grapevinedeadletters (minor: can wait)',
       'damaged records at node-1: 11 found, 11 repaired, last at 2020-01-01T00:00:00.000Z\n',
     ],
   );
@@ -154,6 +154,25 @@ test('--check succeeds only if all is checked, proven and healthy, and keeps the
     assert.match(results[i].stdout, headline);
     assert.equal(results[i].code, code);
   }
+});
+
+test('--check with a severity lets milder problems pass', async () => {
+  const unknown = { oldestAt: null, inFlight: null, retrying: null, activity: null };
+  const group = { name: 'mails', owner: 'node-1', paused: false, depth: 0, deadLetters: 0, ...unknown };
+  const cases = [
+    [null, [], [0, 0, 0, 0]],
+    ['minor', [{ ...group, deadLetters: 1 }], [1, 1, 0, 0]],
+    ['urgent', [{ malformed: true }], [1, 1, 1, 0]],
+    ['blocking', [{ ...group, owner: null, depth: 1 }], [1, 1, 1, 1]],
+  ];
+  const checkWith = async ([severity, groups, codes]) => {
+    const run = (level) => statusWith(signers(), groups, report('equal', []), '--check', ...level, '--json');
+    const results = await Promise.all([[], ['minor'], ['urgent'], ['blocking']].map(run));
+    assert.deepEqual([JSON.parse(results[0].stdout).severity, results.map(({ code }) => code)], [severity, codes]);
+  };
+  await Promise.all(cases.map(checkWith));
+  assert.equal((await status(report('unreachable', []), '--check', 'blocking')).code, 2);
+  assert.equal((await status(report('equal', []), '--check', 'fatal')).code, 64);
 });
 
 test('--json says so if the queues could not be checked', async () => {
@@ -352,7 +371,16 @@ test('--json prints complete roots and ends with the same exit code', async () =
   const { code, stdout } = await status(report('forked', []), '--json');
   assert.equal(code, 1);
   const parsed = JSON.parse(stdout);
-  assert.deepEqual(Object.keys(parsed), ['verdict', 'nodes', 'pairs', 'services', 'processes', 'proof', 'problems']);
+  assert.deepEqual(Object.keys(parsed), [
+    'verdict',
+    'nodes',
+    'pairs',
+    'services',
+    'processes',
+    'proof',
+    'problems',
+    'severity',
+  ]);
   assert.equal(parsed.nodes[0].root, root);
 });
 

@@ -4,9 +4,9 @@ import type { CatchUp } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Health, healthOf } from '@grapevine/shared/health/cluster-health.ts';
 import type { HostProblem } from '@grapevine/shared/health/host-problems.ts';
-import type { Problem } from '@grapevine/shared/health/problem.ts';
+import { compareSeverities, type Severity, severities, severityWords } from '@grapevine/shared/health/severity.ts';
 import { isInStep } from '@grapevine/shared/verifier/agreement/finding.ts';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { exitCodeOf } from '../../calls/gateway-errors.ts';
 import { addTargetOptions, type JsonOptions } from '../../calls/target.ts';
@@ -24,7 +24,8 @@ import { type Snapshot, type TakeSnapshot, unreachable, watch } from './status-w
 
 interface StatusOptions extends JsonOptions {
   readonly disk?: boolean;
-  readonly check?: boolean;
+  /** The mildest severity that fails the check; true for all. */
+  readonly check?: Severity | true;
   /** Seconds between two requests; true for the default. */
   readonly watch?: string | true;
 }
@@ -54,11 +55,16 @@ export function addStatus(program: Command, context: Context, setExitCode: SetEx
   const command = program
     .command('status')
     .description("Prove that all replicas agree, and list current problems. With cells: those of the token's cell.")
-    .option('--check', 'exit with 0 only if everything was checked and is healthy')
+    .addOption(
+      new Option(
+        '--check [severity]',
+        'exit with 0 only if everything was checked and is healthy; with a severity, milder problems pass',
+      ).choices(severities),
+    )
     .option('--disk', 'also show what takes the space of each node, and when its disk is full')
     .option(
       '--json',
-      'print {"verdict", "nodes", "pairs", "services", "processes", "proof", "problems"}, and with cells {"cell", "cells"}',
+      'print {"verdict", "nodes", "pairs", "services", "processes", "proof", "problems", "severity"}, and with cells {"cell", "cells"}',
     )
     .option('--watch [seconds]', `repeat every so many seconds (default: ${defaultWatchSeconds}) until Ctrl-C`)
     .addHelpText(
@@ -66,6 +72,7 @@ export function addStatus(program: Command, context: Context, setExitCode: SetEx
       `
 Exit codes: 0 replicas agree, or some are only behind · 1 forked, or a response does not verify · 2 a node is unreachable; with --watch, the last result counts
 Other problems change the exit code only with --check: to 1. If a node lags, the command waits 5 s for it.
+Severities: blocking makes a restart unsafe · urgent needs someone now, too · minor can wait
 If the gateway in $GRAPEVINE_URL fails, the command asks the others in $GRAPEVINE_GATEWAYS.
 With --watch, a terminal shows the latest result. Otherwise a line is printed when the verdict changes, or with --json for every result.
 Examples:
@@ -73,7 +80,8 @@ Examples:
   grapevine status --disk
   grapevine status --watch
   grapevine status --json | jq -r .verdict
-  grapevine status --check`,
+  grapevine status --check
+  grapevine status --check urgent`,
     );
   addTargetOptions(command);
   command.action(async (options: StatusOptions) => {
@@ -84,7 +92,7 @@ Examples:
       setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, stdout, stop));
       return;
     }
-    const limit = options.check === true ? AbortSignal.timeout(checkSeconds * 1_000) : undefined;
+    const limit = options.check === undefined ? undefined : AbortSignal.timeout(checkSeconds * 1_000);
     const takeSnapshot = await snapshotsOf(context, options, limit);
     const { json, text, exitCode } = await (limit === undefined ? takeSnapshot() : check(takeSnapshot, limit));
     stdout.write(`${options.json === true ? json : text}\n`);
@@ -129,13 +137,19 @@ function snapshotWithoutNodes({ message }: Error, problems: readonly HostProblem
   return {
     headline: line,
     text: [line, '', ...problems.flatMap((problem) => describeProblem(problem, paint))].join('\n'),
-    json: printableJson({ verdict: 'unreachable', nodes: [], pairs: [], problems: problems.map(problemAsJson) }),
+    json: printableJson({
+      verdict: 'unreachable',
+      nodes: [],
+      pairs: [],
+      problems: problems.map(problemAsJson),
+      severity: 'blocking',
+    }),
     exitCode: exitCodes.unreachable,
   };
 }
 
-function problemAsJson({ sentence, details = [], runbook, hosts, observers }: HostProblem): object {
-  return { sentence, details, runbook, hosts, observers };
+function problemAsJson({ sentence, details = [], runbook, hosts, observers, severity }: HostProblem): object {
+  return { sentence, severity, details, runbook, hosts, observers };
 }
 
 function snapshotOf(status: Status, stdout: Output, options: StatusOptions): Snapshot {
@@ -149,16 +163,22 @@ function snapshotOf(status: Status, stdout: Output, options: StatusOptions): Sna
   const isDisproven = finding.kind === 'invalid' || finding.kind === 'forked';
   const unchecked = health.unchecked.join(' ') || undefined;
   const notes = health.notes.join(' ') || undefined;
-  const isHealthy = finding.kind === 'proven' && problems.length === 0 && unchecked === undefined;
   const exitCode = isDisproven ? exitCodes.failed : exitCodeByVerdict[verdict];
+  const severity = exitCode === exitCodes.ok ? health.severity : 'blocking';
+  const judgement = { proof, problems, severity: severity ?? null, unchecked, notes };
   const text = describe(status, health, paint, width);
   return {
     // Without the age, which differs every time.
     headline: headline({ ...status, proofAgeMs: undefined }, health, paint),
     text: [text, ...(options.disk === true ? [describeDisks(nodes, width)] : [])].join('\n\n'),
-    json: printableJson({ verdict, nodes, pairs, services, processes, proof, problems, unchecked, notes, cell, cells }),
-    exitCode: exitCode === exitCodes.ok && options.check === true && !isHealthy ? exitCodes.failed : exitCode,
+    json: printableJson({ verdict, nodes, pairs, services, processes, ...judgement, cell, cells }),
+    exitCode: exitCode === exitCodes.ok && failsCheck(severity, options) ? exitCodes.failed : exitCode,
   };
+}
+
+function failsCheck(severity: Severity | undefined, { check }: StatusOptions): boolean {
+  if (severity === undefined || check === undefined) return false;
+  return check === true || compareSeverities(severity, check) <= 0;
 }
 
 function watchSeconds(text: string | true): number {
@@ -207,8 +227,9 @@ function cellTable({ cell, cells = [] }: Status, width: number | undefined): str
   return table([['cell', 'state', 'hosts'], ...rows], width);
 }
 
-function describeProblem({ sentence, details = [], runbook }: Problem, { yellow }: Painter): string[] {
-  return [...[sentence, ...details].map((line) => yellow(printableLine(line))), `  see ${runbook}`];
+function describeProblem({ sentence, details = [], severity, runbook }: HostProblem, { yellow }: Painter): string[] {
+  const lines = [sentence, ...details].map((line) => yellow(printableLine(line)));
+  return [...lines, `  see ${runbook} (${severityWords[severity]})`];
 }
 
 /** While something is wrong, another host may see the nodes differently. */

@@ -283,6 +283,18 @@ export type OverloadedOperationVariables = Exact<{ [key: string]: never }>;
 
 export type OverloadedOperation = { readonly cluster: { readonly overloaded: ReadonlyArray<string> } };
 
+export type CertificatesOperationVariables = Exact<{ [key: string]: never }>;
+
+export type CertificatesOperation = {
+  readonly cluster: {
+    readonly certificates: ReadonlyArray<{
+      readonly host: string;
+      readonly option: string;
+      readonly expiresAt: string;
+    }>;
+  };
+};
+
 export type RoutesOperationVariables = Exact<{ [key: string]: never }>;
 
 export type RoutesOperation = {
@@ -938,6 +950,7 @@ export interface Operations {
   hosts: { variables: HostsOperationVariables; data: HostsOperation };
   contestedNames: { variables: ContestedNamesOperationVariables; data: ContestedNamesOperation };
   overloaded: { variables: OverloadedOperationVariables; data: OverloadedOperation };
+  certificates: { variables: CertificatesOperationVariables; data: CertificatesOperation };
   routes: { variables: RoutesOperationVariables; data: RoutesOperation };
   space: { variables: SpaceOperationVariables; data: SpaceOperation };
   heads: { variables: HeadsOperationVariables; data: HeadsOperation };

@@ -1,13 +1,15 @@
-import type { ConsolePage, Problem } from '@grapevine/shared/health/problem.ts';
+import type { HostProblem } from '@grapevine/shared/health/host-problems.ts';
+import type { ConsolePage } from '@grapevine/shared/health/problem.ts';
+import { severityWords } from '@grapevine/shared/health/severity.ts';
 import { printable } from '../../format.ts';
 import { links } from '../../route.ts';
 
-/** Lists the current problems, each with links to its page and its runbook. */
-export function ProblemList({ problems }: { readonly problems: readonly Problem[] }) {
+/** Lists the current problems, each with its severity, and links to its page and its runbook. */
+export function ProblemList({ problems }: { readonly problems: readonly HostProblem[] }) {
   if (problems.length === 0) return null;
   return (
     <ul class="problems" aria-label="Problems">
-      {problems.map(({ sentence, details = [], place, runbook }, i) => {
+      {problems.map(({ sentence, details = [], severity, place, runbook }, i) => {
         const [href, words] = linkTo(place);
         return (
           // Sentences contain ages, and a new key would take the focus from a link.
@@ -16,6 +18,7 @@ export function ProblemList({ problems }: { readonly problems: readonly Problem[
               {[sentence, ...details].map((line) => (
                 <p key={line}>{printable(line)}</p>
               ))}
+              <p class="note">{severityWords[severity]}</p>
             </div>
             <span class="links">
               {href !== links.overview && <a href={href}>{words}</a>}

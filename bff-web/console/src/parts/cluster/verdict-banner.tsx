@@ -1,8 +1,9 @@
 import { elapsedMs } from '@grapevine/shared/audit/graphql-prover.ts';
-import { useRef } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { Cluster } from '../../api/cluster.ts';
 import type { ShownHealth } from '../../api/use-health.ts';
 import { duration, printable, time } from '../../format.ts';
+import { LastingSeverities } from './lasting-severities.ts';
 import { ProblemList } from './problem-list.tsx';
 import { verdictWords } from './verdict-words.ts';
 
@@ -21,8 +22,9 @@ interface VerdictBannerProps {
 
 /** Shows the health of the cluster in one line and one colour, and below it all current problems. */
 export function VerdictBanner({ cluster, health, reported }: VerdictBannerProps) {
-  const { headline, detail, tone } = verdictWords(cluster, health);
   const { finding, problems, unchecked, notes, replicas } = health;
+  const [lasting] = useState(() => new LastingSeverities());
+  const { headline, detail, tone } = verdictWords(cluster, health, lasting.filter(problems, elapsedMs()));
   const seen = useStartOf(tone);
   const isReported = replicas !== 'behind' && replicas === cluster.consistency.verdict;
   const { since, exact } = isReported ? reported : seen;

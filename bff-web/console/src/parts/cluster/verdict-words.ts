@@ -1,4 +1,4 @@
-import type { ReplicaState } from '@grapevine/shared/health/cluster-health.ts';
+import { headlineOf, type ReplicaState } from '@grapevine/shared/health/cluster-health.ts';
 import type { Cluster } from '../../api/cluster.ts';
 import type { ShownHealth } from '../../api/use-health.ts';
 import { count, counted, printable } from '../../format.ts';
@@ -20,12 +20,20 @@ const faults: Partial<Record<ReplicaState, readonly [tone: string, detail: strin
   proven: ['trouble', 'The logs of the replicas agree, as proven in this browser.'],
 };
 
-/** The headline names the worst problem. If there is none, it says whether the replicas agree. */
-export function verdictWords(cluster: Cluster, health: ShownHealth): VerdictWords {
+const newProblem: VerdictWords = {
+  tone: 'waiting',
+  headline: 'Checking the cluster…',
+  detail: 'What is listed below is new, and may pass by itself within seconds.',
+};
+
+/** The headline names the worst of the `lasting` problems. Without any problem, it says whether the replicas agree. */
+export function verdictWords(cluster: Cluster, health: ShownHealth, lasting: ShownHealth['problems']): VerdictWords {
+  const { replicas, problems } = health;
   const words = agreementWords(cluster, health);
-  if (health.headline === undefined) return words;
-  const [tone, detail] = faults[health.replicas] ?? ['trouble', `${words.headline.replace(/…$/, '')}. ${words.detail}`];
-  return { tone, headline: printable(health.headline), detail };
+  const headline = headlineOf({ replicas, problems: lasting });
+  if (headline === undefined) return problems.length === 0 ? words : newProblem;
+  const [tone, detail] = faults[replicas] ?? ['trouble', `${words.headline.replace(/…$/, '')}. ${words.detail}`];
+  return { tone, headline: printable(headline), detail };
 }
 
 function agreementWords({ nodes, consistency }: Cluster, health: ShownHealth): VerdictWords {
