@@ -4,7 +4,7 @@
  * time, and prints how long `status --check` took to name the cause. The goal is 30 s.
  *
  * `--only PHASE,PHASE` runs some phases, and `--all` also those that repeat others or need a quiet machine.
- * If the first phase is `upgrade`, the hosts begin with the previous release.
+ * If the first phase is `upgrade` or `upgrade-abandoned`, the hosts begin with the previous release.
  * `--faults PATTERN` runs the generated faults whose names match, or with `--part 2/4` a quarter of those.
  * `--keep FOLDER` keeps the configurations and logs of all machines. `--upgrade-from FOLDER` instead starts separate
  * services of another checkout, which has its packages installed, and upgrades them to this one and back.
@@ -45,7 +45,7 @@ const { values } = parseArgs({
 });
 
 /** An upgrade includes the commands for a restart. */
-const optionalPhases = ['restart', 'calm'];
+const optionalPhases = ['restart', 'upgrade-abandoned', 'calm'];
 const steadyClients: SteadyClient[] = [];
 /** The checkout with which the hosts begin. The run outside the namespace has installed its packages. */
 const first = values.only?.startsWith('upgrade') ? releasedCheckout('0.7.0') : root;
@@ -103,10 +103,19 @@ function phasesOf(site: Site, application: Application): Readonly<Record<string,
     rule: planned(changeRule),
     replace: planned(replaceDeadHost),
     restart: planned(() => unnoticed(site, 'Restart', gateways)),
+    'upgrade-abandoned': planned(async () => {
+      await site.pack(root);
+      await site.pack(first, 'grapevine-0.7.0.tgz');
+      await site.installCommandOf(root);
+      // This leaves out the last host.
+      await site.follow('Upgrade', { c: 'b' }).then(settle);
+      await unnoticed(site, 'Abandon an upgrade', gateways);
+      assert.doesNotMatch((await site.check()).output, /different versions/);
+    }),
     upgrade: planned(async () => {
       await site.pack(root);
-      // The loop has to end with the command of either release.
-      await site.installCommandOf(first, root);
+      // The loop of the earlier release's manual has to end too.
+      await site.installCommandAfterCheckOf(first);
       await unnoticed(site, 'Upgrade', gateways);
       await site.installCommandOf(root);
       await site.follow('Change options and credentials');

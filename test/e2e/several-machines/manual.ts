@@ -9,7 +9,7 @@ const titles = {
   'several-machines': ['Start', 'Change options and credentials'],
   nodes: ['Adding a node', 'Removing a node'],
   'replace-node': ['A voter on a new host', 'Another node on a new host'],
-  restart: ['Restart', 'Change a rule', 'Upgrade'],
+  restart: ['Restart', 'Change a rule', 'Upgrade', 'Abandon an upgrade'],
   'separate-services': [
     'Give each role its own hosts',
     'Upgrade separate services',

@@ -62,15 +62,19 @@ export class Site {
     return ['a', 'b', this.third].map((letter) => `${letter}.example`);
   }
 
-  /** From now on, `grapevine` in the operator's terminal runs the command of each checkout, until one fails. */
-  async installCommandOf(...checkouts: readonly string[]): Promise<void> {
-    const commands = Array.from(new Set(checkouts), (checkout) => `${checkout}/bin/grapevine.js "$@"`);
-    await this.run(`grapevine() { ${commands.join(' && ')}; }`);
+  /** From now on, `grapevine` in the operator's terminal runs the command of `checkout`. */
+  async installCommandOf(checkout: string): Promise<void> {
+    await this.run(`grapevine() { ${checkout}/bin/grapevine.js "$@"; }`);
+  }
+
+  /** Like `installCommandOf(root)`, but each call first needs a passed check of the `earlier` release's command. */
+  async installCommandAfterCheckOf(earlier: string): Promise<void> {
+    await this.run(`grapevine() { ${earlier}/bin/grapevine.js status --check && ${root}/bin/grapevine.js "$@"; }`);
   }
 
   /** Instead of a package, writes a script that starts a checkout. */
-  pack(checkout: string): Promise<void> {
-    return writeFile(join(this.desk, packageName), `#!/bin/sh\nexec ${checkout}/bin/grapevine.js "$@"\n`);
+  pack(checkout: string, name = packageName): Promise<void> {
+    return writeFile(join(this.desk, name), `#!/bin/sh\nexec ${checkout}/bin/grapevine.js "$@"\n`);
   }
 
   /** Returns the output. Rejects if a command fails, or at the deadline. */
