@@ -2,8 +2,8 @@ import type { ServerResponse } from 'node:http';
 import type { BffRequest } from '@grapevine/bff-core/http/bff-server.ts';
 import { clientHas, etagOf } from '@grapevine/bff-core/http/etag.ts';
 import type { SerializedBody } from '@grapevine/bff-core/page-cache/cached-text.ts';
-import { type CompressedCopies, compressAndKeep } from '@grapevine/bff-core/page-cache/compressed-copies.ts';
-import { encodingFor, minCompressedBytes } from '@grapevine/shared/http/compress.ts';
+import type { CompressedCopies } from '@grapevine/bff-core/page-cache/compressed-copies.ts';
+import { compress, encodingFor, minCompressedBytes } from '@grapevine/shared/http/compress.ts';
 import { clientCacheHeaders } from './cache-headers.ts';
 
 /** Names are in lower case. */
@@ -54,8 +54,7 @@ export async function sendText(
     return;
   }
   const encoding = Buffer.byteLength(text) < minCompressedBytes ? undefined : encodingFor(request);
-  const body =
-    encoding === undefined ? text : (copies?.get(encoding) ?? (await compressAndKeep(text, encoding, copies)));
+  const body = encoding === undefined ? text : await (copies?.compress(text, encoding) ?? compress(text, encoding));
   if (encoding !== undefined) response.setHeader('content-encoding', encoding);
   const content = { 'content-type': `${type}; charset=utf-8`, 'content-length': Buffer.byteLength(body) };
   response.writeHead(status, { ...headers, etag, ...content }).end(body);

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { brotliDecompressSync, gunzipSync } from 'node:zlib';
 import { createSchema, createYoga } from 'graphql-yoga';
+import { CompressedCopies } from '../page-cache/compressed-copies.ts';
 import { useCompressedResults } from './compressed-results.ts';
 
 /** Returns the body that a request gets for a cached result. */
@@ -16,13 +18,12 @@ async function sent(result, encoding: string): Promise<Buffer> {
 }
 
 test('a cached result is compressed only once, and its copies take no more memory than its text', async () => {
-  const copies = new Map();
-  // Compresses to three quarters.
-  const text = randomBytes(3_000).toString('base64');
-  const result = { copies, stringify: () => JSON.stringify({ data: { text } }) };
-  const first = await sent(result, 'br');
-  await sent(result, 'gzip');
-  assert.deepEqual([...copies], [['br', new Uint8Array(first)]]);
-  copies.set('br', Buffer.from('the copy'));
-  assert.equal((await sent(result, 'br')).toString(), 'the copy');
+  // Each compresses to three quarters.
+  const [first, second] = [1, 2].map(() => JSON.stringify({ data: { text: randomBytes(3_000).toString('base64') } }));
+  const copies = new CompressedCopies(first.length - 1);
+  for (const encoding of ['br', 'gzip']) await sent({ copies, stringify: () => first }, encoding);
+  // Only a kept copy can yield the first text.
+  const changed = { copies, stringify: () => second };
+  assert.equal(brotliDecompressSync(await sent(changed, 'br')).toString(), first);
+  assert.equal(gunzipSync(await sent(changed, 'gzip')).toString(), second);
 });

@@ -1,10 +1,34 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { brotliDecompressSync, gunzipSync, inflateSync } from 'node:zlib';
 import { CachedText } from './cached-text.ts';
 
 const textOf = (value, ...shownTokens) => new CachedText(JSON.stringify(value), shownTokens);
 
-test('a later token replaces each shown one, and gets no compressed copies of the original', () => {
+test('every encoding yields the text with the token of its request', async () => {
+  const decoders = { br: brotliDecompressSync, gzip: gunzipSync, deflate: inflateSync };
+  for (const length of [0, 1, 2_000, 30_000]) {
+    const body = Array.from({ length }, (_, i) => `${i % 977}é€😀`).join('');
+    const text = textOf({ body, token: 'OLD', rest: 'ü' }, 'OLD');
+    // The last three are around the limit of an uncompressed block.
+    const tokens = [undefined, 'NEW', ...[65_520, 65_521, 65_522].map((characters) => 'N'.repeat(characters))];
+    for (const [encoding, decode] of Object.entries(decoders)) {
+      for (const token of tokens) {
+        const { text: plain, copies } = text.serialized(token);
+        const sent = decode(await copies.compress(plain, encoding));
+        assert.deepEqual(JSON.parse(sent), { body, token: token ?? 'OLD', rest: 'ü' });
+      }
+    }
+  }
+});
+
+test('a token that is far from the end gets no compressed copies of the original', () => {
+  const text = textOf({ token: 'OLD', body: 'x'.repeat(300) }, 'OLD');
+  assert.equal(text.serialized('NEW').copies, undefined);
+  assert.notEqual(text.serialized().copies, undefined);
+});
+
+test('a later token replaces each shown one', () => {
   const text = textOf({ a: 'OLD', body: 'an OLD "OLD" text', b: 'OLD' }, 'OLD', 'OLD');
   assert.deepEqual(text.serialized('NEW'), { text: JSON.stringify({ a: 'NEW', body: 'an OLD "OLD" text', b: 'NEW' }) });
   assert.equal(JSON.parse(text.serialized().text).a, 'OLD');
@@ -13,7 +37,7 @@ test('a later token replaces each shown one, and gets no compressed copies of th
 test('a text that shows no token is the same for all requests', () => {
   const text = textOf({ body: 'OLD' });
   assert.equal(text.takesToken, true);
-  assert.equal(text.serialized('NEW'), text.serialized());
+  assert.deepEqual(text.serialized('NEW'), text.serialized());
 });
 
 test('takes no token if a message looks like one, or the pages have different ones', () => {

@@ -1,21 +1,31 @@
-import type { CompressedCopies } from './compressed-copies.ts';
+import { CompressedCopies } from './compressed-copies.ts';
 
-/** The JSON of a response. It has `copies` if other requests get the same text. */
+/** The JSON of a response. It has `copies` if other requests get a text with the same start. */
 export interface SerializedBody {
   readonly text: string;
   readonly copies?: CompressedCopies;
 }
 
-/** The JSON of a cached response, in which a later consistency token can replace that of its page. */
+/** Characters after a token that may be sent uncompressed. Pages of the library and of REST have fewer than ten. */
+const maxEndLength = 256;
+
+/** The JSON object of a cached response, in which a later consistency token can replace that of its page. */
 export class CachedText {
-  readonly #original: SerializedBody;
+  readonly #text: string;
+  readonly #copies: CompressedCopies;
   /** The text around the tokens. Undefined if their places are not certain. */
   readonly #parts: readonly string[] | undefined;
+  /** Whether the copies end before the token, and so serve every token. */
+  readonly #endsWithToken: boolean;
 
   /** `shownTokens` has one item for each member of the JSON that is the token of a page. */
   constructor(text: string, shownTokens: readonly string[]) {
-    this.#original = { text, copies: new Map() };
+    this.#text = text;
     this.#parts = partsAround(shownTokens, text);
+    const [start = '', end, further] = this.#parts ?? [];
+    this.#endsWithToken = end !== undefined && further === undefined && end.length <= maxEndLength;
+    // GraphQL can add `extensions` before the last brace.
+    this.#copies = new CompressedCopies(this.#endsWithToken ? start.length : text.length - 1);
   }
 
   get takesToken(): boolean {
@@ -24,8 +34,12 @@ export class CachedText {
 
   /** Pass `laterToken` only if the text `takesToken`. */
   serialized(laterToken?: string): SerializedBody {
-    if (laterToken === undefined || this.#parts === undefined || this.#parts.length === 1) return this.#original;
-    return { text: this.#parts.join(`"${laterToken}"`) };
+    const copies = this.#copies;
+    if (laterToken === undefined || this.#parts === undefined || this.#parts.length === 1) {
+      return { text: this.#text, copies };
+    }
+    const text = this.#parts.join(`"${laterToken}"`);
+    return this.#endsWithToken ? { text, copies } : { text };
   }
 }
 

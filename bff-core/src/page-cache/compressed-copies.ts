@@ -1,17 +1,34 @@
-import { compress, type Encoding } from '@grapevine/shared/http/compress.ts';
+import { crc32 } from 'node:zlib';
+import { compress, compressUnfinished, type Encoding } from '@grapevine/shared/http/compress.ts';
+import { appendUncompressed, type CompressedStart, maxEndBytes } from './append-uncompressed.ts';
 
-/** The compressed forms of a cached response. Together they take at most one byte for each of its characters. */
-export type CompressedCopies = Map<Encoding, Uint8Array<ArrayBuffer>>;
+/**
+ * The compressed forms of a cached response, without its end, which differs between requests. Together they take at
+ * most one byte for each of its characters.
+ */
+export class CompressedCopies {
+  readonly #startLength: number;
+  readonly #starts = new Map<Encoding, CompressedStart>();
 
-/** Compresses a text, and adds the result to its `copies` if they have room. */
-export async function compressAndKeep(
-  text: string,
-  encoding: Encoding,
-  copies: CompressedCopies | undefined,
-): Promise<Uint8Array<ArrayBuffer>> {
-  const body = await compress(text, encoding);
-  const bytes = copies?.values().reduce((sum, copy) => sum + copy.length, body.length) ?? 0;
-  // The result of zlib is a view of a larger buffer, so the cache gets a copy of its own.
-  if (bytes <= text.length) copies?.set(encoding, new Uint8Array(body));
-  return body;
+  /** `startLength`: the number of characters with which all texts of the response begin. At least one more follows. */
+  constructor(startLength: number) {
+    this.#startLength = startLength;
+  }
+
+  async compress(text: string, encoding: Encoding): Promise<Buffer<ArrayBuffer>> {
+    const end = Buffer.from(text.slice(this.#startLength));
+    // Hardly any client prefers deflate, which would need a further kind of checksum.
+    if (encoding === 'deflate' || end.length > maxEndBytes) return compress(text, encoding);
+    return appendUncompressed(this.#starts.get(encoding) ?? (await this.#compressStart(text, encoding)), end);
+  }
+
+  async #compressStart(text: string, encoding: CompressedStart['encoding']): Promise<CompressedStart> {
+    const plain = Buffer.from(text.slice(0, this.#startLength));
+    // The result of zlib is a view of a larger buffer, so the cache gets a copy of its own.
+    const bytes = new Uint8Array(await compressUnfinished(plain, encoding));
+    const start = { encoding, bytes, plainLength: plain.length, plainCrc: crc32(plain) };
+    const allBytes = this.#starts.values().reduce((sum, other) => sum + other.bytes.length, bytes.length);
+    if (allBytes <= this.#startLength) this.#starts.set(encoding, start);
+    return start;
+  }
 }

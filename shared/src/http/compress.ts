@@ -67,8 +67,17 @@ export function createCompressor(encoding: Encoding): Transform {
   return compressors[encoding].stream();
 }
 
-export async function compress(text: string, encoding: Encoding): Promise<Buffer<ArrayBuffer>> {
-  const bytes = Buffer.from(text);
+export function compress(text: string, encoding: Encoding): Promise<Buffer<ArrayBuffer>> {
+  return compressBytes(Buffer.from(text), encoding, textOptions);
+}
+
+/** Like `compress`, but the stream is only flushed, so that further blocks can be appended. */
+export function compressUnfinished(bytes: Buffer, encoding: Encoding): Promise<Buffer<ArrayBuffer>> {
+  const { flush } = encoding === 'br' ? brotliStream : zlibStream;
+  return compressBytes(bytes, encoding, { ...textOptions, finishFlush: flush });
+}
+
+async function compressBytes(bytes: Buffer, encoding: Encoding, options: object): Promise<Buffer<ArrayBuffer>> {
   const { atOnce, inThread } = compressors[encoding];
-  return bytes.length <= maxBlockingBytes ? atOnce(bytes, textOptions) : inThread(bytes, textOptions);
+  return bytes.length <= maxBlockingBytes ? atOnce(bytes, options) : inThread(bytes, options);
 }
