@@ -56,6 +56,10 @@ interface Tally {
 
 async function repeat(operation: Operation, tallies: readonly Tally[]): Promise<void> {
   for (let number = 0; number < warmUpOperations + countedOperations; number++) {
+    if (operation.arrange !== undefined) {
+      await operation.arrange(number);
+      await Promise.all(tallies.flatMap(({ counters }) => counters.map((counter) => counter.take())));
+    }
     await operation(number);
     const takeSample = async ({ counters, samples }: Tally): Promise<void> => {
       const taken = await Promise.all(counters.map((counter) => counter.take()));

@@ -1,16 +1,20 @@
 /** The main paths, each as users take it: through the gateway, and as an end user where one can. */
 import { EventEmitter, once } from 'node:events';
-import { WebSocket } from 'ws';
 import { connect } from '../../bin/package/client-for-node.ts';
+import { type ChatClient, LibraryClient, PhoneClient } from '../bench/chat-mix/chat-clients.ts';
 import { cursorsOf, pageSize, publishBatch, rooms } from '../bench/pages/history.ts';
-import { firstScreenRequest, tokenSchema } from '../bench/pages/requests.ts';
+import { firstScreenRequest } from '../bench/pages/requests.ts';
 import { endUserToken } from '../bench/proxies/bearers.ts';
 import type { DefaultCluster } from '../bench/publish-path/default-cluster.ts';
-import { type Api, pageRequest, publishRequest, text } from '../bench/publish-path/requests.ts';
+import { type Api, publishRequest, text } from '../bench/publish-path/requests.ts';
 import { send } from '../bench/publish-path/send.ts';
 
 /** Takes a path once. `number` counts the operations of the path, from 0. */
-export type Operation = (number: number) => Promise<unknown>;
+export interface Operation {
+  (number: number): Promise<unknown>;
+  /** Runs before each operation, and is not counted. */
+  readonly arrange?: (number: number) => Promise<unknown>;
+}
 
 export interface Path {
   readonly name: string;
@@ -44,33 +48,50 @@ function usersOf({ tokenKey }: DefaultCluster): (number: number) => string {
   return (number) => tokens[number % users] ?? '';
 }
 
-function clientOf({ gateway, operatorToken }: DefaultCluster, resources: AsyncDisposableStack) {
+function operatorOf({ gateway, operatorToken }: DefaultCluster, resources: AsyncDisposableStack) {
   return resources.adopt(connect({ url: gateway, token: operatorToken }), (client) => client.close());
+}
+
+/** Returns the client of each operation's user: a phone for bff-mobile, and the library for bff-web. */
+function chatClientsOf(
+  api: Api,
+  cluster: DefaultCluster,
+  resources: AsyncDisposableStack,
+): (number: number) => ChatClient {
+  const tokenOf = usersOf(cluster);
+  const clients = new Map<number, ChatClient>();
+  const create = (user: number): ChatClient =>
+    api === 'mobile'
+      ? new PhoneClient(cluster.gateway, tokenOf(user))
+      : resources.use(new LibraryClient(cluster.gateway, tokenOf(user)));
+  return (number) => clients.getOrInsertComputed(number % users, create);
 }
 
 function pagesOf(api: Api, ownRooms: readonly string[]): Path[] {
   const roles = ['gateway', `bff-${api}`, 'node'];
+  /** As in a busy cluster, the reader's consistency token is newer than every page. */
+  const withNewToken = (clientOf: (number: number) => ChatClient, read: Operation): Operation =>
+    Object.assign(read, { arrange: (number: number) => clientOf(number).publish('chat/elsewhere', text, 3) });
   return [
     {
       name: `${api} cached page`,
       roles,
-      prepare(cluster) {
-        const tokenOf = usersOf(cluster);
-        const request = pageRequest(api, 'rooms/0', undefined, pageSize);
-        return (number) => send(cluster, { ...request, token: tokenOf(number) });
+      prepare(cluster, resources) {
+        const clientOf = chatClientsOf(api, cluster, resources);
+        return withNewToken(clientOf, (number) => clientOf(number).read('rooms/0'));
       },
     },
     {
       name: `${api} uncached page`,
       roles,
-      async prepare(cluster) {
-        const tokenOf = usersOf(cluster);
+      async prepare(cluster, resources) {
+        const clientOf = chatClientsOf(api, cluster, resources);
         const cursors = await Promise.all(ownRooms.map((room) => cursorsOf(cluster, room)));
-        return (number) => {
+        return withNewToken(clientOf, (number) => {
           const room = number % ownRooms.length;
           const before = cursors[room]?.[(1 + Math.floor(number / ownRooms.length)) * pageSize];
-          return send(cluster, { ...pageRequest(api, ownRooms[room], before, pageSize), token: tokenOf(number) });
-        };
+          return clientOf(number).read(ownRooms[room] ?? '', before);
+        });
       },
     },
   ];
@@ -88,16 +109,6 @@ function lonePublish(api: Api): Path {
   };
 }
 
-async function subscribe({ gateway }: DefaultCluster, token: string, since: string): Promise<WebSocket> {
-  const socket = new WebSocket(`${gateway}/web/graphql`, ['graphql-transport-ws', `bearer.${token}`]);
-  const query = `subscription { messageAdded(topic: "${liveTopic}", since: "${since}") { message { id author createdAt body } consistencyToken } }`;
-  await once(socket, 'open');
-  socket.send(JSON.stringify({ type: 'connection_init' }));
-  await once(socket, 'message');
-  socket.send(JSON.stringify({ id: '0', type: 'subscribe', payload: { query } }));
-  return socket;
-}
-
 export const paths: readonly Path[] = [
   {
     name: 'proxied call',
@@ -109,6 +120,14 @@ export const paths: readonly Path[] = [
   },
   lonePublish('mobile'),
   lonePublish('web'),
+  {
+    name: 'lone publish by the library',
+    roles: ['gateway', 'bff-mobile', 'node'],
+    prepare(cluster, resources) {
+      const clientOf = chatClientsOf('web', cluster, resources);
+      return (number) => clientOf(number).publish('chat/lone', text, 3);
+    },
+  },
   {
     name: 'first screen',
     roles: ['gateway', 'bff-mobile', 'node'],
@@ -127,7 +146,7 @@ export const paths: readonly Path[] = [
     name: 'conditional publish',
     roles: ['gateway', 'bff-mobile', 'node'],
     prepare(cluster, resources) {
-      const client = clientOf(cluster, resources);
+      const client = operatorOf(cluster, resources);
       let newest: string | null = null;
       return async () => {
         newest = (await client.publishIf('cards', text, { key: 'card', newest })).id;
@@ -139,21 +158,20 @@ export const paths: readonly Path[] = [
     roles: ['gateway', 'bff-web', 'node'],
     async prepare(cluster, resources) {
       const tokenOf = usersOf(cluster);
-      const request = { ...publishRequest('mobile', 3, liveTopic), token: tokenOf(0) };
-      // With a start, no subscription can miss the first message.
-      const { token: since } = tokenSchema.parse(JSON.parse(await send(cluster, request)));
-      const sockets: WebSocket[] = [];
-      for (let i = 0; i < subscribers; i++) {
-        sockets.push(resources.adopt(await subscribe(cluster, tokenOf(i), since), (socket) => socket.close()));
-      }
-      return () => Promise.all([...sockets.map((socket) => once(socket, 'message')), send(cluster, request)]);
+      const clientOf = (user: number) => resources.use(new LibraryClient(cluster.gateway, tokenOf(user)));
+      const inboxes = Array.from({ length: subscribers }, () => new EventEmitter());
+      for (const [user, inbox] of inboxes.entries())
+        await clientOf(user).subscribe(liveTopic, () => inbox.emit('message'));
+      const publisher = clientOf(0);
+      return () =>
+        Promise.all([...inboxes.map((inbox) => once(inbox, 'message')), publisher.publish(liveTopic, text, 3)]);
     },
   },
   {
     name: 'job',
     roles: ['gateway', 'bff-mobile', 'bff-service', 'node'],
     prepare(cluster, resources) {
-      const queue = clientOf(cluster, resources).queue('mails');
+      const queue = operatorOf(cluster, resources).queue('mails');
       const jobs = new EventEmitter();
       const stopping = new AbortController();
       const working = queue.work(() => void jobs.emit('run'), { signal: stopping.signal });

@@ -34,19 +34,9 @@ const callers = 100;
  * Sends `request` for some seconds. Each client waits for its response before it sends the next request. Fails on any
  * error.
  */
-export function putLoad(stack: LoadedStack, request: PathRequest, load: Load): Promise<Measured> {
-  const tokens = request.tokens ?? bearerTokens(callers, stack.tokenKey);
-  return runScript(stack, request.name, wrkScript(request, tokens), load);
-}
-
-/** Like `putLoad`, for any script of wrk. `what` names it in errors. */
-export async function runScript(
-  stack: LoadedStack,
-  what: string,
-  script: string,
-  { clients, seconds, scriptFile }: Load,
-): Promise<Measured> {
-  writeFileSync(scriptFile, script);
+export async function putLoad(stack: LoadedStack, request: PathRequest, load: Load): Promise<Measured> {
+  const { clients, seconds, scriptFile } = load;
+  writeFileSync(scriptFile, wrkScript(request, request.tokens ?? bearerTokens(callers, stack.tokenKey)));
   const options = ['--latency', '--timeout=30s', `--connections=${clients}`, '--threads=1', `--duration=${seconds}s`];
   const before = stack.processes.map(({ pid }) => cpuMicroseconds(pid));
   const url = `http://127.0.0.1:${stack.port}`;
@@ -54,7 +44,7 @@ export async function runScript(
   const used = stack.processes.map(({ pid }, i) => cpuMicroseconds(pid) - (before[i] ?? 0));
   const requests = Number(/(\d+) requests in/.exec(stdout)?.[1]);
   if (!(requests > 0) || /Non-2xx|Socket errors/.test(stdout)) {
-    throw new Error(`${stack.name} returned errors for ${what}:\n${stdout}`);
+    throw new Error(`${stack.name} returned errors for ${request.name}:\n${stdout}`);
   }
   return {
     requests,

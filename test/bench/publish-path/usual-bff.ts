@@ -2,7 +2,11 @@
  * The BFF of the usual stack: a REST and a GraphQL API for one Redis stream per topic. Argument: port of the Redis
  * primary.
  */
+import { EventEmitter, on } from 'node:events';
 import express, { type RequestHandler } from 'express';
+import type { GraphQLSchema } from 'graphql';
+import { useServer as serveGraphQL } from 'graphql-ws/use/ws';
+import { WebSocketServer } from 'ws';
 import { z } from 'zod';
 import { announce } from '../proxies/proxy-process.ts';
 import { rival } from '../rivals.ts';
@@ -32,8 +36,9 @@ const { createClient, createClientPool } = rival('redis') as {
 };
 const { createYoga, createSchema } = rival('graphql-yoga') as {
   createYoga(options: object): RequestHandler;
-  createSchema(options: object): object;
+  createSchema(options: object): GraphQLSchema;
 };
+const graphql = rival('graphql') as typeof import('graphql');
 
 const compression = rival('compression') as () => RequestHandler;
 
@@ -50,7 +55,9 @@ const waitMs = 5_000;
 const topicSchema = z.string().regex(/^[\w.:/-]{1,200}$/);
 const keySchema = z.string().min(1).max(200).optional();
 const bodySchema = z.strictObject({ body: z.string().max(262_144) });
-const outboxSchema = z.object({ items: z.array(z.object({ topic: topicSchema, body: z.string() })) });
+const outboxSchema = z.object({
+  items: z.array(z.object({ topic: topicSchema, body: z.string(), idempotencyKey: keySchema })),
+});
 const overviewSchema = z.object({ positions: z.array(z.object({ topic: topicSchema, since: z.string() })).max(100) });
 const publishQuerySchema = z.object({ acks: z.coerce.number().int().min(1).max(3).default(1) });
 const pageQuerySchema = z.object({
@@ -82,6 +89,9 @@ function append(redis: RedisClient, { topic, author, body, key }: Message): Prom
   return redis.evalSha(appendOnce, { keys: [topic, `key ${author} ${key}`], arguments: [author, body] });
 }
 
+/** By topic. With one BFF, subscribers need no way through Redis, which saves this stack some work. */
+const added = new EventEmitter().setMaxListeners(0);
+
 async function publish(message: Message, acks: number): Promise<{ readonly id: string; readonly heldBy: number }> {
   if (acks === 1) return { id: await append(client, message), heldBy: 1 };
   return waiting.execute(async (own) => {
@@ -92,7 +102,20 @@ async function publish(message: Message, acks: number): Promise<{ readonly id: s
 
 async function page(topic: string, before: string, limit: number): Promise<{ readonly id: string }[]> {
   const items = await client.xRevRange(topic, before === 'end' ? '+' : `(${before}`, '-', { COUNT: limit });
-  return items.reverse().map(({ id, message }) => ({ id, topic, ...message, createdAt: timeOf(id) }));
+  return items.reverse().map((item) => messageOf(topic, item));
+}
+
+/** The messages after the id `since`: first the stored ones, and then new ones. */
+async function* follow(topic: string, since: string): AsyncGenerator<{ readonly id: string }> {
+  const live = on(added, topic);
+  const stored = await client.xRange(topic, `(${since}`, '+', { COUNT: 1_000 });
+  yield* stored.map((item) => messageOf(topic, item));
+  const sent = new Set(stored.map(({ id }) => id));
+  for await (const [message] of live) if (!sent.has(message.id)) yield message;
+}
+
+function messageOf(topic: string, { id, message }: StreamItem) {
+  return { id, topic, ...message, createdAt: timeOf(id) };
 }
 
 /** The last message of a topic, and how many others have written since `since`, up to 99. */
@@ -122,11 +145,22 @@ const app = express();
 app.disable('x-powered-by');
 const compress = compression();
 app.use((request, response, next) => (request.get('accept-encoding') ? compress(request, response, next) : next()));
-app.post('/mobile/v1/outbox', requireScope('messages:write'), express.json(), async (request, response) => {
-  const author = request.get('x-user') ?? '';
-  const { items } = outboxSchema.parse(request.body);
-  response.json({ results: await Promise.all(items.map((item) => append(client, { ...item, author }))) });
-});
+app.post(
+  '/mobile/v1/outbox',
+  requireScope('messages:write', 'messages:post'),
+  express.json(),
+  async (request, response) => {
+    const author = request.get('x-user') ?? '';
+    const { items } = outboxSchema.parse(request.body);
+    const store = async ({ topic, body, idempotencyKey: key }: (typeof items)[number]) => {
+      const result = await publish({ topic, author, body, key }, 1);
+      added.emit(topic, messageOf(topic, { id: result.id, message: { author, body } }));
+      return result;
+    };
+    const results = await Promise.all(items.map(store));
+    response.json({ results, token: results.at(-1)?.id });
+  },
+);
 app.post('/mobile/v1/overview', requireScope('messages:read'), express.json(), async (request, response) => {
   const reader = request.get('x-user') ?? '';
   const { positions } = overviewSchema.parse(request.body);
@@ -147,27 +181,43 @@ app.post(
   },
 );
 app.get(path, requireScope('messages:read'), async (request, response) => {
-  const topic = topicSchema.parse(request.params['topic']);
+  const topic = topicSchema.parse(request.query['topic'] ?? request.params['topic']);
   const { before, limit } = pageQuerySchema.parse(request.query);
   const items = await page(topic, before, limit);
   response.json({ items, token: items.at(-1)?.id });
 });
 
 const typeDefs = `
-  type Query { messages(topic: String!, last: Int!, before: String): MessageConnection! }
+  scalar JSON
+  type Query {
+    messages(
+      topic: String!, first: Int, after: String, last: Int, before: String, newestPerKey: Boolean, consistencyToken: String
+    ): MessageConnection!
+  }
+  type Subscription {
+    messageAdded(topics: [String!], filter: SelectionFilterInput, since: String, newestPerKey: Boolean): MessageAdded!
+  }
+  input SelectionFilterInput { author: String }
+  type MessageAdded { message: Message! consistencyToken: String! }
   type Mutation { publish(input: PublishInput!): PublishPayload! }
   input PublishInput { topic: String! body: String! acks: Int }
   type PublishPayload { message: PublishedMessage! heldBy: Int! consistencyToken: String! }
   type PublishedMessage { id: ID! createdAt: String! }
-  type MessageConnection { edges: [MessageEdge!]! pageInfo: PageInfo! }
+  type MessageConnection { edges: [MessageEdge!]! pageInfo: PageInfo! consistencyToken: String! }
   type MessageEdge { cursor: String! node: Message! }
-  type PageInfo { hasPreviousPage: Boolean! startCursor: String }
-  type Message { id: ID! author: String! body: String! createdAt: String! }
+  type PageInfo { hasNextPage: Boolean! hasPreviousPage: Boolean! startCursor: String endCursor: String }
+  type Message {
+    id: ID! topic: String! author: String! body: String! createdAt: String! contentType: String key: String headers: JSON
+  }
 `;
 interface PageArguments {
   readonly topic: string;
   readonly last: number;
   readonly before?: string;
+}
+interface SubscriptionArguments {
+  readonly topics: readonly [string];
+  readonly since: string;
 }
 interface PublishArguments {
   readonly input: { readonly topic: string; readonly body: string; readonly acks?: number };
@@ -176,7 +226,20 @@ const resolvers = {
   Query: {
     messages: async (_root: unknown, { topic, last, before = 'end' }: PageArguments) => {
       const edges = (await page(topicSchema.parse(topic), before, last)).map((node) => ({ cursor: node.id, node }));
-      return { edges, pageInfo: { hasPreviousPage: edges.length === last, startCursor: edges[0]?.cursor ?? null } };
+      const [startCursor, endCursor] = [edges[0]?.cursor, edges.at(-1)?.cursor];
+      const pageInfo = {
+        hasNextPage: before !== 'end',
+        hasPreviousPage: edges.length === last,
+        startCursor,
+        endCursor,
+      };
+      return { edges, pageInfo, consistencyToken: endCursor ?? '0-0' };
+    },
+  },
+  Subscription: {
+    messageAdded: {
+      subscribe: (_root: unknown, { topics: [topic], since }: SubscriptionArguments) => follow(topic, since),
+      resolve: (message: { readonly id: string }) => ({ message, consistencyToken: message.id }),
     },
   },
   Mutation: {
@@ -187,11 +250,11 @@ const resolvers = {
     },
   },
 };
-app.use(
-  '/web/graphql',
-  createYoga({ schema: createSchema({ typeDefs, resolvers }), graphqlEndpoint: '/web/graphql', logging: false }),
-);
+const schema = createSchema({ typeDefs, resolvers });
+app.use('/web/graphql', createYoga({ schema, graphqlEndpoint: '/web/graphql', logging: false }));
 const server = app.listen(0, '127.0.0.1');
 // After the usual 5 s, it would close connections on which the gateway is sending a request.
 server.keepAliveTimeout = 600_000;
+// The schema belongs to the rivals' version of graphql.
+serveGraphQL({ schema, validate: graphql.validate, subscribe: graphql.subscribe }, new WebSocketServer({ server }));
 announce(server);

@@ -4,6 +4,7 @@
  */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { Agent } from 'node:http';
+import type { Socket } from 'node:net';
 import express, { type RequestHandler } from 'express';
 import { createProxyMiddleware } from 'http-proxy-middleware';
 import { pino } from 'pino';
@@ -27,6 +28,7 @@ const CircuitBreaker = rival('opossum') as new (
 
 const [target = '', secret = ''] = process.argv.slice(2);
 const key = createSecretKey(secret, 'base64url');
+const verify = (token: string) => jwtVerify(token, key, { issuer: 'grapevine', audience: 'grapevine' });
 const limiter = new RateLimiterMemory({ points: 10_000_000, duration: 1 });
 const log = pino({ base: null }, pino.destination({ sync: false, minLength: 4_096 }));
 
@@ -62,7 +64,7 @@ app.use((request, response, next) => {
 app.use(async (request, response, next) => {
   try {
     const token = request.get('authorization')?.replace(/^Bearer /, '') ?? '';
-    const { payload } = await jwtVerify(token, key, { issuer: 'grapevine', audience: 'grapevine' });
+    const { payload } = await verify(token);
     response.locals['user'] = payload.sub;
     request.headers['x-user'] = payload.sub ?? '';
     request.headers['x-scope'] = payload.scope ?? '';
@@ -86,4 +88,13 @@ app.use((request, response, next) => {
     if (!response.headersSent) response.status(503).json({ error: 'unavailable' });
   });
 });
-announce(app.listen(0, '127.0.0.1'));
+const server = app.listen(0, '127.0.0.1');
+// Browsers cannot set headers of a WebSocket, so its token is among its subprotocols.
+server.on('upgrade', (request, socket: Socket, head) => {
+  const [, token = ''] = /bearer\.([^\s,]+)/.exec(request.headers['sec-websocket-protocol'] ?? '') ?? [];
+  verify(token).then(
+    () => proxy.upgrade(request, socket, head),
+    () => socket.destroy(),
+  );
+});
+announce(server);

@@ -1,4 +1,4 @@
-import { headersOf, type PathRequest, placeholder, type UserRequest } from './requests.ts';
+import { type PathRequest, placeholder } from './requests.ts';
 
 /**
  * Returns a wrk script that sends `request` with each of `tokens` in turn. Requests that do not vary are formatted
@@ -22,23 +22,4 @@ function request()
   return formatted[token]
 end
 `;
-}
-
-/** Returns a wrk script that sends different requests in turn. Their texts must be printable ASCII. */
-export function sequenceScript(requests: readonly UserRequest[]): string {
-  // For such a text and its line breaks, JSON and Lua have the same escapes.
-  const texts = requests.map((request) => JSON.stringify(httpTextOf(request)));
-  return `local texts, at = {${texts.join(',\n')}}, 0
-function request()
-  at = at + 1
-  return (texts[at % #texts + 1]:gsub("${placeholder}", "${crypto.randomUUID()}-" .. at))
-end
-`;
-}
-
-function httpTextOf(request: UserRequest): string {
-  const { method, path, body = '' } = request;
-  const headers = { Host: '127.0.0.1', ...headersOf(request), ...(body !== '' && { 'Content-Length': body.length }) };
-  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}`);
-  return [`${method} ${path} HTTP/1.1`, ...lines, '', body].join('\r\n');
 }
