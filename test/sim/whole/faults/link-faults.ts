@@ -28,15 +28,17 @@ export const narrowLink: Fault = {
 
 /** The link of a host drops large packets, as a tunnel does. TCP may learn that, and send smaller ones. */
 export const smallPackets: Fault = {
-  occur(occurrence) {
+  async occur(occurrence) {
     const { world, node } = occurrence;
     const maxBytes = world.pick([576, 900, 1_280]);
     const protocols = world.pick([['udp'], ['udp', 'tcp']]);
     const what = `the link of ${node.name} drops ${protocols.join(' and ')} above ${maxBytes} bytes`;
-    return disturb(occurrence, what, (from, to, protocol, bytes) => {
+    if (protocols.includes('tcp')) world.health.droppingLargeRequests.add(node.name);
+    await disturb(occurrence, what, (from, to, protocol, bytes) => {
       const isDropped = (from === node.name || to === node.name) && protocols.includes(protocol) && bytes > maxBytes;
       return isDropped ? Number.POSITIVE_INFINITY : 0;
     });
+    world.health.droppingLargeRequests.delete(node.name);
   },
 };
 

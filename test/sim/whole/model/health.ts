@@ -12,6 +12,8 @@ const recoveryMs = 10_000;
 
 /** Which hosts the faults have left alone. It does not ask the nodes whether they feel fit. */
 export class Health {
+  /** Hosts whose links drop large packets of TCP. */
+  readonly droppingLargeRequests = new Set<string>();
   readonly #time: Time;
   readonly #nodes: readonly NodeHost[];
   readonly #afflictions: Affliction[] = [];
@@ -47,6 +49,20 @@ export class Health {
     const waits = (node: NodeHost): boolean =>
       this.#comparesAfterAbsence(node) || this.#copiesAsSoleVoter(node) || this.#hasUnconfirmedJump(node);
     return !this.#hasMajorityAmong(this.#nodes.filter((node) => !waits(node)));
+  }
+
+  /**
+   * "Voters judge each other only by their own requests, which are small." So the owner of a group or topic can seem
+   * sound to them while its link drops the requests of callers. An owner that waits for the others has to hand over.
+   */
+  hasOwnerOutOfReach(group: string): boolean {
+    return this.#nodes.some(({ name, running }) => {
+      const driver = running?.queues?.driver;
+      if (!this.droppingLargeRequests.has(name) || driver?.hasStarted !== true) return false;
+      const nowMs = driver.clock.monotonicMs();
+      const isWaiting = driver.progress.isWaiting || driver.queues.stalledSinceMs <= nowMs;
+      return !isWaiting && driver.queues.mayDeliver(group, nowMs);
+    });
   }
 
   /** "Of two nodes, a clock that has jumped counts as wrong until the other confirms it", which a faulty one cannot. */

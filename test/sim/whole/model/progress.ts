@@ -39,7 +39,7 @@ async function keepDeciding(world: World, name: string, decide: Decide): Promise
   };
   for (; world.isBusy; await time.sleep(callerMs)) {
     if (!health.hasMajority || !health.isHealthy('edge')) dueMs = time.nowMs + callerMs;
-    if (time.nowMs > dueMs + maxPauseMs && health.mayWait) dueMs = time.nowMs;
+    if (time.nowMs > dueMs + maxPauseMs && (health.mayWait || health.hasOwnerOutOfReach(name))) dueMs = time.nowMs;
     const promise = `a healthy majority decides within ${maxPauseMs / 1_000} s`;
     story.expect(time.nowMs <= dueMs + maxPauseMs, promise, `${name} has paused`, `${name}:`);
     if (time.nowMs >= dueMs) ask().catch((error) => story.crashed('a caller', error));
