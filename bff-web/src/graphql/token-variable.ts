@@ -12,8 +12,10 @@ interface SplitVariables {
 
 /** Separates a valid token from the other variables. An invalid one stays among them, and gets its field's error. */
 export function splitVariables({ variables }: GraphQLParams): SplitVariables {
-  const { [tokenName]: token, ...others } = variables ?? {};
-  return isToken(token) ? { token, others } : { others: variables };
+  // Yoga has yet to check that `variables` is an object. The copy of a text would get a member for each character.
+  if (!isToken(variables?.[tokenName])) return { others: variables };
+  const { [tokenName]: token, ...others } = variables;
+  return { token, others };
 }
 
 function isToken(value: unknown): value is string {
