@@ -26,7 +26,7 @@ export function VerdictBanner({ cluster, health, reported }: VerdictBannerProps)
   const [lasting] = useState(() => new LastingSeverities());
   const { headline, detail, tone } = verdictWords(cluster, health, lasting.filter(problems, elapsedMs()));
   const seen = useStartOf(tone);
-  const isReported = replicas !== 'behind' && replicas === cluster.consistency.verdict;
+  const isReported = tone === replicas && replicas === cluster.consistency.verdict;
   const { since, exact } = isReported ? reported : seen;
   return (
     <section class="verdict" data-tone={tone} aria-label="Verdict">

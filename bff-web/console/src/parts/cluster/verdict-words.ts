@@ -23,7 +23,7 @@ const faults: Partial<Record<ReplicaState, readonly [tone: string, detail: strin
 const newProblem: VerdictWords = {
   tone: 'waiting',
   headline: 'Checking the cluster…',
-  detail: 'What is listed below is new, and may pass by itself within seconds.',
+  detail: 'The first problem below is new, and may pass by itself within seconds.',
 };
 
 /** The headline names the worst of the `lasting` problems. Without any problem, it says whether the replicas agree. */
@@ -32,6 +32,8 @@ export function verdictWords(cluster: Cluster, health: ShownHealth, lasting: Sho
   const words = agreementWords(cluster, health);
   const headline = headlineOf({ replicas, problems: lasting });
   if (headline === undefined) return problems.length === 0 ? words : newProblem;
+  // The state of the replicas may be due to the new problem, so it must not set the tone yet.
+  if (headline !== headlineOf(health)) return { ...newProblem, tone: 'trouble', headline: printable(headline) };
   const [tone, detail] = faults[replicas] ?? ['trouble', `${words.headline.replace(/…$/, '')}. ${words.detail}`];
   return { tone, headline: printable(headline), detail };
 }
