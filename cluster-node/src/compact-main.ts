@@ -1,6 +1,6 @@
 /**
- * Compacts the data folder that its argument names. Prints its progress and then its result as lines of JSON
- * (`compactionLineSchema`), or exits with 1 and a message.
+ * Compacts the data folder that its argument names. Prints its progress and then its result as lines of JSON,
+ * or exits with 1 and a message.
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';

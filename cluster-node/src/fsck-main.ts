@@ -1,7 +1,7 @@
 /**
  * Checks one data folder. With `--rebuild`, rebuilds its database first. With `--archive JSON`, also checks the archive
- * with this configuration. Prints JSON, one object per line: progress of the rebuild as `{"rebuilt": …, "entries": …}`,
- * and at the end the report. Exits with 0 if the folder is sound, 1 if not, and 2 after invalid arguments.
+ * with this configuration. Prints JSON, one object per line: its progress, and at the end the report. Exits
+ * with 0 if the folder is sound, 1 if not, and 2 after invalid arguments.
  *
  * This is a separate process because LMDB trusts the structure of its file: if that is damaged, a read may crash the
  * process. Callers therefore treat an exit without a report as damage.
@@ -33,7 +33,7 @@ try {
 
 async function check(dataDir: string, isRebuild: boolean, archive: Archive | undefined): Promise<void> {
   const failed = isRebuild ? await rebuildAndReport(dataDir) : [];
-  const report = await fsck(dataDir, archive);
+  const report = await fsck(dataDir, archive, print);
   await archive?.close();
   const problems = [...failed, ...report.problems];
   print({ ...report, problems });
@@ -44,7 +44,7 @@ async function check(dataDir: string, isRebuild: boolean, archive: Archive | und
 async function rebuildAndReport(folder: string): Promise<readonly string[]> {
   const problems = new Problems();
   try {
-    await rebuildFolder(folder, (rebuilt, entries) => print({ rebuilt, entries }));
+    await rebuildFolder(folder, print);
   } catch (error) {
     problems.addError('Not rebuilt', error);
   }

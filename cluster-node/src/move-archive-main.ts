@@ -1,12 +1,12 @@
 /**
  * Copies an archive from NATS to S3. Its arguments are the section `archive` as JSON, and optionally `--quick`. Prints
- * a `MoveReport` as a line of JSON after each object and at the end. Exits with 1 and a message if the move cannot
- * start.
+ * its progress and then a `MoveReport` as lines of JSON. Exits with 1 and a message if the move cannot start.
  */
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
 import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
+import type { Progress } from '@grapevine/shared/progress/progress.ts';
 import { moveToS3 } from './storage/archive/move-to-s3.ts';
 import { openNatsArchive } from './storage/archive/open-archive.ts';
 import { S3Bucket } from './storage/archive/s3-bucket.ts';
@@ -34,6 +34,6 @@ try {
   process.exitCode = 1;
 }
 
-function print(report: MoveReport): void {
-  process.stdout.write(`${JSON.stringify(report)}\n`);
+function print(line: Progress | MoveReport): void {
+  process.stdout.write(`${JSON.stringify(line)}\n`);
 }

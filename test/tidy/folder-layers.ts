@@ -7,7 +7,7 @@ type Layers = readonly (readonly string[])[];
 const shared: Layers = [
   ['errors', 'ports', 'process', 'http-client'],
   ['files'],
-  ['encoding', 'resilience', 'telemetry', 'web-sockets'],
+  ['encoding', 'progress', 'resilience', 'telemetry', 'web-sockets'],
   ['merkle', 'registry'],
   ['log'],
   ['contracts'],

@@ -1,4 +1,4 @@
-import { type CompactionResult, compactionLineSchema } from '@grapevine/shared/contracts/cluster/compaction.ts';
+import { type CompactionResult, compactionResultSchema } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import type { Command } from 'commander';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
@@ -7,6 +7,7 @@ import { stoppedNodeFolders } from '../files/node-folders.ts';
 import { runTool } from '../run-tool.ts';
 import { byteSize } from '../terminal/byte-size.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
+import { ProgressDisplay } from '../terminal/progress-display.ts';
 
 export function addCompact(program: Command, context: Context): void {
   program
@@ -35,21 +36,10 @@ Examples:
     });
 }
 
-/** Shows the progress on a terminal. */
-async function compact(folder: string, { root, host, stderr }: Context): Promise<CompactionResult> {
-  let result: CompactionResult | undefined;
-  let shownLength = 0;
-  const show = (words: string): void => {
-    if (stderr.columns !== undefined) stderr.write(`${words.padEnd(shownLength)}\r`);
-    shownLength = words.length;
-  };
-  const { signal, errors } = await runTool({ root, host }, ['compact', folder], (json) => {
-    const line = compactionLineSchema.parse(JSON.parse(json));
-    if ('step' in line) show(`${line.step}: ${line.done} of ${line.records} records`);
-    else result = line;
-  });
-  show('');
-  if (result !== undefined) return result;
+async function compact(folder: string, context: Context): Promise<CompactionResult> {
+  using display = new ProgressDisplay(context.stderr);
+  const { result, signal, errors } = await runTool(context, ['compact', folder], display.note);
+  if (result !== undefined) return compactionResultSchema.parse(result);
   if (signal === null) throw new CommandError(`${folder}: ${errors}`);
   throw new CommandError(
     `${folder}: the compaction was ended by ${signal}, which loses no data; \`grapevine fsck\` shows whether the file is damaged.`,

@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { damageSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
-import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
@@ -12,6 +11,7 @@ import { stoppedNodeFolders } from '../files/node-folders.ts';
 import { runTool } from '../run-tool.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
+import { ProgressDisplay } from '../terminal/progress-display.ts';
 
 const reportSchema = z.object({
   origins: z.array(z.object({ origin: z.string(), size: z.int(), root: z.string(), segments: z.int() })),
@@ -26,9 +26,6 @@ interface Options {
   readonly archive?: boolean;
   readonly config?: string;
 }
-
-/** A rebuild's progress: the number of entries processed so far, and their total. */
-const progressSchema = z.object({ rebuilt: z.int(), entries: z.int() });
 
 export function addFsck(program: Command, context: Context, setExitCode: SetExitCode): void {
   program
@@ -85,33 +82,15 @@ function archiveFlags({ host }: Context, { archive, config }: Options): string[]
 
 /** Runs the check in a separate process, because reading a damaged store can crash the process that reads it. */
 async function check(context: Context, folder: string, flags: readonly string[]): Promise<Report> {
-  const onProgress = rebuildProgress(folder, context);
-  let report: Report | undefined;
-  const { code, signal, errors } = await runTool(context, ['fsck', folder, ...flags], (line) => {
-    const value = jsonOrUndefined(line);
-    const progress = progressSchema.safeParse(value);
-    if (progress.success) onProgress(progress.data.rebuilt, progress.data.entries);
-    else report = reportSchema.safeParse(value).data;
-  });
-  if (flags.includes('--rebuild') && context.stderr.columns !== undefined) context.stderr.write('\n');
+  using display = new ProgressDisplay(context.stderr);
+  const { result, code, signal, errors } = await runTool(context, ['fsck', folder, ...flags], display.note);
+  const report = reportSchema.safeParse(result).data;
   if (report !== undefined) return report;
   const ending = signal ?? `code ${code}`;
   const words = errors.split('\n').at(-1) ?? '';
   const advice = signal !== null && damageSignals.includes(signal) ? [rebuildAdvice(folder)] : [];
   const failure = `The check failed with ${ending}${words === '' ? '' : `: ${words}`}`;
   return { origins: [], unsigned: 0, problems: [[failure, ...advice].join('. ')] };
-}
-
-/**
- * Returns a function that prints progress to stderr: on a terminal it updates one line, otherwise it prints the start
- * and the end.
- */
-function rebuildProgress(folder: string, { stderr }: Context): (rebuilt: number, entries: number) => void {
-  return (rebuilt, entries) => {
-    const words = `${folder}: rebuilding, ${rebuilt} of ${entries} entries`;
-    if (stderr.columns !== undefined) stderr.write(`\r${words.slice(0, stderr.columns - 1)}`);
-    else if (rebuilt === 0 || rebuilt === entries) stderr.write(`${words}\n`);
-  };
 }
 
 function describe(folder: string, { origins, unsigned, problems }: Report, { stdout }: Context): string {

@@ -8,6 +8,7 @@ import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { runTool } from '../run-tool.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
+import { ProgressDisplay } from '../terminal/progress-display.ts';
 
 interface Options {
   readonly config?: string;
@@ -39,19 +40,14 @@ Examples:
     });
 }
 
-/** Shows the progress on a terminal. */
-async function move({ root, host, stderr }: Context, { config, quick }: Options): Promise<MoveReport> {
+async function move(context: Context, { config, quick }: Options): Promise<MoveReport> {
+  const { host } = context;
   const file = config === undefined ? undefined : resolve(host.cwd(), config);
   const { archive } = loadConfig({ file, environment: host.env });
   const args = [JSON.stringify(archive), ...(quick === true ? ['--quick'] : [])];
-  let report: MoveReport | undefined;
-  const { code, signal, errors } = await runTool({ root, host }, ['move-archive', ...args], (line) => {
-    report = moveReportSchema.parse(JSON.parse(line));
-    if (stderr.columns !== undefined)
-      stderr.write(`\r${report.copied + report.unchanged} of ${report.objects} objects`);
-  });
-  if (report !== undefined && stderr.columns !== undefined) stderr.write('\n');
-  if (code === 0 && report !== undefined) return report;
+  using display = new ProgressDisplay(context.stderr);
+  const { result, code, signal, errors } = await runTool(context, ['move-archive', ...args], display.note);
+  if (code === 0 && result !== undefined) return moveReportSchema.parse(result);
   throw new CommandError(errors || `the move was ended by ${signal}; start it again.`);
 }
 

@@ -1,6 +1,9 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
+import { ProgressLog } from '@grapevine/shared/progress/progress-log.ts';
 import type { Service } from '@grapevine/shared/run-service/run-service.ts';
 
 /** A node that has run for this many milliseconds has read the parts of its database that every start needs. */
@@ -10,18 +13,23 @@ const provenMs = 60_000;
  * A damaged database can crash the process that reads it, and with it all services of the host. So a file marks the
  * node's first minute. If a process has left it behind, `crashesCheck` reads the database in another process first.
  */
-export function guardCrashes(start: Service['start'], crashesCheck: (folder: string) => Promise<boolean>) {
-  return async (...[config, ...others]: Parameters<Service['start']>): ReturnType<Service['start']> => {
+export function guardCrashes(
+  start: Service['start'],
+  crashesCheck: (folder: string, onProgress: OnProgress) => Promise<boolean>,
+) {
+  return async (...[config, logger, sources]: Parameters<Service['start']>): ReturnType<Service['start']> => {
     const { dataDir } = config.node;
     const mark = `${dataDir}/starting`;
-    if (existsSync(mark) && (await crashesCheck(dataDir))) {
+    if (existsSync(mark) && (await crashesCheck(dataDir, new ProgressLog(logger, systemClock).note))) {
       const message = `The database in ${dataDir} crashes the process that reads it. Move the folder away.`;
       throw new GrapevineError('DATA_DAMAGED', message);
     }
     // A new node has no folder yet, and the node itself reports one that it cannot write to.
     await writeFile(mark, '').catch(() => {});
     const unmark = (): Promise<void> => rm(mark).catch(() => {});
-    const node = await start(config, ...others).catch((error: unknown) => unmark().then(() => Promise.reject(error)));
+    const node = await start(config, logger, sources).catch((error: unknown) =>
+      unmark().then(() => Promise.reject(error)),
+    );
     setTimeout(unmark, provenMs).unref();
     return { ...node, parts: [{ name: mark, stop: unmark }, ...node.parts] };
   };

@@ -16,6 +16,7 @@ export class ProgressLine {
   readonly #now: () => number;
   readonly #gapMs: number;
   #shownMs: number;
+  #isShown = false;
 
   /** `now` in milliseconds. */
   constructor(stream: ProgressStream, now: () => number) {
@@ -28,12 +29,14 @@ export class ProgressLine {
   show(text: string): void {
     if (this.#now() - this.#shownMs < this.#gapMs) return;
     this.#shownMs = this.#now();
+    this.#isShown = true;
     if (this.#stream.isTTY === true) this.#stream.write(`\r\x1b[K${text.slice(0, (this.#stream.columns ?? 80) - 1)}`);
     else this.#stream.write(`${text}\n`);
   }
 
   /** Clears the line. */
   clear(): void {
-    if (this.#stream.isTTY === true) this.#stream.write('\r\x1b[K');
+    if (this.#isShown && this.#stream.isTTY === true) this.#stream.write('\r\x1b[K');
+    this.#isShown = false;
   }
 }

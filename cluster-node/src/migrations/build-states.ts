@@ -1,9 +1,12 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { isKeyed } from '@grapevine/shared/log/entry.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { Segment } from '../log/segment.ts';
 import { Batch } from '../storage/store/batch.ts';
 import { unlessDamaged } from '../storage/store/damage.ts';
-import { readHeads } from '../storage/store/head-record.ts';
+import { entriesIn, readHeads } from '../storage/store/head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from '../storage/store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom, successor } from '../storage/store/keys.ts';
 import { completeViews, hasLaterViews, outdatedViews, requireSchema } from '../storage/store/schema.ts';
@@ -12,7 +15,7 @@ import { isHidden } from '../storage/views/duplicates.ts';
 import { allRecords } from '../storage/views/state-records.ts';
 import { addToState } from '../storage/views/topic-state.ts';
 
-/** Records or messages in one transaction. Each takes some hundred bytes of memory. */
+/** Records or entries in one transaction. Each takes some hundred bytes of memory. */
 const perTransaction = 4096;
 
 /**
@@ -20,17 +23,27 @@ const perTransaction = 4096;
  * every segment once, and continues after an interruption. Segments that cannot be read are added when they are
  * repaired. Throws `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`.
  */
-export async function buildMissingStates(data: KeyValueStore): Promise<void> {
+export async function buildMissingStates(data: KeyValueStore, onProgress = ignoreProgress): Promise<void> {
   await requireSchema(data);
   if (hasLaterViews(data)) return;
   const done = viewsProgress(data);
   if (done === undefined) await deleteStates(data);
+  using entries = new StepCounter(onProgress, 'finding the keys of entries', entriesIn(data));
   // Heads are sorted by origin.
   for (const { head } of readHeads(data)) {
-    const { origin } = head;
-    if (done !== undefined && origin < done.origin) continue;
+    const { origin, size } = head;
+    if (done !== undefined && origin < done.origin) {
+      entries.add(size);
+      continue;
+    }
     let next: number | undefined = origin === done?.origin ? done.seq : 0;
-    while (next !== undefined) next = await addFrom(data, origin, next);
+    entries.add(next);
+    while (next !== undefined) {
+      const from: number = next;
+      next = await addFrom(data, origin, from);
+      entries.add((next ?? size) - from);
+      if (next !== undefined) await nextTurn();
+    }
   }
   await data.write([completeViews]);
 }
@@ -69,30 +82,26 @@ async function deleteStates(data: KeyValueStore): Promise<void> {
  */
 async function addFrom(data: KeyValueStore, origin: string, seq: number): Promise<number | undefined> {
   const batch = new Batch(data);
-  let added = 0;
   let next: number | undefined;
   for (const [key, bytes] of data.range('segments', seqsFrom(origin, seq))) {
     const firstSeq = seqOfKey(key);
-    if (added >= perTransaction) {
+    if (firstSeq - seq >= perTransaction) {
       next = firstSeq;
       break;
     }
     const segment = unlessDamaged(() => decodeStoredSegment(origin, firstSeq, bytes));
-    if (segment !== undefined) added += addSegment(batch, segment);
+    if (segment !== undefined) addSegment(batch, segment);
   }
   if (next !== undefined) batch.add(viewsUpTo(origin, next));
   if (!batch.isEmpty) await data.write(batch.changes());
   return next;
 }
 
-function addSegment(batch: Batch, segment: Segment): number {
-  let added = 0;
+function addSegment(batch: Batch, segment: Segment): void {
   for (const [i, record] of segment.records.entries()) {
     if (record.kind === 'erased' || !isKeyed(record.kind === 'entry' ? record.bytes : record.fields)) continue;
     const entry = unlessDamaged(() => entryIn(segment, segment.firstSeq + i));
     if (entry === undefined || isHidden(batch, entry)) continue;
     addToState(batch, entry, segment.firstSeq);
-    added += 1;
   }
-  return added;
 }

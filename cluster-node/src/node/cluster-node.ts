@@ -18,6 +18,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
 import { closedLogsTopic, revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { release } from '@grapevine/shared/process/release.ts';
+import type { ProgressLog } from '@grapevine/shared/progress/progress-log.ts';
 import { signCheckpoint } from '../integrity/checkpoint.ts';
 import type { Repairs } from '../integrity/damage/repairs.ts';
 import type { Scrubber } from '../integrity/damage/scrubber.ts';
@@ -56,6 +57,8 @@ export interface Integrity {
   readonly forks: ForkWatch;
   /** The copies that other nodes have of a segment. */
   readonly copies: CopySource;
+  /** Of repairs, and of other long work. */
+  readonly progress: ProgressLog;
 }
 
 export interface ClusterNodeParts extends ReplicaDriverParts {
@@ -317,7 +320,8 @@ export class ClusterNode {
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
   }
 
-  #ownReport(): OwnReport & Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement' | 'voters' | 'unfitness'> {
+  #ownReport(): OwnReport &
+    Pick<Member, 'damage' | 'disk' | 'pruning' | 'agreement' | 'voters' | 'unfitness' | 'progress'> {
     const { quarantined, viewRecords: mendedViews, history: damage } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -327,6 +331,7 @@ export class ClusterNode {
       startedMs,
       ...release(),
       catchUp: this.catchUp(),
+      progress: this.integrity.progress.running,
       quarantined,
       mendedViews,
       damage,

@@ -1,4 +1,5 @@
 import type { Config } from '@grapevine/shared/config/schema.ts';
+import { ProgressLog } from '@grapevine/shared/progress/progress-log.ts';
 import { startNodeHttp } from '../api/server.ts';
 import { Scheduler } from '../background/scheduler.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
@@ -37,7 +38,7 @@ export interface AssembledNode {
  */
 export async function assembleNode(config: Config, ports: NodePorts): Promise<AssembledNode> {
   await using opened = new AsyncDisposableStack();
-  const startup: Startup = { ...ports, config, opened };
+  const startup: Startup = { ...ports, config, opened, progress: new ProgressLog(ports.logger, ports.clock) };
   const data = await openData(startup);
   const network = await joinNetwork(startup, data);
   const stopping = new AbortController();

@@ -22,7 +22,7 @@ const comparisonMs = 30_000;
 
 /** Creates what finds and repairs damage and forks in `node`. Starts nothing. `stopping` ends its requests. */
 export function createIntegrity(
-  { config, folder, clock, random, logger }: Startup,
+  { config, folder, clock, random, logger, progress }: Startup,
   node: ClusterNode,
   access: PeerAccess,
   stopping: AbortSignal,
@@ -84,10 +84,11 @@ export function createIntegrity(
   const repairs = new Repairs({
     ...common,
     node: node.name,
+    progress,
     parity,
     repairer,
     forks: () => forks.list(),
     adopt: (request, stop) => new AdoptRun(adoption, request, stop),
   });
-  return { scrubber, repairs, forks, copies: source };
+  return { scrubber, repairs, forks, copies: source, progress };
 }

@@ -1,3 +1,4 @@
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import type { Registry } from '@prometheus-io/client';
 import { onlyWhile } from '../background/only-while.ts';
 import type { Task } from '../background/scheduler.ts';
@@ -12,10 +13,10 @@ import { erasing, type Kept } from './kept.ts';
  * Returns the tasks that erase because of a setting. They run only while most members have this node's settings. They
  * do not get the configuration, so they cannot depend on an option that the members do not compare.
  */
-export function erasingByRule(kept: Kept, metrics: Registry): Task[] {
+export function erasingByRule(kept: Kept, metrics: Registry, onProgress: OnProgress): Task[] {
   const { node, members, comparison, pruning } = kept;
   const tasks = [
-    ...expiringMessages(kept, metrics),
+    ...expiringMessages(kept, metrics, onProgress),
     ...expiringRecords(kept),
     // The rules say which leftovers go without a vote, and without being set aside.
     removingLeftovers(comparison, node),
@@ -24,12 +25,13 @@ export function erasingByRule(kept: Kept, metrics: Registry): Task[] {
   return tasks.map((task) => onlyWhile(() => members.settings.mayErase, task));
 }
 
-function expiringMessages(kept: Kept, metrics: Registry): Task[] {
+function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress): Task[] {
   const { node, queues, members, comparison } = kept;
   const { rules } = members.settings;
   const retention = new Retention({
     ...erasing(kept),
     rules,
+    onProgress,
     work: queues?.checkedWork,
     // A comparison needs the node to catch up first, for which only these rules may be able to make room.
     mayHaveLeftovers: (reader) => node.driver.stalledMs === undefined && comparison.mayHaveLeftovers(reader),

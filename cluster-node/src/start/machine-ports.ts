@@ -33,7 +33,7 @@ export function machinePorts(
     cpu: new BusyMeter(systemClock),
     verifier: new AheadVerifier(),
     folder: diskFolder(dataDir),
-    openStore: (observer) => openNodeStore(dataDir, observer, observers.logger),
+    openStore: (observer, onProgress) => openNodeStore(dataDir, observer, observers.logger, onProgress),
     finishLeftWork: (log) => finishLeftWork(dataDir, log, observers.logger),
     openArchive: () => openArchive(config.archive, name),
     openNetwork: () => openMachineNetwork(config, { ...observers, clock: systemClock }, environment),

@@ -5,6 +5,7 @@ import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Cpu } from '@grapevine/shared/ports/cpu.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Registry } from '@prometheus-io/client';
@@ -34,7 +35,7 @@ export interface NodePorts {
   /** Time between two removals of expired messages from the archive. Only simulations shorten it. */
   readonly archiveExpiryPauseMs?: number | undefined;
   /** Opens the database, for this process only. */
-  openStore(observer: StoreObserver): Promise<NodeStore>;
+  openStore(observer: StoreObserver, onProgress: OnProgress): Promise<NodeStore>;
   /** Completes what commands and earlier releases have left in the folder. It is repeated after `DISK_FULL`. */
   finishLeftWork(log: LogStore): Promise<void>;
   /** Resolves with undefined if there is no archive. */

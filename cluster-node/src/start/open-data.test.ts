@@ -3,6 +3,7 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { Registry } from '@prometheus-io/client';
 import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
@@ -13,7 +14,12 @@ async function startAndStop(dataDir: string): Promise<void> {
   await using opened = new AsyncDisposableStack();
   const config = { node: { name: 'node-1', dataDir }, archive: { servers: [] } };
   const logger = createLogger({ name: 'test', level: 'silent' });
-  await openData({ ...machinePorts(config, { logger, metrics: new Registry() }), config, opened });
+  await openData({
+    ...machinePorts(config, { logger, metrics: new Registry() }),
+    config,
+    opened,
+    progress: { note: ignoreProgress },
+  });
 }
 
 test('a start removes the copy that an interrupted rebuild has left, also one of an earlier release', async () => {

@@ -33,7 +33,7 @@ export interface NodeData extends OwnOrigin {
 export async function openData(startup: Startup): Promise<NodeData> {
   const { config, folder, clock, logger, metrics, opened } = startup;
   const disk = new StoreHealth(metrics, logger, clock);
-  const store = await startup.openStore(disk);
+  const store = await startup.openStore(disk, startup.progress.note);
   opened.defer(() => store.close());
   claimFolder(folder, config.node.name);
   observeUsedBytes(metrics, () => store.database.usedBytes);

@@ -14,11 +14,12 @@ import { measuringRoom } from './create-reserve.ts';
 import { erasingByRule } from './erasing-by-rule.ts';
 import { erasing, type Kept } from './kept.ts';
 import { measuringUsage } from './measure-usage.ts';
+import { reportingCatchUp } from './report-catch-up.ts';
 import type { Startup } from './startup.ts';
 
 /** Returns all that a node does in the background, apart from gossip and the delivery of jobs. */
 export function upkeepOf(startup: Startup, kept: Kept): Task[] {
-  const { config, logger, metrics } = startup;
+  const { config, logger, metrics, progress } = startup;
   const { data, node, members, comparison } = kept;
   const { store } = data;
   const { closedLogs } = store.log;
@@ -26,6 +27,7 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
     measuringRoom(data.reserve),
     measuringUsage(startup, data, node),
     askingMembers(members, node),
+    reportingCatchUp(startup, node),
 
     node.integrity.scrubber,
     node.integrity.forks,
@@ -36,7 +38,7 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
     new Eraser({ ...erasing(kept), erasures: store.erasures, wipe: store.wipe }),
     versionEraser(node, store.erasedVersions),
     lateCopyEraser(node, store.erasures),
-    ...erasingByRule(kept, metrics),
+    ...erasingByRule(kept, metrics, progress.note),
     forgettingSpentKeys(store.log, members.clock),
     ...archiving(startup, kept),
     new Packer({ store: store.log, pack: store.pack }),

@@ -1,4 +1,5 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { recoverLogs } from '../integrity/damage/recover.ts';
 import { buildMissingStates } from '../migrations/build-states.ts';
 import { unsignedPlace } from '../migrations/formats/unsigned-record.ts';
@@ -47,10 +48,14 @@ export interface OpenDatabase {
 }
 
 /** Repairs and converts what a database has, and reads its logs. Throws like `openNodeStore`. */
-export async function nodeStoreOn({ data, database, parity, release }: OpenDatabase, clock: Clock): Promise<NodeStore> {
+export async function nodeStoreOn(
+  { data, database, parity, release }: OpenDatabase,
+  clock: Clock,
+  onProgress = ignoreProgress,
+): Promise<NodeStore> {
   const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
-  const recovered = await recoverLogs(data, checks, clock.wallMs());
-  await buildMissingStates(data);
+  const recovered = await recoverLogs(data, checks, clock.wallMs(), onProgress);
+  await buildMissingStates(data, onProgress);
   const store = await IndexedLogStore.open(data, nodeTreeHash, clock);
   return {
     recovered,

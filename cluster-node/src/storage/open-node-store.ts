@@ -4,6 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { flushLog } from '@grapevine/shared/process/logging.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import type { Logger } from 'pino';
 import { databaseFolder } from './data-folder/database-identity.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
@@ -29,6 +30,7 @@ export async function openNodeStore(
   dataDir: string,
   observer: StoreObserver = silentObserver,
   logger?: Logger,
+  onProgress = ignoreProgress,
 ): Promise<NodeStore> {
   orUnusable(`make the folder ${databaseFolder(dataDir)}`, () => makeFolder(databaseFolder(dataDir)));
   // Reports a read-only file system with a clear error, before a library fails on its first write.
@@ -44,7 +46,7 @@ export async function openNodeStore(
     checkSchema(parity);
     const data = await JournaledKeyValue.open(parity, dataDir, observer);
     held.use(setInterval(() => data.checkFiles(), checkFilesMs).unref());
-    return await nodeStoreOn({ data, database, parity, release: () => held.dispose() }, systemClock);
+    return await nodeStoreOn({ data, database, parity, release: () => held.dispose() }, systemClock, onProgress);
   } catch (error) {
     held.dispose();
     throw isSystemError(error)

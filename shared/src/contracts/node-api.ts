@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { estimateSchema } from '../progress/progress.ts';
 import { agreementSchema } from './cluster/agreement.ts';
 import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
 import { unfitnessSchema } from './cluster/unfitness.ts';
@@ -228,6 +229,8 @@ const memberSchema = z.object({
    * Null if no catch-up is running. Like the following fields, it is present only in the responding node's own record.
    */
   catchUp: catchUpSchema.nullable().optional(),
+  /** The steps of long work that are under way, such as those of a repair. */
+  progress: z.array(estimateSchema).optional(),
   /** Start time in milliseconds since 1970, by the node's current clock. */
   startedMs: z.int().optional(),
   /** The code that the node runs. */

@@ -202,7 +202,7 @@ export const catalogue = {
   REPAIR_UNDER_WAY: {
     status: 409,
     title: 'Another repair is running on this node',
-    remedy: 'Wait until it has finished; `grapevine status` shows what is in quarantine.',
+    remedy: 'Wait until it has finished; `grapevine status` shows its progress.',
     retryable: true,
   },
   NODE_ALIVE: {

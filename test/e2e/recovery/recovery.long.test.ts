@@ -98,10 +98,9 @@ test('a node rebuilds lost views and trees from its own segments', async () => {
   await database.write(lost);
   await database.close();
   assert.equal((await fsck('node-1')).ending, 1);
-  const { ending, stdout, stderr } = await fsck('node-1', '--rebuild');
+  const { ending, stdout } = await fsck('node-1', '--rebuild');
   assert.equal(ending, 0, stdout);
   assert.deepEqual(JSON.parse(stdout).problems, []);
-  assert.match(stderr, /node-1: rebuilding, 0 of (\d+) entries\n.*node-1: rebuilding, \1 of \1 entries\n$/);
   assert.equal((await fsck('node-1')).ending, 0);
   await start();
   await publish();

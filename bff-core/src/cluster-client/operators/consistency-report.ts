@@ -13,6 +13,7 @@ import type {
 } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Estimate } from '@grapevine/shared/progress/progress.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
@@ -47,6 +48,8 @@ export interface NodeReport {
   readonly messages: number | null;
   /** Progress while the node catches up; `null` if it does not, or did not respond. */
   readonly catchUp: CatchUp | null;
+  /** The steps of long work that are under way; `null` if the node did not respond or does not report them. */
+  readonly progress: readonly Estimate[] | null;
   /** Segments in quarantine; `null` if the node did not respond. */
   readonly quarantined: number | null;
   /** Damaged records of views that were rebuilt since the node started; `null` if it did not respond. */
@@ -215,6 +218,7 @@ function nodeReport(
     root: response?.root ?? null,
     messages: response === undefined ? null : response.heads.reduce((sum, head) => sum + head.size, 0),
     catchUp: own?.catchUp ?? null,
+    progress: own?.progress ?? null,
     quarantined: own?.quarantined ?? null,
     mendedViews: own?.mendedViews ?? null,
     damage: own?.damage ?? null,

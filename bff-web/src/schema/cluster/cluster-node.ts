@@ -1,6 +1,7 @@
 import type { NodeReport } from '@grapevine/bff-core/cluster-client/operators/consistency-report.ts';
 import type { FieldRules } from '@grapevine/bff-core/graphql/field-rules.ts';
 import { type CatchUp, type DamageHistory, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import type { Estimate } from '@grapevine/shared/progress/progress.ts';
 import { builder } from '../builder.ts';
 import { AgreementType } from './agreement.ts';
 import { ForkType } from './fork.ts';
@@ -23,6 +24,20 @@ const CatchUpType = builder.objectRef<CatchUp>('CatchUp').implement({
     entries: t.expose('entries', { type: 'BigInt', description: 'Messages received so far.' }),
     of: t.expose('of', { type: 'BigInt', description: 'Messages that the node lacked when the stream began.' }),
     bytesPerSecond: t.expose('bytesPerSecond', { type: 'BigInt' }),
+  }),
+});
+
+const StepProgressType = builder.objectRef<Estimate>('StepProgress').implement({
+  description: 'Progress of one step of work that grows with the store.',
+  fields: (t) => ({
+    step: t.exposeString('step', { description: 'What is done, and to what. The wording may change.' }),
+    done: t.expose('done', { type: 'BigInt' }),
+    total: t.expose('total', { type: 'BigInt', nullable: true, description: 'Null if it is unknown.' }),
+    secondsLeft: t.expose('secondsLeft', {
+      type: 'BigInt',
+      nullable: true,
+      description: 'Until the end of this step, at its speed so far. Null if it is unknown.',
+    }),
   }),
 });
 
@@ -122,6 +137,12 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       type: DamageHistoryType,
       nullable: true,
       description: 'Null if the node does not respond or does not report it.',
+    }),
+    progress: t.expose('progress', {
+      type: [StepProgressType],
+      nullable: true,
+      description:
+        'Long work that is under way, such as a repair. Null if the node does not respond or does not report it.',
     }),
     mendedViews: t.exposeInt('mendedViews', {
       nullable: true,

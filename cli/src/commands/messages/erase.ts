@@ -15,6 +15,7 @@ import { exitCodes } from '../../exit-codes.ts';
 import { requireConsent } from '../../terminal/confirm.ts';
 import { parseAuthor } from '../../terminal/filter-options.ts';
 import { printableJson } from '../../terminal/printable.ts';
+import { ProgressDisplay } from '../../terminal/progress-display.ts';
 
 interface Start {
   readonly since?: string;
@@ -76,14 +77,14 @@ Examples:
     // The API would also take a pattern or a list, which could erase far more than was meant.
     if (topic !== undefined) requireTopicName(topic);
     const client = await gatewayFor(context, options);
-    const found = ids.length > 0 ? undefined : await findMessages(client, options);
+    const found = ids.length > 0 ? undefined : await findMessages(context, client, options);
     if (found !== undefined) await checkReadable(context, client, options);
     const all = found?.ids ?? ids;
     if (!yes && all.length > 0) {
       await requireConsent(context, `erase ${countOf(all)}`, `Erase ${countOf(all)} on all nodes for good?`);
     }
     for (const id of ids) await eraseOne(client, id);
-    const erased = found === undefined ? ids : await eraseFound(client.withRetries(), options, found);
+    const erased = found === undefined ? ids : await eraseFound(context, client.withRetries(), options, found);
     context.stdout.write(json ? `${printableJson({ erased })}\n` : `Erased ${countOf(erased)}.\n`);
   });
 }
@@ -115,34 +116,49 @@ async function eraseOne(client: GatewayClient, id: string): Promise<string> {
  * Erases what was found, and the hidden duplicates that this reveals, and returns their ids. Messages that have arrived
  * since the search stay, because the user has not agreed to erase them.
  */
-async function eraseFound(client: GatewayClient, options: EraseOptions, found: Found): Promise<readonly string[]> {
+async function eraseFound(
+  context: Context,
+  client: GatewayClient,
+  options: EraseOptions,
+  found: Found,
+): Promise<readonly string[]> {
+  using display = new ProgressDisplay(context.stderr);
   const erased = new Set<string>();
   // Such a message has expired since the search. If it is found again, the token may not erase it.
   const notFound = new Set<string>();
   let required: string | undefined;
   let left = new Set(found.ids);
   while (left.size > 0) {
+    const total = erased.size + left.size;
     for (const id of left) {
       try {
         required = await eraseOne(client, id);
         erased.add(id);
+        display.note({ step: 'erasing messages', done: erased.size, total });
       } catch (error) {
         if (!(error instanceof GrapevineError) || error.code !== 'NOT_FOUND' || notFound.has(id)) throw error;
         notFound.add(id);
       }
     }
-    const present = await findMessages(client, options, { required });
+    const present = await findMessages(context, client, options, { required });
     left = new Set(present.ids).difference(erased);
     if (left.size === 0) break;
-    const later = await findMessages(client, options, { since: found.end, required: present.end });
+    const later = await findMessages(context, client, options, { since: found.end, required: present.end });
     left = left.difference(new Set(later.ids));
   }
   return [...erased];
 }
 
 /** Finds the selected messages, oldest first for each node. An author's include redriven copies. */
-async function findMessages(client: GatewayClient, { author, topic }: EraseOptions, start: Start = {}): Promise<Found> {
+async function findMessages(
+  { stderr }: Context,
+  client: GatewayClient,
+  { author, topic }: EraseOptions,
+  start: Start = {},
+): Promise<Found> {
+  using display = new ProgressDisplay(stderr);
   const ids: string[] = [];
+  let searched = 0;
   for (let since = start.since; ; ) {
     const query: URLSearchParams = new URLSearchParams({
       limit: '100',
@@ -157,6 +173,8 @@ async function findMessages(client: GatewayClient, { author, topic }: EraseOptio
       (item) => author === undefined || item.author === author || item.headers?.[jobAuthorHeader] === author,
     );
     ids.push(...selected.map(({ id }) => id));
+    searched += page.items.length;
+    display.note({ step: 'searching messages', done: searched, total: null });
     if (!page.more) return { ids, end: page.token };
     since = page.token;
   }

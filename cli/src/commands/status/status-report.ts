@@ -14,6 +14,7 @@ import type { Problem } from '@grapevine/shared/health/problem.ts';
 import { processFactsSchema, processFields } from '@grapevine/shared/health/process-problems.ts';
 import { type ReadGroups, readGroups } from '@grapevine/shared/health/read-groups.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { estimateFields, estimateSchema } from '@grapevine/shared/progress/progress.ts';
 import type { AgreementProver } from '@grapevine/shared/verifier/agreement/agreement-prover.ts';
 import { type Finding, maxProofAgeMs } from '@grapevine/shared/verifier/agreement/finding.ts';
 import { z } from 'zod';
@@ -40,6 +41,7 @@ const reportSchema = z.object({
       root: hashSchema.nullable(),
       messages: z.int().nullable(),
       catchUp: catchUpSchema.nullable(),
+      progress: z.array(estimateSchema).nullish(),
       quarantined: z.int().nullable(),
       mendedViews: z.int().nullable(),
       damage: z.object({ records: z.int(), lastFoundAt: z.iso.datetime().nullable() }).nullable(),
@@ -88,14 +90,17 @@ export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly nowMs: number;
 }
 
-const queryWith = (newFields: string): string => `{
+/** A bff-web of 0.7.0 lacks these. */
+const newFields = `overloaded ${hostCertificateFields} nodes { progress { ${estimateFields} } }`;
+
+const queryWith = (moreFields: string): string => `{
   cluster {
     nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${unfitnessFields} deadPeers }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
     gateways { name troubles instances { upstream url state inUse reason } }
     ${processFields}
-    ${hostFields} contestedNames ${newFields}
+    ${hostFields} contestedNames ${moreFields}
   }
 }`;
 
@@ -107,9 +112,8 @@ export function senderOf(client: GatewayClient): SendDocument {
 }
 
 export async function fetchReport(client: GatewayClient): Promise<Report & Partial<CellList>> {
-  const ask = (newFields: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(newFields));
-  const { cluster } = await ask(`overloaded ${hostCertificateFields}`).catch((error: unknown) => {
-    // A bff-web of 0.7.0 lacks both fields.
+  const ask = (fields: string) => client.graphql(z.object({ cluster: reportSchema }), queryWith(fields));
+  const { cluster } = await ask(newFields).catch((error: unknown) => {
     if (!(error instanceof Error && error.message.includes('Cannot query field "overloaded"'))) throw error;
     return ask('');
   });

@@ -218,6 +218,21 @@ test('shows the progress of a node that is catching up', async () => {
   assert.deepEqual([json.nodes[0].catchUp, json.nodes[1].catchUp.entries], [null, 25]);
 });
 
+test('shows long work with an estimate of its end, and a catch-up only once', async () => {
+  const answer = report('equal', []);
+  const [first, second] = answer.data.cluster.nodes;
+  Object.assign(first ?? {}, { progress: [{ step: 'checking entries', done: 10, total: 40, secondsLeft: 180 }] });
+  Object.assign(second ?? {}, {
+    catchUp: { from: 'node-1', entries: 25, of: 100, bytesPerSecond: 1_000_000 },
+    progress: [{ step: 'copying messages', done: 20, total: 100, secondsLeft: 9 }],
+  });
+  const { stdout } = await status(answer);
+  assert.deepEqual(stdout.match(/.* left$/gm), [
+    'node-1, checking entries: 10 of 40 (25 %), about 3 min left',
+    'node-2 is catching up from node-1: 25 of 100 messages (25 %) at 1.0 MB/s, about 9 s left',
+  ]);
+});
+
 test('damaged segments are reported, and do not change the verdict', async () => {
   const answer = report('equal', []);
   const [first, second] = answer.data.cluster.nodes;

@@ -1,6 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { elapsedMs, graphqlProver } from '@grapevine/shared/audit/graphql-prover.ts';
-import type { CatchUp } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Health, healthOf } from '@grapevine/shared/health/cluster-health.ts';
 import type { HostProblem } from '@grapevine/shared/health/host-problems.ts';
@@ -19,6 +18,7 @@ import { table } from '../../terminal/table.ts';
 import { describeDisks } from './status-disk.ts';
 import { askAny, findTargets } from './status-gateways.ts';
 import { headline } from './status-headline.ts';
+import { describeProgress } from './status-progress.ts';
 import { fetchHostProblems, fetchReport, fetchStatus, type Status, senderOf } from './status-report.ts';
 import { type Snapshot, type TakeSnapshot, unreachable, watch } from './status-watch.ts';
 
@@ -196,9 +196,7 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
     String(messages ?? '-'),
     root?.slice(0, shownRootDigits) ?? '-',
   ]);
-  const catchUps = nodes.flatMap(({ name, catchUp }) =>
-    catchUp === null ? [] : printableLine(describeCatchUp(name, catchUp)),
-  );
+  const progress = nodes.flatMap(describeProgress).map(printableLine);
   const problems = health.problems.flatMap((problem) => describeProblem(problem, paint));
   const notes = [
     ...nodes.flatMap(describeDamage),
@@ -214,7 +212,7 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
     headline(status, health, paint),
     '',
     table([['node', 'state', 'messages', 'root'], ...rows], width),
-    ...[problems, notes, versions, catchUps, differing].flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])),
+    ...[problems, notes, versions, progress, differing].flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])),
     ...(status.cells === undefined ? [] : ['', cellTable(status, width)]),
   ].join('\n');
 }
@@ -259,12 +257,6 @@ function describeVersions({ nodes, services }: Status): string[] {
   if (releases.size < 2) return [];
   const rows = Array.from(releases, ([release, all]) => `${release}: ${all.map(({ name }) => name).join(', ')}`);
   return ['different versions are running:', ...rows.sort().map((row) => `  ${printableLine(row)}`)];
-}
-
-function describeCatchUp(name: string, { from, entries, of, bytesPerSecond }: CatchUp): string {
-  const share = of === 0 ? 0 : Math.floor((100 * entries) / of);
-  const rate = (bytesPerSecond / 1_000_000).toFixed(1);
-  return `${name} is catching up from ${from}: ${entries} of ${of} messages (${share} %) at ${rate} MB/s`;
 }
 
 function describePair({ a, b, state, by }: Status['consistency']['pairs'][number]): string {

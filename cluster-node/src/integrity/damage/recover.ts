@@ -1,9 +1,12 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import { ignoreProgress, type OnProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import { Batch } from '../../storage/store/batch.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
-import { encodeHeadRecord, ordinalOf, readHead } from '../../storage/store/head-record.ts';
+import { encodeHeadRecord, ordinalOf, readHead, sizeOf } from '../../storage/store/head-record.ts';
 import type { KeyValueReader, KeyValueStore } from '../../storage/store/key-value.ts';
 import { ordinalKey, originKey, seqLimit, seqOfKey, seqsDownFrom, seqsFrom } from '../../storage/store/keys.ts';
 import { type LogChecks, originsIn, treeOf } from '../../storage/store/stored-log.ts';
@@ -18,7 +21,12 @@ import { nodesIn } from './repairer.ts';
  * next root is computed from the tree. Rebuilds what is wrong from the segments, which is slow but rare. Returns the
  * origins that needed it. Throws `DataDamage` if the segments are not sufficient.
  */
-export async function recoverLogs(data: KeyValueStore, checks: LogChecks, nowMs: number): Promise<string[]> {
+export async function recoverLogs(
+  data: KeyValueStore,
+  checks: LogChecks,
+  nowMs: number,
+  onProgress = ignoreProgress,
+): Promise<string[]> {
   const recovered: string[] = [];
   for (const origin of new Set([...originsIn(data, 'heads'), ...originsIn(data, 'segments')])) {
     const head = soundHead(data, origin, checks);
@@ -28,7 +36,7 @@ export async function recoverLogs(data: KeyValueStore, checks: LogChecks, nowMs:
       continue;
     }
     if (head === undefined) await restoreHead(data, origin, checks, nowMs);
-    await scrubLog(data, origin, checks, nowMs);
+    await scrubLog(data, origin, checks, nowMs, onProgress);
     const restored = soundHead(data, origin, checks);
     if (restored === undefined || !leadsTo(data, restored, checks)) throw beyondRecovery(origin);
     recovered.push(origin);
@@ -86,9 +94,18 @@ async function restoreHead(data: KeyValueStore, origin: string, checks: LogCheck
   await data.write(batch.changes());
 }
 
-async function scrubLog(data: KeyValueStore, origin: string, checks: LogChecks, nowMs: number): Promise<void> {
+async function scrubLog(
+  data: KeyValueStore,
+  origin: string,
+  checks: LogChecks,
+  nowMs: number,
+  onProgress: OnProgress,
+): Promise<void> {
   const scrub = new OriginScrub(data, origin, checks);
-  for (let step = scrub.checkNext(); step !== undefined; step = scrub.checkNext()) {
+  using entries = new StepCounter(onProgress, 'restoring the tree of entries', sizeOf(data, origin));
+  for (let at = scrub.next, step = scrub.checkNext(); step !== undefined; at = scrub.next, step = scrub.checkNext()) {
+    entries.add(scrub.next - at);
+    await nextTurn();
     if (step.findings.length === 0) continue;
     const batch = new Batch(data);
     for (const finding of step.findings) {

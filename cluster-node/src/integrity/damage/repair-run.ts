@@ -1,6 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
+import type { ProgressLog } from '@grapevine/shared/progress/progress-log.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import { indexNumbers } from '../../storage/store/indexes/indexes.ts';
 import { isManifestSound } from '../../storage/store/indexes/repair-manifest.ts';
@@ -18,6 +20,7 @@ export interface RepairParts {
   readonly parity: ParityCheck;
   readonly checks: LogChecks;
   readonly repairer: Repairer;
+  readonly progress: Pick<ProgressLog, 'note'>;
   /** Every fork that this node remembers. */
   readonly forks: () => readonly Fork[];
 }
@@ -25,7 +28,7 @@ export interface RepairParts {
 /** Limit for passes over one log. Damage can hide further damage until it is repaired; the scrub finds the rest. */
 const maxPasses = 3;
 
-interface Progress {
+interface LogRepair {
   readonly origin: string;
   readonly size: number;
   readonly fork: Fork | undefined;
@@ -49,7 +52,7 @@ export class RepairRun implements RepairTask {
   readonly #parts: RepairParts;
   readonly #request: RepairRequest;
   readonly #stop: AbortSignal;
-  readonly #logs: readonly Progress[];
+  readonly #logs: readonly LogRepair[];
 
   constructor(parts: RepairParts, request: RepairRequest, stop: AbortSignal) {
     this.#parts = parts;
@@ -73,8 +76,10 @@ export class RepairRun implements RepairTask {
     const logs = this.#logs.filter(({ fork }) => fork === undefined);
     for (const log of logs) await this.#repairQuarantined(log);
     this.indexes += await this.#checkParity();
+    const total = logs.reduce((sum, { size }) => sum + size, 0);
+    using entries = new StepCounter(this.#parts.progress.note, 'checking entries for a repair', total);
     for (const log of logs) {
-      await this.#repair(log);
+      await this.#repair(log, entries);
       if (!this.#request.dryRun) this.#forgetRepaired(log);
     }
     repairer.count();
@@ -90,17 +95,20 @@ export class RepairRun implements RepairTask {
 
   /** Returns the number of damaged stripes. */
   async #checkParity(): Promise<number> {
-    const steps = scrubParity(this.#parts.parity, this.#request.dryRun);
+    const { parity, progress } = this.#parts;
+    using stripes = new StepCounter(progress.note, 'checking stripes for a repair', parity.countStripes());
+    const steps = scrubParity(parity, this.#request.dryRun);
     for (; !this.#stop.aborted; await nextTurn()) {
       const step = await steps.next();
       if (step.done === true) return step.value;
+      stripes.add(step.value);
     }
     return 0;
   }
 
-  async #repair(log: Progress): Promise<void> {
+  async #repair(log: LogRepair, entries: StepCounter): Promise<void> {
     for (let pass = 1; pass <= maxPasses && !this.#stop.aborted; pass++) {
-      const { found, isConclusive } = await this.#scrub(log);
+      const { found, isConclusive } = await this.#scrub(log, entries);
       if (!found) return;
       await this.#repairQuarantined(log);
       if (isConclusive || this.#request.dryRun) return;
@@ -108,7 +116,10 @@ export class RepairRun implements RepairTask {
   }
 
   /** Returns whether it found new damage, and whether no further damage can be hidden behind it. */
-  async #scrub(log: Progress): Promise<{ readonly found: boolean; readonly isConclusive: boolean }> {
+  async #scrub(
+    log: LogRepair,
+    entries: StepCounter,
+  ): Promise<{ readonly found: boolean; readonly isConclusive: boolean }> {
     const { store, checks } = this.#parts;
     let found = false;
     let isConclusive = true;
@@ -119,13 +130,16 @@ export class RepairRun implements RepairTask {
         found = true;
       }
       if (step.isInconclusive) isConclusive = false;
-      if (isConclusive) log.checked = Math.max(log.checked, scrub.next);
+      if (isConclusive && scrub.next > log.checked) {
+        entries.add(scrub.next - log.checked);
+        log.checked = scrub.next;
+      }
       await nextTurn();
     }
     return { found, isConclusive };
   }
 
-  async #note(log: Progress, finding: Finding): Promise<void> {
+  async #note(log: LogRepair, finding: Finding): Promise<void> {
     const { dryRun } = this.#request;
     if (!dryRun && !(await this.#parts.repairer.apply(finding))) return;
     if (finding.kind === 'tree') {
@@ -140,7 +154,7 @@ export class RepairRun implements RepairTask {
   }
 
   /** Tries each stretch of the log once. If a stretch was repaired in part, the rest counts as another stretch. */
-  async #repairQuarantined(log: Progress): Promise<void> {
+  async #repairQuarantined(log: LogRepair): Promise<void> {
     const tried = new Set<number>();
     const untried = () =>
       this.#parts.repairer.open().filter(({ origin, firstSeq }) => origin === log.origin && !tried.has(firstSeq));
@@ -160,7 +174,7 @@ export class RepairRun implements RepairTask {
   }
 
   /** The scrub repairs what is in quarantine too, and may have been quicker. */
-  #forgetRepaired({ origin, left }: Progress): void {
+  #forgetRepaired({ origin, left }: LogRepair): void {
     for (const firstSeq of left.keys()) {
       if (!isQuarantined(this.#parts.store.flushed, origin, firstSeq)) left.delete(firstSeq);
     }
@@ -170,7 +184,7 @@ export class RepairRun implements RepairTask {
     return `It would be fetched from ${this.#request.from ?? 'a peer that has it'}.`;
   }
 
-  #reportOf(log: Progress): OriginRepair {
+  #reportOf(log: LogRepair): OriginRepair {
     const { origin, size, checked, damaged, treeNodes, left, fork } = log;
     const named = [...left.values()].slice(0, maxRangesListed);
     return {
@@ -187,7 +201,7 @@ export class RepairRun implements RepairTask {
     };
   }
 
-  #stateOf({ size, checked, damaged, treeNodes, left, fork }: Progress): OriginRepair['state'] {
+  #stateOf({ size, checked, damaged, treeNodes, left, fork }: LogRepair): OriginRepair['state'] {
     if (fork !== undefined) return 'forked';
     const found = damaged.size + treeNodes;
     if (left.size > 0 || (this.#request.dryRun && found > 0)) return 'damaged';

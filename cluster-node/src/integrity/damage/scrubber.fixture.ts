@@ -1,5 +1,6 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
@@ -36,6 +37,7 @@ export function createScrubber(store: LogStore, source = noPeers, parts: Partial
 /** Repairs of a node without forks, unless `parts` says otherwise. */
 export function createRepairs(store: LogStore, source = noPeers, parts: Partial<RepairsParts> = {}): Repairs {
   return new Repairs({
+    progress: { note: ignoreProgress },
     ...scrubbing(store, source, parts.parity),
     node: 'node-1',
     forks: () => [],

@@ -1,5 +1,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import { isAllErased } from '../../log/segment.ts';
 import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { withRetries } from '../../storage/archive/archive-failure.ts';
@@ -14,6 +16,7 @@ import {
   objectsOf,
 } from '../../storage/store/archive-blocks.ts';
 import { unlessDamaged } from '../../storage/store/damage.ts';
+import { entriesIn } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
 import { originsIn } from '../../storage/store/stored-log.ts';
@@ -32,6 +35,7 @@ export async function checkArchive(
   archive: Pick<Archive, 'get' | 'names'>,
   hash: TreeHash,
   problems: Problems,
+  onProgress = ignoreProgress,
 ): Promise<void> {
   const read = <Result>(what: string, call: () => Promise<Result>): Promise<Result | 'unreadable'> =>
     withRetries(maxAttempts, call).catch((error: unknown) => {
@@ -43,10 +47,12 @@ export async function checkArchive(
     if (found !== 'unreadable') checkObject(data, object, found, hash, problems);
   };
   const origins = [...originsIn(data, 'segments')];
+  using entries = new StepCounter(onProgress, 'checking archived entries', unlessDamaged(() => entriesIn(data)) ?? 0);
   for (const origin of origins) {
     for (const start of storedBlocks(data, origin)) {
       const objects = problems.attempt(`Archive of ${origin}/${start}`, () => objectsOf(data, origin, start));
       for (const object of objects ?? []) await check(object);
+      entries.add(blockEntries);
     }
   }
   // Once a message is erased, only the archive shows that it was large and had an object of its own.

@@ -1,10 +1,12 @@
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { ScannedReader } from '../../storage/store/key-value.ts';
 import { positionKey } from '../../storage/store/keys.ts';
 import { CheckedReader } from '../../storage/store/parity/checked-reader.ts';
 import type { Problems } from './problems.ts';
 
 /** Compares all records with their stripes. The data of an earlier release has none. */
-export function checkParity(database: ScannedReader, problems: Problems): void {
+export function checkParity(database: ScannedReader, problems: Problems, onProgress = ignoreProgress): void {
   problems.attempt('Parity', () => {
     const stripesDamaged = () => problems.add('Parity: a stripe is damaged. The node can compute it again.');
     const reader = new CheckedReader(database, {
@@ -14,6 +16,7 @@ export function checkParity(database: ScannedReader, problems: Problems): void {
     });
     // The reader does not report this stripe, without which it cannot tell whether the others are current.
     if (reader.stripes.areComplete() && reader.stripes.read('meta', positionKey) === undefined) stripesDamaged();
-    for (const _ of reader.checkAll(false));
+    using stripes = new StepCounter(onProgress, 'checking stripes of the parity', database.count('parity'));
+    for (const _ of reader.checkAll(false)) stripes.add(1);
   });
 }

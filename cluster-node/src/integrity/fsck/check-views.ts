@@ -1,5 +1,7 @@
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import { readHead } from '../../storage/store/head-record.ts';
 import { Indexes } from '../../storage/store/indexes/indexes.ts';
@@ -12,10 +14,7 @@ import { addToDigest, decodeTopicRecord, emptyTopic, type TopicRecord } from '..
 import type { FoundSegment } from '../damage/read-segment.ts';
 import type { Problems } from './problems.ts';
 
-/**
- * Compares the views with the logs. Memory only grows with the number of topics. Most of the time goes into looking up
- * every entry in the indexes.
- */
+/** Compares the views with the logs. Memory grows with the number of topics. */
 export class ViewsCheck {
   readonly #data: KeyValueReader;
   readonly #problems: Problems;
@@ -45,15 +44,18 @@ export class ViewsCheck {
    * Checks totals after all segments were added. Skips this if `unread` entries are missing, because the totals are
    * then unknown.
    */
-  finish(unread: number): void {
+  finish(unread: number, onProgress: OnProgress): void {
     if (unread > 0) {
       this.#problems.add(`Topics: not compared with the logs, since ${unread} of their entries cannot be read.`);
       return;
     }
     this.#problems.attempt('Topics', () => this.#checkTopics());
-    this.#problems.attempt('Postings', () => this.#checkCount('postings', this.#postings));
-    this.#problems.attempt('Hidden duplicates', () => this.#checkCount('hidden', this.#hidden));
-    if (this.#hasStates) this.#problems.attempt('States of topics', () => this.#checkStates());
+    // A message with a key has one or two records in the state of its topic.
+    const total = this.#postings + this.#hidden + 2 * this.#keyed;
+    using records = new StepCounter(onProgress, 'counting records of the views', total);
+    this.#problems.attempt('Postings', () => this.#checkCount('postings', this.#postings, records));
+    this.#problems.attempt('Hidden duplicates', () => this.#checkCount('hidden', this.#hidden, records));
+    if (this.#hasStates) this.#problems.attempt('States of topics', () => this.#checkStates(records));
   }
 
   #check(found: FoundSegment): void {
@@ -99,11 +101,12 @@ export class ViewsCheck {
   }
 
   /** Finds extra records, like `#checkCount`. */
-  #checkStates(): void {
+  #checkStates(records: StepCounter): void {
     const found = { newest: 0, older: 0, shown: 0, ended: 0 };
     for (const record of this.#data.range('meta', allRecords)) {
       const { kind, message } = decodeRecord(...record);
       found[kind] += 1;
+      records.add(1);
       if (kind === 'newest' && message.endsKey) found.ended += 1;
     }
     const { newest, older, shown, ended } = found;
@@ -114,9 +117,12 @@ export class ViewsCheck {
   }
 
   /** Finds extra records: all expected ones were looked up before, so an equal count means that there are no others. */
-  #checkCount(table: Table, expected: number): void {
+  #checkCount(table: Table, expected: number, records: StepCounter): void {
     let found = 0;
-    for (const _ of this.#data.range(table, everything)) found += 1;
+    for (const _ of this.#data.range(table, everything)) {
+      found += 1;
+      records.add(1);
+    }
     if (found !== expected) this.#problems.add(`Table ${table}: expected ${expected} records, found ${found}.`);
   }
 }

@@ -1,14 +1,19 @@
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import { readUnsigned } from '../../migrations/formats/unsigned-record.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { Archive } from '../../storage/archive/archive.ts';
 import { databaseFolder } from '../../storage/data-folder/database-identity.ts';
 import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import { entriesIn } from '../../storage/store/head-record.ts';
 import { readJournaled } from '../../storage/store/journal/journaled-key-value.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb/lmdb-key-value.ts';
 import { checkSchema } from '../../storage/store/schema.ts';
 import { type LogChecks, originsIn } from '../../storage/store/stored-log.ts';
+import type { FoundSegment } from '../damage/read-segment.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkLog, type OriginReport } from './check-log.ts';
 import { checkParity } from './check-parity.ts';
@@ -29,7 +34,7 @@ export interface FsckReport {
  * reported as a problem. With `archive`, also checks the bodies in it. Only damage to the structure of the database can
  * crash the process, so run it in a separate one (`fsck-main.ts`).
  */
-export async function fsck(dataDir: string, archive?: Archive): Promise<FsckReport> {
+export async function fsck(dataDir: string, archive?: Archive, onProgress = ignoreProgress): Promise<FsckReport> {
   const problems = new Problems();
   const origins: OriginReport[] = [];
   let unsigned = 0;
@@ -42,11 +47,11 @@ export async function fsck(dataDir: string, archive?: Archive): Promise<FsckRepo
     database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: true });
     const data = readJournaled(database, dataDir);
     checkSchema(data);
-    origins.push(...checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems));
+    origins.push(...checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems, onProgress));
     unsigned = problems.attempt('Last commit', () => readUnsigned(data).length) ?? 0;
-    checkParity(database, problems);
+    checkParity(database, problems, onProgress);
     const report = (error: unknown): void => problems.addError('Archive', error);
-    return archive && checkArchive(data, archive, nodeTreeHash, problems).catch(report);
+    return archive && checkArchive(data, archive, nodeTreeHash, problems, onProgress).catch(report);
   });
   await database?.close();
   lock?.release();
@@ -54,7 +59,12 @@ export async function fsck(dataDir: string, archive?: Archive): Promise<FsckRepo
 }
 
 /** Checks the logs and views of a store. */
-export function checkData(data: KeyValueReader, checks: LogChecks, problems: Problems): OriginReport[] {
+export function checkData(
+  data: KeyValueReader,
+  checks: LogChecks,
+  problems: Problems,
+  onProgress = ignoreProgress,
+): OriginReport[] {
   const views = new ViewsCheck(data, problems);
   const origins = new Set<string>();
   for (const table of ['heads', 'segments', 'tiles'] as const) {
@@ -63,11 +73,17 @@ export function checkData(data: KeyValueReader, checks: LogChecks, problems: Pro
     });
   }
   const reports: OriginReport[] = [];
-  for (const origin of [...origins].sort()) {
-    problems.attempt(`Origin ${origin}`, () => {
-      reports.push(checkLog(data, origin, checks, problems, (found) => views.add(found)));
-    });
+  {
+    using entries = new StepCounter(onProgress, 'checking entries', unlessDamaged(() => entriesIn(data)) ?? 0);
+    const checkViews = (found: FoundSegment): void => {
+      views.add(found);
+      entries.add(found.segment.head.size - found.segment.firstSeq);
+    };
+    for (const origin of [...origins].sort()) {
+      problems.attempt(`Origin ${origin}`, () => reports.push(checkLog(data, origin, checks, problems, checkViews)));
+    }
   }
-  views.finish(reports.reduce((sum, { unread }) => sum + unread, 0));
+  const unread = reports.reduce((sum, report) => sum + report.unread, 0);
+  views.finish(unread, onProgress);
   return reports;
 }

@@ -4,6 +4,7 @@
  */
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { maxSegmentRecords } from '../../log/segment.ts';
 import { unsignedPlace } from '../../migrations/formats/unsigned-record.ts';
 import { archiveNotes } from '../../storage/erasure-notes/archived-remains.ts';
@@ -11,7 +12,7 @@ import { pruningNotes } from '../../storage/erasure-notes/pruning-notes.ts';
 import { remainsNotes } from '../../storage/erasure-notes/remains.ts';
 import { Batch } from '../../storage/store/batch.ts';
 import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
-import { encodeHeadRecord, readHead, readHeads } from '../../storage/store/head-record.ts';
+import { encodeHeadRecord, entriesIn, readHead, readHeads } from '../../storage/store/head-record.ts';
 import { Indexes } from '../../storage/store/indexes/indexes.ts';
 import { spentKeysFrom, spentNotes } from '../../storage/store/indexes/spent-keys.ts';
 import { changesLength } from '../../storage/store/journal/changes.ts';
@@ -54,12 +55,13 @@ const copyBytes = 2 * 1024 * 1024;
 /** Entries whose views are written in one transaction. Each takes some hundred bytes of memory. */
 const projectedEntries = 4096;
 
-/** Options of a rebuild. `onProgress` reports that `done` of `entries` entries are processed. */
+const stepName = 'rebuilding the views of entries';
+
 export interface RebuildOptions {
   readonly checks: LogChecks;
   /** Wall clock in milliseconds. */
   readonly nowMs: number;
-  readonly onProgress: (done: number, entries: number) => void;
+  readonly onProgress: OnProgress;
 }
 
 /**
@@ -81,13 +83,13 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
   const logs = origins.filter((origin) => !isDamagedKey(source, origin, options.checks));
   await target.write(logs.flatMap((origin, ordinal) => originRecords(source, origin, ordinal)));
-  options.onProgress(0, entriesIn(target));
+  options.onProgress({ step: stepName, done: 0, total: entriesIn(target) });
   for (const origin of origins) {
     await copy(target, 'segments', tilesOf(origin), (range) => source.range('segments', range));
     // The old tiles are copied for the hashes of damaged entries. All others are computed again.
     await copy(target, 'tiles', tilesOf(origin), (range) => readable(source.range('tiles', range)));
   }
-  await recoverLogs(target, options.checks, options.nowMs);
+  await recoverLogs(target, options.checks, options.nowMs, options.onProgress);
   await new ViewsRebuild(source, target, options).run();
   const position = readPosition(source);
   await target.write([completeViews, ...(position === undefined ? [] : positionChanges(position))]);
@@ -100,10 +102,6 @@ function originRecords(source: KeyValueReader, origin: string, ordinal: number):
   const changes: Change[] = [{ table: 'origins', key: ordinalKey(ordinal), value: key }];
   if (record === undefined) return changes;
   return [...changes, { table: 'heads', key, value: encodeHeadRecord({ ordinal, head: record.head }) }];
-}
-
-function entriesIn(data: KeyValueReader): number {
-  return readHeads(data).reduce((sum, { head }) => sum + head.size, 0);
 }
 
 /** Copies the records that `read` returns for `range` into `table`, in pieces of limited size. */
@@ -171,7 +169,7 @@ class ViewsRebuild {
     }
     this.#indexes.flush(this.#batch);
     await this.#write();
-    this.#options.onProgress(this.#entries, this.#entries);
+    this.#options.onProgress({ step: stepName, done: this.#entries, total: this.#entries });
   }
 
   async #rebuildOrigin(origin: string, ordinal: number): Promise<void> {
@@ -300,6 +298,7 @@ class ViewsRebuild {
     this.#done += this.#waiting;
     this.#waiting = 0;
     // The final progress is reported after the last write, because copied postings count twice.
-    if (this.#done < this.#entries) this.#options.onProgress(this.#done, this.#entries);
+    if (this.#done < this.#entries)
+      this.#options.onProgress({ step: stepName, done: this.#done, total: this.#entries });
   }
 }

@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { archiveFailure, withRetries } from './archive-failure.ts';
 import type { NatsArchive } from './nats-archive.ts';
 import { matchesDigest } from './nats-object.ts';
@@ -25,7 +26,7 @@ export interface Move {
   readonly target: S3Bucket;
   /** Whether to rely on a complete earlier move, and not to compare its copies again. */
   readonly isQuick: boolean;
-  readonly onProgress: (report: MoveReport) => void;
+  readonly onProgress: OnProgress;
 }
 
 /** Copies what differs. Rejects with the errors of `checkBucket`, and if NATS cannot list its objects. */
@@ -45,7 +46,7 @@ export async function moveToS3(move: Move): Promise<MoveReport> {
       } catch (error) {
         report.problems.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
       }
-      move.onProgress(report);
+      move.onProgress({ step: 'moving objects', done: report.copied + report.unchanged, total: report.objects });
     }
   };
   await Promise.all(Array.from({ length: maxCopies }, work));

@@ -1,21 +1,22 @@
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
-import type { CompactionProgress, CompactionResult } from '@grapevine/shared/contracts/cluster/compaction.ts';
+import type { CompactionResult } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { databaseFolder } from '../data-folder/database-identity.ts';
 import { lockFile, lockFolder } from '../data-folder/folder-lock.ts';
 import { unusable } from '../store/disk/disk-trouble.ts';
 import { diskSpace } from '../store/disk/file-system-space.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../store/lmdb/lmdb-key-value.ts';
 import { checkSchema } from '../store/schema.ts';
-import { copyDatabase } from './copy-database.ts';
+import { copyDatabase, copyingStep } from './copy-database.ts';
 import { createLike } from './create-like.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from './replace-database.ts';
 
 export interface CompactionPorts {
   /** An error that it throws ends the compaction, and leaves the database as it was. */
-  readonly onProgress?: (progress: CompactionProgress) => void;
+  readonly onProgress?: OnProgress;
   readonly measure?: typeof diskSpace;
 }
 
@@ -66,7 +67,7 @@ async function copyAndReplace(dataDir: string, ports: CompactionPorts): Promise<
   await copyDatabase(folder, copy, async (progress, bytes) => {
     onProgress?.(progress);
     // Other programs may fill the disk meanwhile.
-    if (progress.step === 'copying') requireFree(bytes, (await measure(folder))?.freeBytes);
+    if (progress.step === copyingStep) requireFree(bytes, (await measure(folder))?.freeBytes);
     // Lets the process handle signals.
     else await eventLoopRound();
   });

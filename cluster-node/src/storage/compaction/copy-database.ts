@@ -2,8 +2,8 @@
  * Copies an LMDB file record by record, without decoding any. Records are appended in the order of their keys, so pages
  * are filled and never split. Nothing of a deleted value reaches the copy, and no value leaves bytes in another page.
  */
-import type { CompactionProgress } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Progress } from '@grapevine/shared/progress/progress.ts';
 import type { Database, RootDatabase } from 'lmdb';
 import { z } from 'zod';
 import { damaged } from '../store/damage.ts';
@@ -14,7 +14,9 @@ type Records = Database<Buffer, Buffer>;
 type Batch = readonly { readonly key: Buffer; readonly value: Buffer }[];
 
 /** Called before each batch, with its size in bytes. An error ends the copy. */
-export type BeforeBatch = (progress: CompactionProgress, bytes: number) => Promise<void>;
+export type BeforeBatch = (progress: Progress, bytes: number) => Promise<void>;
+
+export const copyingStep = 'copying records';
 
 /** A transaction ends after so many bytes of records. This bounds the memory, and the time until a stop is noticed. */
 const batchBytes = 1024 * 1024;
@@ -36,14 +38,14 @@ export async function copyDatabase(folder: string, path: string, beforeBatch: Be
     from,
     to: target.openDB<Buffer, Buffer>({ ...binary, name }),
   }));
-  const records = pairs.reduce((sum, { from }) => sum + countOf(from), 0);
+  const total = pairs.reduce((sum, { from }) => sum + countOf(from), 0);
 
-  for (const step of ['copying', 'comparing'] as const) {
+  for (const step of [copyingStep, 'comparing records']) {
     let done = 0;
     for (const { name, from, to } of pairs) {
       for (const [batch, bytes] of batchesOf(from)) {
-        await beforeBatch({ step, done, records }, bytes);
-        if (step === 'copying') append(to, batch);
+        await beforeBatch({ step, done, total }, bytes);
+        if (step === copyingStep) append(to, batch);
         else if (!contains(to, batch)) throw damaged(`The table ${name} differs from its copy.`);
         done += batch.length;
       }

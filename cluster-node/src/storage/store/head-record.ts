@@ -84,3 +84,8 @@ function decodeHeadRecord(origin: string, bytes: Uint8Array): HeadRecord {
     return { ordinal, head };
   });
 }
+
+/** The number of entries in all logs, including erased and pruned ones. */
+export function entriesIn(reader: KeyValueReader): number {
+  return readHeads(reader).reduce((sum, { head }) => sum + head.size, 0);
+}

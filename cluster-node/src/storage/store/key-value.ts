@@ -87,8 +87,13 @@ export interface Database extends KeyValueStore {
 }
 
 export interface ScannedReader extends KeyValueReader {
-  /** All records of a table as they lie in the file, even if damage has put keys out of order. Read them at once. */
+  /**
+   * All records of a table as they lie in the file, even if damage has put keys out of order. The iterator holds a
+   * snapshot, so finish or close it before the next write.
+   */
   scan(table: Table): Iterable<KeyValue>;
+  /** The number of records in a table, without reading them. */
+  count(table: Table): number;
 }
 
 /** A database that returns whatever its file has. */

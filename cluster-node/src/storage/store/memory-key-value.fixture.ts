@@ -37,6 +37,10 @@ export class MemoryKeyValue implements RawDatabase {
     return this.#pairs(table);
   }
 
+  count(table: Table): number {
+    return this.#pairs(table).length;
+  }
+
   async rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void> {
     const kept = this.#pairs(table).filter(keeps);
     this.#tables.delete(table);

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** What the program that moves an archive tells the command line after each object. */
+/** What the program that moves an archive tells the command line at its end. */
 export const moveReportSchema = z.object({
   /** Objects in NATS, including deleted ones. */
   objects: z.int(),

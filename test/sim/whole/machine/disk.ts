@@ -152,6 +152,7 @@ export class Disk {
       get: (table, key) => database.get(table, key),
       range: (table, range) => database.range(table, range),
       scan: (table) => database.scan(table),
+      count: (table) => database.count(table),
       write: async (changes) => (isOpen() ? this.#apply([...changes]) : never),
       rewrite: (table, keeps) => (isOpen() ? database.rewrite(table, keeps) : never),
       wipe: () => database.wipe(),

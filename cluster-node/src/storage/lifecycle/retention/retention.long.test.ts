@@ -82,6 +82,26 @@ test('dead letters with one key replace each other only if a rule names their to
   );
 });
 
+test('a backlog is reported until its end, and the next one is counted from zero', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const reports = [];
+  const retention = new Retention({
+    rules: new RetentionRules([{ topics: '*', maxAgeSeconds: 1 }]),
+    store: log,
+    hash: nodeTreeHash,
+    clock: new ManualClock(1_800_000_000_000),
+    onDamage: assert.ifError,
+    onProgress: (progress) => reports.push(progress),
+  });
+  for (const round of [1, 2]) {
+    for (let i = 0; i < 25; i++) await log.commit([origin.segment(Array.from({ length: 200 }, () => ({})))]);
+    while ((await retention.step(new AbortController().signal, () => 0)) !== undefined);
+    assert.equal(reports.length, 2 * round);
+    assert.deepEqual(reports.at(-1), { step: 'erasing expired messages', done: 5_000, total: null, hasEnded: true });
+  }
+});
+
 describe('retention and damage', () => {
   const everything = [{ topics: '*', maxAgeSeconds: 1 }];
   const clock = new ManualClock(1_800_000_000_000);

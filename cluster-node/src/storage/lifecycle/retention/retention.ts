@@ -1,5 +1,7 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { ignoreProgress, type OnProgress } from '@grapevine/shared/progress/progress.ts';
+import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { Pause, Task } from '../../../background/scheduler.ts';
 import type { Batch } from '../../store/batch.ts';
 import type { DataDamage } from '../../store/damage.ts';
@@ -47,6 +49,7 @@ export interface RetentionParts {
   readonly clock: Clock;
   /** Called for segments that could not be read. */
   readonly onDamage: (damage: DataDamage) => void;
+  readonly onProgress?: OnProgress;
 }
 
 /** Totals of erased data since the start, by rule. */
@@ -80,6 +83,8 @@ export class Retention implements Task {
   /** When the current search for replaced messages began. */
   #searchedFromMs = 0;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
+  /** Counts what slices erase in a row, as after a change of the rules. Only reading all of it would tell its total. */
+  #backlog: StepCounter | undefined;
 
   constructor(parts: RetentionParts) {
     this.#parts = parts;
@@ -87,7 +92,13 @@ export class Retention implements Task {
   }
 
   async step(_stop: AbortSignal, tookMs: () => number): Promise<Pause> {
+    const { onProgress = ignoreProgress } = this.#parts;
+    this.#backlog ??= new StepCounter(onProgress, 'erasing expired messages', null);
     const hasMore = await this.slice();
+    if (!hasMore) {
+      this.#backlog[Symbol.dispose]();
+      this.#backlog = undefined;
+    }
     if (!hasMore && this.#lastPostponed === undefined) return undefined;
     return Math.min(passEveryMs, (hasMore ? 1 : waitingPause) * tookMs());
   }
@@ -106,6 +117,7 @@ export class Retention implements Task {
     }
     const erased = slices.flatMap((slice) => slice.erased);
     for (const entry of erased) this.#count(entry);
+    this.#backlog?.add(erased.length);
     const unfinished = slices.flatMap((slice) => slice.unfinished);
     const isExpired = unfinished.length > 0 && (await this.#parts.work?.expire(unfinished)) === true;
     // If messages have become dead letters, the position stays. The next slice then erases the originals, so that a

@@ -124,6 +124,10 @@ export class LmdbKeyValue implements RawDatabase {
     }
   }
 
+  count(table: Table): number {
+    return this.#lacks(table) ? 0 : entryCountSchema.parse(this.#database(table).getStats()).entryCount;
+  }
+
   async rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void> {
     const bytes = this.scan(table)
       .filter(keeps)

@@ -1,4 +1,9 @@
 import type { ParityCheck } from './parity-database.ts';
 
 /** For a store whose test writes to the database itself. Damage then looks like that from before an upgrade. */
-export const noParity: ParityCheck = { check: () => [], onDamage: () => {}, checkSegmentOrder: () => 'sorted' };
+export const noParity: ParityCheck = {
+  check: () => [],
+  countStripes: () => 0,
+  onDamage: () => {},
+  checkSegmentOrder: () => 'sorted',
+};

@@ -13,6 +13,8 @@ import { buildStripes, updateStripes } from './write-stripes.ts';
 export interface ParityCheck {
   /** Checks one stripe at each step, and yields whether it is sound. Throws `DataDamage` if records are lost. */
   check(dryRun: boolean): Iterable<boolean>;
+  /** About how many steps a check has. */
+  countStripes(): number;
   /** Tells `listener` where damage is found, also before this call. The next write repairs it on the disk. */
   onDamage(listener: (place: string) => void): void;
   /** Segments have no parity, so only the order of their keys can be checked. The next write restores it. */
@@ -87,6 +89,10 @@ export class ParityDatabase implements Database, ParityCheck {
   check(dryRun: boolean): Iterable<boolean> {
     this.#isRepairDue ||= this.#damaged.size > 0 || !this.#reader.hasStripes || this.#segmentOrder === 'unsorted';
     return this.#reader.checkAll(dryRun);
+  }
+
+  countStripes(): number {
+    return this.#database.count('parity');
   }
 
   checkSegmentOrder(): SegmentOrder {
