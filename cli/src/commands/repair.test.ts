@@ -156,3 +156,33 @@ test('a damaged index is planned and repaired although all logs are sound', asyn
   assert.match(stdout, /node-1: 1 index repaired/);
   assert.deepEqual([code, (await runCommand([...command, '--dry-run'])).code], [0, 1]);
 });
+
+/** Runs a repair whose requests get these responses, in order. */
+async function longRepair(responses: object[]) {
+  await using gateway = await fakeGateway(({ body }, response) => {
+    const isRepair = body.query.startsWith('mutation');
+    sendJson(response, 200, isRepair ? responses.shift() : { data: { cluster: { nodes: [] } } });
+  });
+  return await runCommand(['repair', 'node-1', '--yes', ...gateway.target]);
+}
+
+function responseWith(complete: boolean, one: object) {
+  return { data: { repair: { node: 'node-1', dryRun: false, complete, indexes: 0, origins: [one] } } };
+}
+
+test('shows the first findings of a long repair at once, and waits for its result', async () => {
+  const partial = responseWith(false, damaged);
+  const { code, stdout } = await longRepair([partial, partial, responseWith(true, mended)]);
+  assert.equal(code, 0);
+  assert.deepEqual(stdout.match(/^node-1: .*/gm), [
+    'node-1: 0 of 1 damaged range repaired',
+    'node-1: 1 of 1 damaged range repaired',
+  ]);
+});
+
+test('prints the partial report of a node of release 0.7.0, which refuses to be asked again', async () => {
+  const refusal = { errors: [{ message: 'It is busy.', extensions: { code: 'REPAIR_UNDER_WAY' } }] };
+  const { code, stdout } = await longRepair([responseWith(false, { ...sound, state: 'unfinished' }), refusal]);
+  assert.equal(code, 1);
+  assert.match(stdout, /^node-1: no damage found so far/);
+});

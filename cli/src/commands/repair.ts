@@ -14,6 +14,7 @@ import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
+import { waitForRepair } from './repair-wait.ts';
 
 interface RepairOptions extends JsonOptions {
   readonly origin?: string;
@@ -50,6 +51,8 @@ export function addRepair(program: Command, context: Context, setExitCode: SetEx
       `
 Shows the planned repairs and asks for confirmation. The command checks logs, their trees and every record of the
 indexes. Nodes also do that by themselves, about once an hour.
+Except with --adopt, the command waits for the result, and shows the progress. If you interrupt the command, the node
+continues, and the same command waits again.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
 that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/operate/forks.md.
 Needs a token with the scope cluster:admin.
@@ -79,7 +82,17 @@ Examples:
       context.stdout.write(`${json ? printableJson(report) : describe(report, adopt, context)}\n`);
       setExitCode(isSound(report) ? exitCodes.ok : exitCodes.failed);
     };
-    if (yes || dryRun) return print(await call(dryRun));
+    const repair = async (): Promise<void> => {
+      const first = await call(false);
+      if (first.complete || adopt !== undefined) return print(first);
+      // What was in quarantine is tried first, and must not wait for the check of a large store.
+      if (!json && first.origins.some(({ damaged }) => damaged > 0)) {
+        context.stdout.write(`${describe(first, adopt, context)}\n\n`);
+      }
+      print(await waitForRepair(first, () => call(false), client, context.stderr));
+    };
+    if (dryRun) return print(await call(true));
+    if (yes) return repair();
     const plan = await call(true);
     const toDo = adopt === undefined ? 'damaged' : 'forked';
     const hasWork = plan.indexes > 0 || plan.origins.some(({ state }) => state === toDo);
@@ -88,7 +101,7 @@ Examples:
     const question =
       adopt === undefined ? `Repair ${node} now?` : `Replace the forked history of ${node} by the one of ${adopt} now?`;
     if (!(await confirm(context, question))) throw new CommandError('nothing was changed.');
-    print(await call(false));
+    await repair();
   });
 }
 
@@ -200,7 +213,7 @@ function describeSetAside({ origin, setAside }: OriginRepair, node: string): str
 function unfinished({ dryRun, node }: RepairReport): string {
   return dryRun
     ? 'The check ran out of time before it reached the end. Without --dry-run, it continues until everything is checked.'
-    : `The repair continues in the background; \`grapevine status\` shows what ${node} has in quarantine.`;
+    : `The repair continues in the background; \`grapevine status\` shows its progress, and what ${node} has in quarantine.`;
 }
 
 function entries(first: number, last: number): string {

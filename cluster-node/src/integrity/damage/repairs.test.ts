@@ -10,6 +10,8 @@ import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
@@ -194,6 +196,31 @@ describe('a repair that an operator requests', () => {
     const [found] = originsOf(await reporting, alice);
     await repairs.stop();
     assert.deepEqual([found?.state, found?.left[0]?.why], ['damaged', 'No other node is available.']);
+  });
+
+  it('lets the same request wait for the result of a long repair, and logs that result', async () => {
+    await damage(3);
+    const { promise: isReleased, resolve: release } = Promise.withResolvers<void>();
+    const source: CopySource = async function* (origin, seq) {
+      await isReleased;
+      yield* segmentsOf(peer.log)(origin, seq);
+    };
+    const clock = new ManualClock();
+    const { log: logger, lines } = recordingLog();
+    const repairs = createRepairs(store.log, source, { clock, logger, answerMs: 20 });
+    for (let i = 0; i < 2; i++) {
+      const partial = repair(repairs);
+      clock.advance(20);
+      assert.equal((await partial).complete, false);
+    }
+    release();
+    const logged = await until('the result', () => lines.find((line) => line.includes('a repair has ended')));
+    assert.deepEqual(
+      JSON.parse(logged).findings.map(({ state }) => state),
+      ['mended'],
+    );
+    assert.equal(originsOf(await repair(repairs), alice)[0]?.state, 'mended', 'it has ended between two requests');
+    assert.equal(originsOf(await repair(repairs), alice)[0]?.state, 'sound', 'the next request starts another');
   });
 
   async function damage(seq: number): Promise<void> {

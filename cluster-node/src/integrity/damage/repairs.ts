@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type RepairReport, type RepairRequest, repairResponseMs } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -17,41 +18,39 @@ export interface RepairsParts extends RepairParts {
   readonly answerMs?: number;
 }
 
+interface Repair {
+  readonly request: RepairRequest;
+  readonly task: RepairTask;
+  readonly ended: Promise<void>;
+  /** Until when a caller who has got a partial report may ask for the final one, by the monotonic clock. */
+  awaitedUntilMs: number;
+}
+
 /** Repairs that operators request. Only one runs at a time, because each reads everything as fast as it can. */
 export class Repairs {
   readonly #parts: RepairsParts;
   readonly #stopped = new AbortController();
-  #running: Promise<void> | undefined;
+  #latest: Repair | undefined;
+  #isRunning = false;
 
   constructor(parts: RepairsParts) {
     this.#parts = parts;
   }
 
   /**
-   * Checks and repairs immediately. Returns a partial report if it takes longer than `answerMs`; the repair then
-   * continues in the background, except for a dry run, which stops. Throws `REPAIR_UNDER_WAY` while another repair is
-   * running.
+   * Checks and repairs immediately. Returns a partial report if it takes longer than `answerMs`. The repair then
+   * continues in the background, and the same request waits for it again; only a dry run stops. Throws
+   * `REPAIR_UNDER_WAY` while another repair is running.
    */
   async repair(request: RepairRequest): Promise<RepairReport> {
-    const { node, logger, answerMs = repairResponseMs } = this.#parts;
-    if (this.#running !== undefined || this.#stopped.signal.aborted) {
-      throw new GrapevineError('REPAIR_UNDER_WAY', `Node ${node} is busy with another repair.`);
-    }
+    const { clock, answerMs = repairResponseMs } = this.#parts;
     const responded = new AbortController();
-    const stop = request.dryRun ? AbortSignal.any([this.#stopped.signal, responded.signal]) : this.#stopped.signal;
-    const { adopt } = request;
-    const run: RepairTask =
-      adopt === undefined ? new RepairRun(this.#parts, request, stop) : this.#parts.adopt({ ...request, adopt }, stop);
-    logger.warn(request, 'an operator requested a repair');
-    const running = run.run().finally(() => {
-      this.#running = undefined;
-    });
-    this.#running = running;
-    // After the response, this is the only place that reports an error.
-    running.catch((error: unknown) => logger.error({ err: error }, 'a repair failed'));
+    const repair = this.#continuedBy(request) ?? this.#start(request, responded.signal);
+    repair.awaitedUntilMs = 0;
     try {
-      await Promise.race([running, pause(answerMs, responded.signal, this.#parts.clock)]);
-      return { node, dryRun: request.dryRun, complete: run.complete, indexes: run.indexes ?? 0, origins: run.report() };
+      await Promise.race([repair.ended, pause(answerMs, responded.signal, clock)]);
+      if (!repair.task.complete) repair.awaitedUntilMs = clock.monotonicMs() + answerMs;
+      return this.#reportOf(request, repair.task);
     } finally {
       responded.abort();
     }
@@ -59,6 +58,57 @@ export class Repairs {
 
   async stop(): Promise<void> {
     this.#stopped.abort();
-    await this.#running?.catch(() => undefined);
+    await this.#latest?.ended.catch(() => undefined);
+  }
+
+  /** A repair may end between two requests of its caller, who must not start it again by accident. */
+  #continuedBy(request: RepairRequest): Repair | undefined {
+    const latest = this.#latest;
+    if (latest === undefined || request.dryRun || this.#stopped.signal.aborted) return undefined;
+    const isAwaited = this.#isRunning || this.#parts.clock.monotonicMs() < latest.awaitedUntilMs;
+    return isAwaited && isDeepStrictEqual(request, latest.request) ? latest : undefined;
+  }
+
+  #start(request: RepairRequest, responded: AbortSignal): Repair {
+    const { node, logger } = this.#parts;
+    if (this.#isRunning || this.#stopped.signal.aborted) {
+      throw new GrapevineError('REPAIR_UNDER_WAY', `Node ${node} is busy with another repair.`);
+    }
+    const stop = request.dryRun ? AbortSignal.any([this.#stopped.signal, responded]) : this.#stopped.signal;
+    const { adopt } = request;
+    const task: RepairTask =
+      adopt === undefined ? new RepairRun(this.#parts, request, stop) : this.#parts.adopt({ ...request, adopt }, stop);
+    logger.warn(request, 'an operator requested a repair');
+    this.#isRunning = true;
+    const ended = task.run().finally(() => {
+      this.#isRunning = false;
+    });
+    // If the caller has left, this is the only place that reports the outcome.
+    ended.then(
+      () => this.#logResult(this.#reportOf(request, task)),
+      (error: unknown) => logger.error({ err: error }, 'a repair failed'),
+    );
+    this.#latest = { request, task, ended, awaitedUntilMs: 0 };
+    return this.#latest;
+  }
+
+  #reportOf({ dryRun }: RepairRequest, task: RepairTask): RepairReport {
+    const { complete, indexes = 0 } = task;
+    return { node: this.#parts.node, dryRun, complete, indexes, origins: task.report() };
+  }
+
+  /** Leaves out the messages of a replaced history, because no erasure reaches a log file. */
+  #logResult({ dryRun, complete, indexes, origins }: RepairReport): void {
+    const findings = origins
+      .filter(({ state }) => state !== 'sound')
+      .map(({ origin, state, damaged, mended, treeNodes, left }) => ({
+        origin,
+        state,
+        damaged,
+        mended,
+        treeNodes,
+        left,
+      }));
+    this.#parts.logger.info({ dryRun, complete, indexes, findings }, 'a repair has ended');
   }
 }

@@ -1,0 +1,41 @@
+import type { RepairReport } from '@grapevine/shared/contracts/cluster/repair.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type Estimate, estimateFields, estimateSchema } from '@grapevine/shared/progress/progress.ts';
+import { z } from 'zod';
+import type { GatewayClient } from '../calls/gateway-client.ts';
+import type { Output } from '../context.ts';
+import { ProgressDisplay } from '../terminal/progress-display.ts';
+
+const progressQuery = `{ cluster { nodes { name progress { ${estimateFields} } } } }`;
+const nodesSchema = z.array(z.object({ name: z.string(), progress: z.array(estimateSchema).nullable() }));
+const responseSchema = z.object({ cluster: z.object({ nodes: nodesSchema }) });
+
+/**
+ * Repeats the request of a repair until its report is complete, and shows the progress. The node holds each request for
+ * some seconds. A node of release 0.7.0 refuses the repetition, and the result is then the partial report.
+ */
+export async function waitForRepair(
+  first: RepairReport,
+  repeat: () => Promise<RepairReport>,
+  client: GatewayClient,
+  stderr: Output,
+): Promise<RepairReport> {
+  using display = new ProgressDisplay(stderr);
+  let report = first;
+  try {
+    while (!report.complete) {
+      const estimate = await fetchProgress(client, report.node);
+      if (estimate !== undefined) display.show(estimate);
+      report = await repeat();
+    }
+  } catch (error) {
+    if (!(error instanceof GrapevineError) || error.code !== 'REPAIR_UNDER_WAY') throw error;
+  }
+  return report;
+}
+
+/** The repair does not depend on this, so a token that may not read it, or a bff-web of 0.7.0, is no error. */
+async function fetchProgress(client: GatewayClient, node: string): Promise<Estimate | undefined> {
+  const response = await client.graphql(responseSchema, progressQuery).catch(() => undefined);
+  return response?.cluster.nodes.find(({ name }) => name === node)?.progress?.at(-1);
+}
