@@ -14,7 +14,7 @@ import { addToDigest, decodeTopicRecord, emptyTopic, type TopicRecord } from '..
 import type { FoundSegment } from '../damage/read-segment.ts';
 import type { Problems } from './problems.ts';
 
-/** Compares the views with the logs. Memory grows with the number of topics. */
+/** Compares the views with the logs. Memory grows with the number of topics, and by eight bytes for each message. */
 export class ViewsCheck {
   readonly #data: KeyValueReader;
   readonly #problems: Problems;
@@ -31,7 +31,11 @@ export class ViewsCheck {
     this.#data = data;
     this.#problems = problems;
     this.#hasStates = hasLaterViews(data);
-    problems.attempt('Indexes', () => this.#indexes.load(data));
+    problems.attempt('Indexes', () => {
+      this.#indexes.load(data);
+      this.#indexes.ids.invert(data);
+      this.#indexes.keys.invert(data);
+    });
   }
 
   /** Checks the views of one segment. */

@@ -61,20 +61,28 @@ export function checkSegmentViews(
   const marks = { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) };
   const marked = new Set(Array.from(reader.range('hidden', marks), ([key]) => seqOfKey(key)));
   let hidden = 0;
-  const requireIndexed = (index: 'ids' | 'keys', hash: Uint8Array, place: StoredPlace): void => {
-    const found = indexes?.[index].find(reader, hash);
-    if (found === undefined || found.some((one) => one.ordinal === ordinal && one.seq === place.seq)) return;
-    findings.push({ kind: 'index', index, hash, place });
+  /** Returns whether the index has other places for the hash. */
+  const requireIndexed = (index: 'ids' | 'keys', hash: Uint8Array, place: StoredPlace): boolean => {
+    if (indexes === undefined) return false;
+    const found = indexes[index].find(reader, hash, place);
+    const isOwn = (one: StoredPlace): boolean => one.ordinal === ordinal && one.seq === place.seq;
+    if (!found.some(isOwn)) findings.push({ kind: 'index', index, hash, place });
+    return !found.every(isOwn);
+  };
+  /** Whether the entry should be hidden. Undefined if that is unknown. */
+  const checkKey = (entry: LocalEntry | undefined, place: StoredPlace): boolean | undefined => {
+    if (entry?.idempotencyKey === undefined) return false;
+    if (indexes === undefined) return undefined;
+    const isShared = requireIndexed('keys', hashOfKey(entry.author, entry.idempotencyKey), place);
+    const losesKey = isShared && losesItsKey(reader, indexes, entry, entry.idempotencyKey);
+    // After a restart, the keys of quarantined entries are not indexed, so one of those may have hidden this entry.
+    return losesKey === false && marked.has(place.seq) && hasQuarantine(reader) ? undefined : losesKey;
   };
   for (const [i, entry] of entries.entries()) {
     const place = { ordinal, seq: firstSeq + i };
     const id = hashAt(leafHashes, i);
     requireIndexed('ids', id, place);
-    if (entry?.idempotencyKey !== undefined) {
-      requireIndexed('keys', hashOfKey(entry.author, entry.idempotencyKey), place);
-    }
-    const losesKey = entry?.idempotencyKey === undefined ? false : indexes && losesItsKey(reader, indexes, entry);
-    const isHidden = losesKey ?? marked.has(place.seq);
+    const isHidden = checkKey(entry, place) ?? marked.has(place.seq);
     if (isHidden !== marked.has(place.seq)) findings.push({ kind: 'mark', seq: place.seq, isHidden });
     if (isHidden) hidden += 1;
     if (entry === undefined || isHidden) continue;
@@ -117,9 +125,13 @@ export function repairSegmentViews(
 }
 
 /** Whether another message owns the entry's idempotency key. Returns undefined if a possible owner cannot be read. */
-function losesItsKey(reader: KeyValueReader, indexes: Indexes, entry: LocalEntry): boolean | undefined {
-  const { author, idempotencyKey, origin, seq } = entry;
-  if (idempotencyKey === undefined) return false;
+function losesItsKey(
+  reader: KeyValueReader,
+  indexes: Indexes,
+  entry: LocalEntry,
+  idempotencyKey: string,
+): boolean | undefined {
+  const { author, origin, seq } = entry;
   let isComplete = true;
   const onDamage = (): void => {
     isComplete = false;
@@ -128,7 +140,5 @@ function losesItsKey(reader: KeyValueReader, indexes: Indexes, entry: LocalEntry
   const carriers = [...carriersOf(reader, indexes, author, idempotencyKey, onDamage)].map((found) => found.entry);
   const owner = firstOf([...carriers, entry].map((one) => ({ entry: one })));
   if (!isComplete) return undefined;
-  if (owner?.entry.origin !== origin || owner.entry.seq !== seq) return true;
-  // After a restart, the keys of quarantined entries are not indexed, so one of those may have hidden this entry.
-  return reader.get('hidden', seqKey(origin, seq)) !== undefined && hasQuarantine(reader) ? undefined : false;
+  return owner?.entry.origin !== origin || owner.entry.seq !== seq;
 }

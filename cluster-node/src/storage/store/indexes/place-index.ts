@@ -1,5 +1,6 @@
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
+import { InverseIndex } from './inverse-index.ts';
 import { Memtable } from './memtable.ts';
 import { placeOf, prefixBytes, type StoredPlace } from './place-record.ts';
 import { isManifestReadable, isManifestSound, rebuildManifest } from './repair-manifest.ts';
@@ -16,6 +17,7 @@ export class PlaceIndex {
   readonly #index: number;
   readonly #capacity: number;
   readonly #filters: RunFilters | undefined;
+  #inverse: InverseIndex | undefined;
   #recent: Memtable;
   /** Records that pending transactions write to disk. They are kept for reads until the transactions are visible. */
   #flushing: { readonly flush: number; readonly memtable: Memtable }[] = [];
@@ -36,10 +38,17 @@ export class PlaceIndex {
     this.#recent.add(hash, place);
   }
 
-  find(reader: KeyValueReader, hash: Uint8Array): StoredPlace[] {
+  /** Prepares for a search for every message. The runs must not change afterwards. */
+  invert(reader: KeyValueReader): void {
+    this.#inverse = InverseIndex.read(reader, this.#index);
+  }
+
+  /** `expected` affects only the speed: after `invert`, it usually saves the search of the runs. */
+  find(reader: KeyValueReader, hash: Uint8Array, expected?: StoredPlace): StoredPlace[] {
     const prefix = hash.subarray(0, prefixBytes);
     const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
     const recent = memtables.flatMap((memtable) => memtable.find(prefix));
+    if (expected !== undefined && this.#inverse?.hasOnly(prefix, expected)) return [...recent.map(placeOf), expected];
     // The filters know only flushed runs, but the records of later ones are still in memory.
     if (this.#filters?.excludesAll(prefix) === true) return recent.map(placeOf);
     return [...recent, ...findInRuns(reader, this.#index, prefix, this.#filters)].map(placeOf);

@@ -115,6 +115,18 @@ export function levelFor({ first, end }: Pick<SortedRun, 'first' | 'end'>, newRu
   return Math.max(0, Math.floor(Math.log(((end - first) * recordsPerChunk) / newRunRecords) / Math.log(fanOut)));
 }
 
+/**
+ * The records of all runs of an index, in order unless a run is damaged. A record may come twice. Throws `DataDamage`
+ * if a chunk cannot be read.
+ */
+export function* mergedRecords(batch: Batch, index: number): Generator<Uint8Array> {
+  const cursors = readManifest(batch, index).runs.map((run) => new RunCursor(batch, index, run, undefined));
+  for (let least = leastOf(cursors); least !== undefined; least = leastOf(cursors)) {
+    yield least.chunk.subarray(least.at, least.at + recordBytes);
+    least.advance();
+  }
+}
+
 /** Starts merging the oldest runs of `level` into a new run, if there are enough and none is being merged. */
 function startMerge(manifest: Manifest, level: number): Manifest {
   const ofLevel = manifest.runs.filter((run) => run.level === level);

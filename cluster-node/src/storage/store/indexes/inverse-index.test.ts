@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { Batch } from '../batch.ts';
+import { everything } from '../keys.ts';
+import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
+import { PlaceIndex } from './place-index.ts';
+
+const capacity = 512;
+const sorted = (places) => [...new Set(places.map(({ ordinal, seq }) => `${ordinal}/${seq}`))].sort();
+
+test('an inverted index finds the same as its runs, also with shared hashes and a flipped bit', () => {
+  for (let seed = 0; seed < 12; seed++) {
+    const random = new SeededRandom(seed);
+    const batch = new Batch(new MemoryKeyValue());
+    const index = new PlaceIndex(0, capacity, { mostlyNew: false });
+    const records = [];
+    for (let seq = 0, count = 1_000 + random.below(3_000); seq < count; seq++) {
+      const isShared = seq > 0 && random.float() < 0.05;
+      const hash = isShared ? records[random.below(seq)].hash : random.bytes(32);
+      const place = { ordinal: random.below(2), seq };
+      records.push({ hash, place });
+      index.add(hash, place);
+      if (seq % capacity === capacity - 1) index.flush(batch, seq);
+    }
+    index.settle(Number.POSITIVE_INFINITY, batch);
+    if (seed % 4 > 0) {
+      const chunks = [...batch.range('runs', everything)];
+      const [key, chunk] = chunks[random.below(chunks.length)];
+      // Byte 0 of a record decides its order, byte 7 only its hash, and byte 15 its place.
+      const at = 16 * random.below(chunk.length / 16) + [0, 7, 15][(seed % 4) - 1];
+      batch.put('runs', key, chunk.with(at, chunk[at] ^ 0x80));
+    }
+    const findAll = () => records.map(({ hash, place }) => sorted(index.find(batch, hash, place)));
+    const searched = findAll();
+    index.invert(batch);
+    assert.deepEqual(findAll(), searched, `seed ${seed}`);
+  }
+});

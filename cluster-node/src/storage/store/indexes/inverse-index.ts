@@ -1,0 +1,70 @@
+import { Batch } from '../batch.ts';
+import { unlessDamaged } from '../damage.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { compareAt, placeOf, prefixBytes, recordBytes, type StoredPlace } from './place-record.ts';
+import { mergedRecords } from './sorted-runs.ts';
+
+/** Places in one array. Pruning leaves gaps in a log, which must take no memory. */
+const placesPerPage = 1_024;
+/** 256 MiB, for 67 million messages. Callers search the runs for any others. */
+const maxPages = 65_536;
+
+/**
+ * The runs of an index the other way round: from a place to the checksum of its hash. One pass over the runs replaces a
+ * search of all runs for each message. It takes four bytes for each message, and does not follow later changes.
+ */
+export class InverseIndex {
+  /** By ordinal, and by the number of the page in its log. A place without a checksum has 0. */
+  readonly #pages = new Map<number, Map<number, Uint32Array>>();
+  #pageCount = 0;
+
+  /** Returns undefined if a run is unreadable or out of order, because only a search then shows what can be found. */
+  static read(reader: KeyValueReader, index: number): InverseIndex | undefined {
+    const inverse = new InverseIndex();
+    const isSound = unlessDamaged(() => inverse.#addAll(mergedRecords(new Batch(reader), index)));
+    return isSound === true ? inverse : undefined;
+  }
+
+  /** Whether a search of the runs for `hash` finds this place and no other. False if that is unknown. */
+  hasOnly(hash: Uint8Array, { ordinal, seq }: StoredPlace): boolean {
+    const page = this.#pages.get(ordinal)?.get(Math.floor(seq / placesPerPage));
+    const checksum = page?.[seq % placesPerPage];
+    return checksum !== 0 && checksum === checksumOf(hash);
+  }
+
+  /** Leaves out the hashes with several places. Returns whether the records are in order. */
+  #addAll(records: Iterable<Uint8Array>): boolean {
+    let previous: Uint8Array | undefined;
+    for (const record of records) {
+      const order = previous === undefined ? -1 : compareAt(previous, 0, record, 0, recordBytes);
+      if (order > 0) return false;
+      // The inputs and the output of a merge that is under way have some records in common.
+      if (order === 0) continue;
+      if (previous !== undefined && compareAt(previous, 0, record, 0, prefixBytes) === 0) {
+        this.#set(placeOf(previous), 0);
+      } else {
+        this.#set(placeOf(record), checksumOf(record));
+      }
+      previous = record;
+    }
+    return true;
+  }
+
+  #set({ ordinal, seq }: StoredPlace, checksum: number): void {
+    const pages = this.#pages.get(ordinal) ?? this.#pages.getOrInsert(ordinal, new Map());
+    const number = Math.floor(seq / placesPerPage);
+    if (!pages.has(number) && this.#pageCount < maxPages) {
+      pages.set(number, new Uint32Array(placesPerPage));
+      this.#pageCount += 1;
+    }
+    const page = pages.get(number);
+    if (page !== undefined) page[seq % placesPerPage] = checksum;
+  }
+}
+
+/** Folds the indexed start of a hash into 32 bits. Any damage within four adjacent bytes changes the result. */
+function checksumOf(hash: Uint8Array): number {
+  let checksum = 0;
+  for (let i = 0; i < prefixBytes; i++) checksum ^= (hash[i] ?? 0) << (8 * (i % 4));
+  return checksum >>> 0;
+}
