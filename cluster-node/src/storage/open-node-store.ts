@@ -41,7 +41,7 @@ export async function openNodeStore(
     const { wasLeft } = held.adopt(markInUse(dataDir), (mark) => mark.remove());
     if (wasLeft && logger !== undefined) await warnOfCrash(dataDir, logger);
     const database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: false });
-    const parity = new ParityDatabase(database);
+    const parity = new ParityDatabase(database, onProgress);
     // Check this first: nothing may be written to data with another layout.
     checkSchema(parity);
     const data = await JournaledKeyValue.open(parity, dataDir, observer);

@@ -1,13 +1,15 @@
 import { rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
+import { ignoreProgress, type OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { type DataDamage, damaged } from '../damage.ts';
 import { isDiskFull } from '../disk/disk-trouble.ts';
 import type { Change, Database, KeyRange, KeyValue, RawDatabase, Table } from '../key-value.ts';
+import { buildStripes, noUnfinishedBuild } from './build-stripes.ts';
 import { CheckedReader } from './checked-reader.ts';
 import { type SegmentOrder, segmentOrderIn, sortSegments } from './segment-order.ts';
 import { completeMark } from './stored-stripes.ts';
 import type { Stripe } from './stripe.ts';
 import { hasSoundKeys, isSearchable, storedRecords } from './striped-records.ts';
-import { buildStripes, updateStripes } from './write-stripes.ts';
+import { updateStripes } from './write-stripes.ts';
 
 /** How the scrub and repairs reach the parity. */
 export interface ParityCheck {
@@ -34,6 +36,7 @@ export class ParityDatabase implements Database, ParityCheck {
   readonly pack: Database['pack'];
   readonly #database: RawDatabase;
   readonly #reader: CheckedReader;
+  readonly #onProgress: OnProgress;
   /** By their names. */
   readonly #damaged = new Map<string, Stripe>();
   #segmentOrder: SegmentOrder = 'unknown';
@@ -46,7 +49,8 @@ export class ParityDatabase implements Database, ParityCheck {
   #written: Promise<void> | undefined;
 
   /** If the data has no stripes yet, the first write builds them. */
-  constructor(database: RawDatabase) {
+  constructor(database: RawDatabase, onProgress = ignoreProgress) {
+    this.#onProgress = onProgress;
     this.#database = database;
     this.wipe = (...parts) => database.wipe(...parts);
     this.pack = (...parts) => database.pack(...parts);
@@ -133,7 +137,10 @@ export class ParityDatabase implements Database, ParityCheck {
     if (this.#loss !== undefined) throw this.#loss;
     if (this.#isRepairDue) await this.#repair();
     await this.#reader.stripes.during(() => {
-      const ofStripes = updateStripes(this.#reader, changes) ?? [{ ...completeMark, value: undefined }];
+      const ofStripes = updateStripes(this.#reader, changes) ?? [
+        { ...completeMark, value: undefined },
+        noUnfinishedBuild,
+      ];
       return this.#database.write([...changes, ...ofStripes]);
     });
   }
@@ -142,7 +149,7 @@ export class ParityDatabase implements Database, ParityCheck {
     try {
       for (const table of new Set(this.#damaged.values().map(({ table }) => table))) await this.#repairTable(table);
       if (!this.#reader.hasStripes) {
-        await buildStripes(this.#database);
+        await buildStripes(this.#database, this.#onProgress);
         this.#reader.trustStripes();
       }
       if (this.#segmentOrder === 'unsorted') {

@@ -1,18 +1,14 @@
-/** Computes stripes: those that a transaction changes, or all of a database. */
+/** Computes the stripes that a transaction changes. */
 import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { Batch } from '../batch.ts';
-import { isDiskFull } from '../disk/disk-trouble.ts';
-import type { Change, KeyValue, RawDatabase, Table } from '../key-value.ts';
-import { everything, firstKey, lastKey } from '../keys.ts';
+import type { Change, KeyValue, Table } from '../key-value.ts';
+import { everything } from '../keys.ts';
 import type { CheckedReader } from './checked-reader.ts';
-import { completeMark } from './stored-stripes.ts';
 import { Stripe, stripeKey } from './stripe.ts';
-import { isSearchable, isStriped, storedRecords, stripedTables } from './striped-records.ts';
+import { isStriped, stripedTables } from './striped-records.ts';
 
 /** Records in a stripe. Fewer take more space, and more slow down short ranges, which read whole stripes. */
-const stripeRecords = { min: 8, usual: 32, max: 48 } as const;
-/** Records that are read for one transaction of a build. The largest take 4 KiB of memory each. */
-const builtRecords = 16_384;
+export const stripeRecords = { min: 8, usual: 32, max: 48 } as const;
 
 interface ChangedStripe {
   readonly stripe: Stripe;
@@ -85,42 +81,8 @@ function batchOf(reader: CheckedReader, changes: readonly Change[]): Batch {
   return batch;
 }
 
-/** Rewrites all stripes, for the records as they are stored. No other write may come in between. */
-export async function buildStripes(database: RawDatabase): Promise<void> {
-  await removeStripes(database);
-  try {
-    await addStripes(database);
-  } catch (error) {
-    // An incomplete set checks nothing, and would keep the last room of the disk.
-    if (isDiskFull(error)) await removeStripes(database);
-    throw error;
-  }
-}
-
-async function removeStripes(database: RawDatabase): Promise<void> {
-  const [any] = database.scan('parity');
-  if (any !== undefined) await database.rewrite('parity', () => false);
-}
-
-async function addStripes(database: RawDatabase): Promise<void> {
-  const rest: Change[] = [];
-  for (const table of stripedTables) {
-    if (!isSearchable(database, table)) await database.rewrite(table, () => true);
-    for (let from: Uint8Array | undefined = firstKey; from !== undefined; ) {
-      const records = storedRecords(database, table, { from, to: lastKey }).take(builtRecords).toArray();
-      const stripes = cut(table, from, lastKey, records);
-      // If the table has more, the last stripe is incomplete, and the next step begins with it.
-      from = records.length === builtRecords ? stripes.pop()?.from : undefined;
-      const changes = stripes.map((stripe) => stripe.encode());
-      if (from === undefined) rest.push(...changes);
-      else await database.write(changes);
-    }
-  }
-  await database.write([...rest, completeMark]);
-}
-
 /** Divides a range with these records into stripes of about equal size. */
-function cut(table: Table, from: Uint8Array, to: Uint8Array, records: readonly KeyValue[]): Stripe[] {
+export function cut(table: Table, from: Uint8Array, to: Uint8Array, records: readonly KeyValue[]): Stripe[] {
   const count = Math.max(1, Math.ceil(records.length / stripeRecords.usual));
   const startOf = (part: number): number => Math.floor((part * records.length) / count);
   const stripes: Stripe[] = [];
