@@ -70,8 +70,8 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
-          # Opening a database after a crash takes longest: up to ten minutes.
-          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 300}
+          # A node may have to convert or repair all its data first, so this is in effect no limit. Its log shows the progress.
+          startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 2, failureThreshold: 1000000}
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: /readyz, port: http}, periodSeconds: 5, timeoutSeconds: 5}
           # An idle node takes 130 MB, and messages that wait for the disk up to 32 MB (`node.queueBytes`). The rest caches the database.
