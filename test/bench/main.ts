@@ -25,6 +25,7 @@ import { publishPath } from './publish-path.ts';
 import { quiet } from './quiet.ts';
 import { reconcile } from './reconcile.ts';
 import { reportPage, resultsDocument, updatedDocument } from './report-page.ts';
+import { size } from './size.ts';
 import { steady } from './steady.ts';
 
 const benchmarks: readonly Benchmark[] = [
@@ -45,6 +46,7 @@ const benchmarks: readonly Benchmark[] = [
   publishPath,
   quiet,
   reconcile,
+  size,
   steady,
 ];
 const resultsFile = 'test/bench/results.md';
