@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
-import type { Reach } from '@grapevine/shared/contracts/edge/reach.ts';
+import type { Connectivity } from '@grapevine/shared/contracts/edge/connectivity.ts';
 import { watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
@@ -422,10 +422,10 @@ export class ClusterClient implements Stoppable {
    * For readiness checks. Throws `UNAVAILABLE` if no node responds, and `INTERNAL_AUTH_FAILED` if nodes do not accept
    * this service.
    */
-  async requireReachable(): Promise<Reach> {
+  async requireReachable(): Promise<Connectivity> {
     const failure = await this.#calls.nodes.refresh();
     if (failure !== undefined) throw failure;
-    return this.#calls.nodes.reach();
+    return this.#calls.nodes.connectivity();
   }
 
   async stop(): Promise<void> {

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Registry } from '@prometheus-io/client';
 import { filesHeader, padding, paddingHeader } from '../contracts/cluster/health-headers.ts';
-import type { Reach } from '../contracts/edge/reach.ts';
+import type { Connectivity } from '../contracts/edge/connectivity.ts';
 import { identityHeader } from '../contracts/headers.ts';
 import { fileInventory } from '../files/file-inventory.ts';
 import type { FileReport } from '../files/file-report.ts';
@@ -50,7 +50,7 @@ function sendHealth(response: ServerResponse, more: object): void {
 }
 
 export interface ProbeSources {
-  readonly cluster: { requireReachable(): Promise<Reach> };
+  readonly cluster: { requireReachable(): Promise<Connectivity> };
   readonly verifier: IdentityVerifier;
   readonly registry: Registry;
 }

@@ -136,7 +136,7 @@ for (const alone of 'abc') {
   test(`calls leave the node ${alone} if it has never heard of the others`, async (t) => {
     const { directory, chosenAfter } = directoryOf(t, (name) => (name === alone ? alone : others), 'unknown');
     assert.equal(await chosenAfter(20), others);
-    assert.deepEqual(directory.reach(), { reached: 2, known: 3 });
+    assert.deepEqual(directory.connectivity(), { reached: 2, known: 3 });
   });
 }
 
@@ -146,9 +146,9 @@ for (const silent of ['suspect', 'dead', 'unknown']) {
     const aliveFor = (name) => (alive.includes(name) ? alive : assert.fail('it has another key'));
     const { directory, chosenAfter } = directoryOf(t, aliveFor, silent);
     await chosenAfter(10);
-    assert.deepEqual(directory.reach(), { reached: 3, known: 3 });
+    assert.deepEqual(directory.connectivity(), { reached: 3, known: 3 });
     alive = 'a';
     await chosenAfter(2);
-    assert.deepEqual(directory.reach(), { reached: 1, known: 3 });
+    assert.deepEqual(directory.connectivity(), { reached: 1, known: 3 });
   });
 }

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Reach } from '@grapevine/shared/contracts/edge/reach.ts';
+import type { Connectivity } from '@grapevine/shared/contracts/edge/connectivity.ts';
 import type { Member, MembersResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { NotAccepted } from '@grapevine/shared/node-calls/node-failure.ts';
@@ -65,7 +65,7 @@ export class NodeDirectory {
   #secondOpinionAtMs = Number.NEGATIVE_INFINITY;
   #known = false;
   /** The counts of the last report that was believed. */
-  #believed: Reach = { reached: 0, known: 0 };
+  #believed: Connectivity = { reached: 0, known: 0 };
   #stopped = false;
 
   constructor(options: DirectoryOptions) {
@@ -93,7 +93,7 @@ export class NodeDirectory {
   }
 
   /** Returns how much of the cluster the calls reach, by the reports so far. */
-  reach(): Reach {
+  connectivity(): Connectivity {
     const { reached, known } = this.#believed;
     return { reached: Math.max(reached, this.#mostLiveMembers()), known: Math.max(known, this.#seeds.size) };
   }

@@ -93,8 +93,10 @@ export class UpstreamFleet {
       logger: this.#ports.logger.child({ upstream }),
       hasSubstitute: () => hasOther('isInUse'),
       hasReadyPeer: () => hasOther('isReady'),
-      reachOfPeers: () =>
-        this.#ports.currentInstances(upstream).flatMap(({ health, reach }) => (health.isReady ? (reach ?? []) : [])),
+      connectivityOfPeers: () =>
+        this.#ports
+          .currentInstances(upstream)
+          .flatMap(({ health, connectivity }) => (health.isReady ? (connectivity ?? []) : [])),
       idleTimeouts: this.#idleTimeouts,
       signIdentity: identity?.sign,
     };

@@ -1,5 +1,5 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import { type Reach, reachSchema } from '@grapevine/shared/contracts/edge/reach.ts';
+import { type Connectivity, connectivitySchema } from '@grapevine/shared/contracts/edge/connectivity.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { safeParse } from '@grapevine/shared/contracts/input/safe-parse.ts';
 import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
@@ -30,7 +30,7 @@ export type Probe = { readonly path: string } | { readonly grpc: string };
 
 const unknownRelease: Release = { version: 'unknown', commit: 'unknown' };
 const releaseSchema = z.object({ version: z.string().max(64), commit: z.string().max(64) });
-const readinessSchema = z.object({ nodes: reachSchema });
+const readinessSchema = z.object({ nodes: connectivitySchema });
 
 /** Random spread of the checks, so that several gateways do not send them at the same moment. */
 const jitter = 0.2;
@@ -41,7 +41,7 @@ export interface HealthCheckPorts {
   /** Whether another instance of the same upstream is in use. */
   readonly hasSubstitute: () => boolean;
   /** Returns what the ready instances of the same upstream have reported. */
-  readonly reachOfPeers: () => readonly Reach[];
+  readonly connectivityOfPeers: () => readonly Connectivity[];
   /**
    * Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services
    * get none.
@@ -169,11 +169,11 @@ export class HealthCheck {
 
   /** Takes a BFF that has passed its check out of use if it is isolated. Returns whether it lacks a majority. */
   #judgeReach(): boolean {
-    const { reach, health, streams } = this.#instance;
-    if (reach === undefined || this.#areRare) return false;
-    if (!isIsolated(reach, this.#ports.reachOfPeers())) {
+    const { connectivity, health, streams } = this.#instance;
+    if (connectivity === undefined || this.#areRare) return false;
+    if (!isIsolated(connectivity, this.#ports.connectivityOfPeers())) {
       this.#isolatedChecks = 0;
-      return lacksMajority(reach);
+      return lacksMajority(connectivity);
     }
     health.checks.readiness = 'isolated';
     if (++this.#isolatedChecks >= minorityChecks.untilStreamsLeave) streams.dismiss();
@@ -246,7 +246,7 @@ export class HealthCheck {
 
   #learnFrom(response: UpstreamResponse): void {
     this.#instance.release = releaseIn(response);
-    this.#instance.reach = safeParse(readinessSchema, jsonIn(response)).data?.nodes;
+    this.#instance.connectivity = safeParse(readinessSchema, jsonIn(response)).data?.nodes;
     this.#instance.links?.learnFrom(response.headers);
   }
 

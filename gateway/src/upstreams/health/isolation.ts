@@ -1,6 +1,6 @@
-import type { Reach } from '@grapevine/shared/contracts/edge/reach.ts';
+import type { Connectivity } from '@grapevine/shared/contracts/edge/connectivity.ts';
 
-export function lacksMajority({ reached, known }: Reach): boolean {
+export function lacksMajority({ reached, known }: Connectivity): boolean {
   return 2 * reached <= known;
 }
 
@@ -8,7 +8,7 @@ export function lacksMajority({ reached, known }: Reach): boolean {
  * Whether a BFF reaches no majority of the nodes, while another one reaches more. The nodes that the other one knows
  * count too, because a host that has started with a wrong key takes its own node for the whole cluster.
  */
-export function isIsolated({ reached, known }: Reach, others: readonly Reach[]): boolean {
+export function isIsolated({ reached, known }: Connectivity, others: readonly Connectivity[]): boolean {
   return others.some(
     (other) => other.reached > reached && lacksMajority({ reached, known: Math.max(known, other.known) }),
   );

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { Duplex } from 'node:stream';
-import type { Reach } from '@grapevine/shared/contracts/edge/reach.ts';
+import type { Connectivity } from '@grapevine/shared/contracts/edge/connectivity.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
@@ -126,7 +126,7 @@ export class UpstreamInstance implements AttemptOwner {
   /** The code that it runs, according to the last health check that it passed. */
   release: Release | undefined = undefined;
   /** How much of the cluster it reaches according to that check, if it is a BFF that reports it. */
-  reach: Reach | undefined = undefined;
+  connectivity: Connectivity | undefined = undefined;
   hasHadRequests = false;
   readonly #options: InstanceOptions;
   readonly #clock: Clock;
