@@ -35,7 +35,7 @@ class FileInventory {
   #rejected: readonly RejectedFile[] = [];
 
   /** Returns what the previous check has found, and starts another one. So a disk that hangs holds up no caller. */
-  lastRejected(): readonly RejectedFile[] {
+  pollRejected(): readonly RejectedFile[] {
     void this.#sharedCheck();
     return this.#rejected;
   }

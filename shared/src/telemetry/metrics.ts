@@ -36,7 +36,7 @@ export function createMetrics(service: string, instance: string): Registry {
     name: 'grapevine_files_rejected',
     help: 'Files that this process cannot use, or that would stop its next start, as of the previous scrape.',
     aggregator: 'max',
-    samples: () => [[{}, fileInventory.lastRejected().length]],
+    samples: () => [[{}, fileInventory.pollRejected().length]],
   });
   return registry;
 }

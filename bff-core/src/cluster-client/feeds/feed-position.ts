@@ -78,7 +78,7 @@ export class FeedPosition<Event extends FeedEvent> {
    * Whether `token` names too many origins that the feed has not seen. A read at a node removes the origins of closed
    * logs from a token; those that remain after it are probably invented.
    */
-  isFarBehind(token: string): boolean {
+  hasTooManyUnknownOrigins(token: string): boolean {
     return [...decodeToken(token).keys()].filter((origin) => !this.#vector.has(origin)).length > maxUnknownOrigins;
   }
 

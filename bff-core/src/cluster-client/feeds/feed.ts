@@ -256,7 +256,10 @@ export class Feed<Event extends FeedEvent> {
     const position = this.#run?.position;
     if (position === undefined) {
       this.#starting.add(subscriber);
-    } else if (this.isCoveredBy(subscriber.token, subscriber.topics) && !position.isFarBehind(subscriber.token)) {
+    } else if (
+      this.isCoveredBy(subscriber.token, subscriber.topics) &&
+      !position.hasTooManyUnknownOrigins(subscriber.token)
+    ) {
       this.#join(subscriber, position.uncovered, { from: position.token, to: position.token, leads: new Map() });
     } else {
       this.#queueRead(subscriber);
@@ -301,7 +304,7 @@ export class Feed<Event extends FeedEvent> {
     try {
       const page = await this.#readCovering(first, encodeToken(position.required(first.topics)), run);
       const canJoin = !page.more && run === this.#run && recording.bytes <= maxDeliveryBytes;
-      if (!page.more && position.isFarBehind(page.token)) {
+      if (!page.more && position.hasTooManyUnknownOrigins(page.token)) {
         throw new GrapevineError('NOT_YET', `The token names more than ${maxUnknownOrigins} logs that the node lacks.`);
       }
       const step = { from, to: position.token, leads: new Map() };

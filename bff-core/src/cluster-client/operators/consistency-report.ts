@@ -181,7 +181,7 @@ async function unlessUnreachable<Response>(
   try {
     return await call;
   } catch (error) {
-    asUnreachable(error);
+    if (!meansUnreachable(error)) throw error;
     report(innermost(error).slice(0, maxReasonLength));
     return undefined;
   }
@@ -256,16 +256,16 @@ async function comparePair(
     const { verdict, behindBy, aheadBy } = await compareHeads(headsA, headsB, rootAt);
     return { a, b, state: verdict, by: verdict === 'forked' ? 0 : behindBy + aheadBy };
   } catch (error) {
-    return asUnreachable(error) ?? { a, b, state: 'unreachable', by: 0 };
+    if (!meansUnreachable(error)) throw error;
+    return { a, b, state: 'unreachable', by: 0 };
   }
 }
 
 /**
- * Returns undefined for errors of an unreachable node, which become part of the report. Throws all others: missing
- * permissions and bugs.
+ * Whether the report should list the node as unreachable for this error. A missing permission or a bug fails the whole
+ * report instead.
  */
-function asUnreachable(error: unknown): undefined {
+function meansUnreachable(error: unknown): boolean {
   const timedOut = error instanceof DOMException && error.name === 'TimeoutError';
-  if (timedOut || (error instanceof GrapevineError && error.code !== 'FORBIDDEN')) return undefined;
-  throw error;
+  return timedOut || (error instanceof GrapevineError && error.code !== 'FORBIDDEN');
 }

@@ -144,7 +144,7 @@ export class AutomaticCertificate implements Disposable {
     let isPlaced = false;
     try {
       // A certificate that cannot be stored would still count against the authority's weekly limit.
-      await this.#store.requireWritable(domain);
+      await this.#store.writeTrialCopy(domain);
       // Loaded on demand, with its library.
       const { Order } = await import('./order.ts');
       const order = await Order.place(this.#account, domain, this.#renewal?.certificate, this.#ports);

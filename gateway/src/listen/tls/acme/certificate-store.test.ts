@@ -32,7 +32,7 @@ test('the oldest certificates of removed domains make room for a new one', async
   const { store, add, stored } = await setUp(t, []);
   for (const domain of ['kept.test', 'a.test', 'b.test', 'c.test', 'd.test']) {
     store.domains = ['kept.test', domain];
-    await store.requireWritable(domain);
+    await store.writeTrialCopy(domain);
     await add(domain);
   }
   assert.deepEqual(await stored(), ['d.test', 'c.test', 'kept.test']);
@@ -49,10 +49,10 @@ test('a file that is full of certificates in use allows renewals, but no order f
   const domains = ['a.test', 'b.test', 'c.test'];
   const { store, add, stored } = await setUp(t, [...domains, 'further.test']);
   for (const domain of [...domains, 'a.test']) {
-    await store.requireWritable(domain);
+    await store.writeTrialCopy(domain);
     await add(domain);
   }
-  await assert.rejects(store.requireWritable('further.test'), /at most 1048576.*fewer domains/);
+  await assert.rejects(store.writeTrialCopy('further.test'), /at most 1048576.*fewer domains/);
   await assert.rejects(add('further.test'), /at most 1048576.*fewer domains/);
   assert.deepEqual(await stored(), ['a.test', 'c.test', 'b.test']);
 });

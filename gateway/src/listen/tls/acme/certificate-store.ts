@@ -101,8 +101,11 @@ export class CertificateStore {
     return byDomain(await this.#read(), [domain]).get(domain)?.certificate;
   }
 
-  /** Throws if a new certificate for `domain` could not be stored. It will be about as large as the last one. */
-  async requireWritable(domain: string): Promise<void> {
+  /**
+   * Throws if a new certificate for `domain` could not be stored. To find out, it writes a copy of the file, with all
+   * private keys, and removes the copy. The new certificate is assumed to be as large as the newest stored one.
+   */
+  async writeTrialCopy(domain: string): Promise<void> {
     const stored = await this.#read();
     const others = byDomain(stored, this.domains);
     others.delete(domain);

@@ -50,7 +50,7 @@ export class Order {
     const identifiers = [{ type: 'dns', value: domain }];
     const replaces = renewalInfo && replaced && certificateId(replaced);
     const { location } = await session.post(newOrder, { identifiers, replaces }).catch((error): Promise<Reply> => {
-      if (replaces === undefined || !isRejection(error)) throw error;
+      if (replaces === undefined || !isErrorWithoutRetryAfter(error)) throw error;
       // A certificate can be replaced only once, and only by its own account.
       return session.post(newOrder, { identifiers });
     });
@@ -85,7 +85,7 @@ export class Order {
     const challenge = await openChallenge();
     if (challenge === undefined) return;
     await this.#session.post(challenge, {}).catch(async (error: unknown) => {
-      if (!isRejection(error) || (await openChallenge()) !== undefined) throw error;
+      if (!isErrorWithoutRetryAfter(error) || (await openChallenge()) !== undefined) throw error;
     });
   }
 
@@ -95,7 +95,8 @@ export class Order {
     const keyPair = (await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair;
     const csr = Buffer.from(await generateCSR({ domains: [this.#domain], keyPair })).toString('base64url');
     await this.#session.post(url, { csr }).catch(async (error: unknown) => {
-      if (!isRejection(error) || !['processing', 'valid'].includes((await this.#state()).status)) throw error;
+      if (!isErrorWithoutRetryAfter(error) || !['processing', 'valid'].includes((await this.#state()).status))
+        throw error;
     });
     return (await CryptoKeyUtils.exportKeyPairToPem(keyPair)).privateKey;
   }
@@ -142,7 +143,7 @@ function firstOfChain(chain: string, domain: string): X509Certificate {
   throw new Error(`the authority has issued a certificate for ${first.subjectAltName ?? 'no domain'}`);
 }
 
-/** Whether the authority has refused a request without asking for a pause. */
-function isRejection(error: unknown): boolean {
+/** Whether the authority has responded with an error status, such as 403 or 500, and without `Retry-After`. */
+function isErrorWithoutRetryAfter(error: unknown): boolean {
   return error instanceof Refusal && error.waitMs === undefined;
 }
