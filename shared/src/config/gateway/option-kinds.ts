@@ -3,22 +3,21 @@ import type { GatewayRouteConfig } from './route-schema.ts';
 /**
  * What each option of a route is for. A new option does not compile until it is listed here.
  *
- * - `choice`: which requests the route gets, and which resources they lead to.
- * - `rule`: who may use these resources, and how much. It also applies if another route forwards the request, so the
- *   gateway's `Verdict` must have a member with its name.
- * - `forwarding`: how this route handles the requests that it gets.
+ * - `rule`: who may use the route's resources, and how much. A rule also applies if another route forwards the request,
+ *   so the gateway's `Verdict` must have a member with the option's name.
+ * - `local`: which requests the route gets, where they lead, and how the route handles them.
  */
 const optionKinds = {
-  hosts: 'choice',
-  path: 'choice',
-  methods: 'choice',
-  headers: 'choice',
-  developmentOnly: 'choice',
-  upstream: 'choice',
-  optional: 'choice',
-  rewrite: 'choice',
-  rawPaths: 'choice',
-  keepHeaders: 'choice',
+  hosts: 'local',
+  path: 'local',
+  methods: 'local',
+  headers: 'local',
+  developmentOnly: 'local',
+  upstream: 'local',
+  optional: 'local',
+  rewrite: 'local',
+  rawPaths: 'local',
+  keepHeaders: 'local',
 
   scopes: 'rule',
   forwardAuth: 'rule',
@@ -33,24 +32,24 @@ const optionKinds = {
   requestHeaders: 'rule',
   answerHeaders: 'rule',
 
-  name: 'forwarding',
-  redirect: 'forwarding',
-  respond: 'forwarding',
-  compose: 'forwarding',
-  transparent: 'forwarding',
-  engine: 'forwarding',
-  webSockets: 'forwarding',
-  optionalToken: 'forwarding',
-  claimHeaders: 'forwarding',
-  compress: 'forwarding',
-  priority: 'forwarding',
-  timeoutMs: 'forwarding',
-  deadlineMs: 'forwarding',
-  hedgeAfterMs: 'forwarding',
-  longPoll: 'forwarding',
-  longPollWord: 'forwarding',
-  deprecation: 'forwarding',
-} as const satisfies Record<keyof GatewayRouteConfig, 'choice' | 'rule' | 'forwarding'>;
+  name: 'local',
+  redirect: 'local',
+  respond: 'local',
+  compose: 'local',
+  transparent: 'local',
+  engine: 'local',
+  webSockets: 'local',
+  optionalToken: 'local',
+  claimHeaders: 'local',
+  compress: 'local',
+  priority: 'local',
+  timeoutMs: 'local',
+  deadlineMs: 'local',
+  hedgeAfterMs: 'local',
+  longPoll: 'local',
+  longPollWord: 'local',
+  deprecation: 'local',
+} as const satisfies Record<keyof GatewayRouteConfig, 'rule' | 'local'>;
 
 type Option = keyof typeof optionKinds;
 export type RuleOption = { [Name in Option]: (typeof optionKinds)[Name] extends 'rule' ? Name : never }[Option];
