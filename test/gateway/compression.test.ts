@@ -117,11 +117,11 @@ for (const options of [...engines.map((engine) => ({ engine })), { cache: true }
 }
 
 test('no rule for headers hides that a response depends on Accept-Encoding', async (t) => {
-  for (const [answerHeaders, vary] of [
+  for (const [responseHeaders, vary] of [
     [{ set: { vary: 'origin' } }, 'origin, accept-encoding'],
     [{ remove: ['vary'] }, 'accept-encoding'],
   ]) {
-    const { send } = await start(t, { answerHeaders });
+    const { send } = await start(t, { responseHeaders });
     for (const encoding of ['br', 'identity']) {
       const first = await send(encoding);
       const confirmed = await send(encoding, { 'if-none-match': first.etag });

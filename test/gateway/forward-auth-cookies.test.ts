@@ -25,7 +25,7 @@ async function startRefreshing(t, routes) {
 }
 
 test('every kind of response has the refreshed cookie once, and no shared cache may store it', async (t) => {
-  const answerHeaders = { set: { 'cache-control': 'public, max-age=60' }, remove: ['set-cookie'] };
+  const responseHeaders = { set: { 'cache-control': 'public, max-age=60' }, remove: ['set-cookie'] };
   const composed = (...paths) => ({
     upstream: undefined,
     compose: Object.fromEntries(paths.map((path, index) => [`part${index}`, { path }])),
@@ -33,10 +33,10 @@ test('every kind of response has the refreshed cookie once, and no shared cache 
   const gateway = await startRefreshing(t, [
     { path: '/plain', ...asking() },
     { path: '/cached', cache: true, ...asking() },
-    { path: '/rules', answerHeaders, ...asking() },
+    { path: '/rules', responseHeaders, ...asking() },
     { path: '/fixed', respond: {}, ...asking() },
     { path: '/broken', ...asking() },
-    { path: '/part', ...composed('/plain'), answerHeaders },
+    { path: '/part', ...composed('/plain'), responseHeaders },
     { path: '/both', ...composed('/plain'), ...asking() },
     { path: '/failed-part', ...composed('/broken') },
     { path: '/guarded', ...asking('/other') },

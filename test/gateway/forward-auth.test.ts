@@ -185,7 +185,7 @@ test('no cache, composed route or fixed response gets around it', async (t) => {
   assert.equal(headers['cache-control'], 'private, max-age=60');
 });
 
-test('neither the upstream nor answerHeaders can let a shared cache store an admitted response', async (t) => {
+test('neither the upstream nor responseHeaders can let a shared cache store an admitted response', async (t) => {
   const overriding = ['cdn-cache-control', 'example-cache-control', 'surrogate-control', 'x-accel-expires'];
   const set = {
     ...Object.fromEntries(overriding.map((name) => [name, '60'])),
@@ -193,8 +193,8 @@ test('neither the upstream nor answerHeaders can let a shared cache store an adm
     vary: 'accept',
   };
   const gateway = await start(t, [
-    { path: '/set', answerHeaders: { set }, ...asking() },
-    { path: '/removed', answerHeaders: { remove: ['cache-control', 'vary'] }, ...asking() },
+    { path: '/set', responseHeaders: { set }, ...asking() },
+    { path: '/removed', responseHeaders: { remove: ['cache-control', 'vary'] }, ...asking() },
     { path: '/plain', ...asking() },
     { path: '/joined', upstream: undefined, compose: { page: { path: '/plain' } } },
   ]);
@@ -209,9 +209,9 @@ test('neither the upstream nor answerHeaders can let a shared cache store an adm
   }
 });
 
-test('answerHeaders leave a refusal alone', async (t) => {
-  const answerHeaders = { set: { 'cache-control': 'max-age=60' }, remove: ['set-cookie'] };
-  const gateway = await start(t, [{ path: '/**', cors: 'upstream', answerHeaders, ...asking() }]);
+test('responseHeaders leave a refusal alone', async (t) => {
+  const responseHeaders = { set: { 'cache-control': 'max-age=60' }, remove: ['set-cookie'] };
+  const gateway = await start(t, [{ path: '/**', cors: 'upstream', responseHeaders, ...asking() }]);
   const headers = { 'cache-control': 'private, no-store', 'set-cookie': ['a=1'], 'access-control-allow-origin': '*' };
   gateway.mobile.respondWith(responding(302, headers));
   assert.partialDeepStrictEqual(await ask(gateway.url), { status: 302, headers });

@@ -461,8 +461,8 @@ test('a Location below an exact route loses its address, also if another upstrea
 test('no rule for headers hides that a response depends on Origin', async (t) => {
   const origin = 'https://app.example';
   const routes = [
-    { path: '/set', answerHeaders: { set: { vary: 'accept-language' } } },
-    { path: '/removed', answerHeaders: { remove: ['vary'] } },
+    { path: '/set', responseHeaders: { set: { vary: 'accept-language' } } },
+    { path: '/removed', responseHeaders: { remove: ['vary'] } },
   ];
   const gateway = await start(t, routes, { cors: { origins: [origin] } });
   gateway.web.respondWith((_request, response) => response.writeHead(200, { vary: 'accept' }).end());

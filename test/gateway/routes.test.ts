@@ -31,7 +31,7 @@ describe('routes of a configuration', () => {
           upstream: 'web',
           scopes: { ...scopes, DELETE: 'cluster:admin' },
           requestHeaders: { set: { 'x-new': 'by us', 'x-replaced': 'by us' }, remove: ['x-secret'] },
-          answerHeaders: {
+          responseHeaders: {
             set: { 'x-frame-options': 'SAMEORIGIN', 'cache-control': 'no-store' },
             remove: ['x-inner'],
           },

@@ -112,10 +112,10 @@ test('no other request gets a connection on which a user has signed in', async (
 });
 
 test('a transparent route adds no header that changes how a browser treats the response', async (t) => {
-  const answerHeaders = { set: { 'x-frame-options': 'DENY' } };
+  const responseHeaders = { set: { 'x-frame-options': 'DENY' } };
   const gateway = await start(t, [
     { path: '/plain' },
-    { path: '/set', transparent: true, answerHeaders },
+    { path: '/set', transparent: true, responseHeaders },
     { path: '/**', transparent: true },
   ]);
   gateway.web.respondWith((_request, response) => response.writeHead(200, { 'x-own': '1' }).end());

@@ -86,6 +86,7 @@ test('routes are shown as configured, with their defaults', async () => {
       requestHeaders: { set: {}, remove: [] },
       keepHeaders: [],
       claimHeaders: {},
+      responseHeaders: { set: {}, remove: [] },
       answerHeaders: { set: {}, remove: [] },
       longPoll: false,
     },

@@ -93,7 +93,7 @@ function createAdminServer(sources: AdminSources): Server {
   // As configured, with defaults filled in.
   get('/routes', (_, response) => {
     const { routes } = new RouteTable(config.current.gateway, { development });
-    sendJson(response, 200, { routes: routes.map((route) => shownRoute(route.config)) });
+    sendJson(response, 200, { routes: routes.map((route) => withEarlierNames(shownRoute(route.config))) });
   });
   get('/limits', async (_, response) => {
     const { rates, load } = await status();
@@ -166,6 +166,11 @@ function shownRoute(route: GatewayRouteConfig): GatewayRouteConfig {
     return [name, 'equals' in condition ? { equals: hidden } : { contains: hidden }] as const;
   });
   return { ...route, headers: Object.fromEntries(conditions), requestHeaders: { ...requestHeaders, set } };
+}
+
+/** Scripts that were written for 0.7.0 read `responseHeaders` under the name `answerHeaders`. */
+function withEarlierNames(route: GatewayRouteConfig): object {
+  return { ...route, answerHeaders: route.responseHeaders };
 }
 
 /**

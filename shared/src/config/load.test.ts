@@ -252,3 +252,33 @@ test('a subject with an empty part is refused, because all its copies would be d
   assert.deepEqual(problemsOf('a.{topic}'), []);
   for (const subject of ['a..{topic}', '.a', '{topic}.']) assert.match(JSON.stringify(problemsOf(subject)), /empty/);
 });
+
+const routeWith = (options: string): string =>
+  `gateway:\n  extraRoutes:\n    - {name: a, path: /a, upstream: web, scopes: public, ${options}}\n`;
+
+test('answerHeaders is another name for responseHeaders, in the file and in variables', () => {
+  const routeOf = (options, environment = {}) =>
+    checkConfig({ text: routeWith(options), environment }).config.gateway.extraRoutes[0];
+  const expected = routeOf('responseHeaders: {remove: [x-debug]}');
+  assert.deepEqual(expected.responseHeaders, { set: {}, remove: ['x-debug'] });
+  assert.deepEqual(routeOf('answerHeaders: {remove: [x-debug]}'), expected);
+  for (const name of ['RESPONSE_HEADERS', 'ANSWER_HEADERS']) {
+    assert.deepEqual(routeOf('', { [`GRAPEVINE_GATEWAY__EXTRA_ROUTES__0__${name}__REMOVE`]: '[x-debug]' }), expected);
+  }
+});
+
+test('a mistake in answerHeaders is reported under that name', () => {
+  assert.match(
+    problemsOf(routeWith('answerHeaders: {remove: [host]}')).join('\n'),
+    /^3:83 gateway\.extraRoutes\.0\.answerHeaders\.remove\.0: .* cannot be rewritten$/,
+  );
+});
+
+test('a route cannot have both answerHeaders and responseHeaders', () => {
+  const message =
+    'gateway.extraRoutes.0.answerHeaders: is another name for responseHeaders, which is also set; keep only responseHeaders';
+  assert.deepEqual(problemsOf(routeWith('answerHeaders: {}, responseHeaders: {}')), [`3:58 ${message}`]);
+  const place = 'GRAPEVINE_GATEWAY__EXTRA_ROUTES__0__ANSWER_HEADERS__REMOVE';
+  const { problems } = checkConfig({ text: routeWith('responseHeaders: {}'), environment: { [place]: '[x-debug]' } });
+  assert.deepEqual(problems, [{ place, message }]);
+});

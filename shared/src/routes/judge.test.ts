@@ -537,7 +537,7 @@ test('a verdict has the strictest rules of its route and its guards', () => {
       maxInFlight: 1,
       apiKeyHeader: 'apikey',
       requestHeaders: { set: { 'x-tenant': 'a' } },
-      answerHeaders: { remove: ['x-debug'] },
+      responseHeaders: { remove: ['x-debug'] },
     }),
     open('/**', { cache: true, cors: 'upstream' }),
   );
@@ -551,7 +551,7 @@ test('a verdict has the strictest rules of its route and its guards', () => {
       verdict.cache,
       verdict.leavesCorsToUpstream,
       verdict.requestHeaders.dropped.has('x-tenant'),
-      verdict.answerHeaders.dropped.has('x-debug'),
+      verdict.responseHeaders.dropped.has('x-debug'),
     ];
   };
   assert.deepEqual(rulesFor('/a'), ['r1', 100, 'r1', undefined, true, true, false, false]);

@@ -115,7 +115,7 @@ test('invalid configurations', () => {
     [{ requestHeaders: { set: { 'grapevine-identity': 'x' } } }, /cannot be rewritten/],
     [{ requestHeaders: { set: { 'content-length': '1' } } }, /cannot be rewritten/],
     [{ requestHeaders: { set: { 'x-a': 'a\r\nb: c' } } }, /printable ASCII/],
-    [{ answerHeaders: { remove: ['transfer-encoding'] } }, /cannot be rewritten/],
+    [{ responseHeaders: { remove: ['transfer-encoding'] } }, /cannot be rewritten/],
     [{ deprecation: { since: 'soon' } }, /date/i],
     [{ colour: 'red' }, /colour/],
   ];

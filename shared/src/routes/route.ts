@@ -69,7 +69,7 @@ export class Route {
     this.addresses = config.ipAccess && new AddressRules(config.ipAccess);
     const setNames = Object.keys(config.requestHeaders.set).map(plainHeaderName);
     this.requestRules = headerRules(config.requestHeaders, setNames.concat(callerHeaders));
-    this.responseRules = headerRules(config.answerHeaders);
+    this.responseRules = headerRules(config.responseHeaders);
     this.claimHeaders = Object.keys(config.claimHeaders).length === 0 ? undefined : config.claimHeaders;
     this.versionHeaders = versionHeaders(config);
     this.methods = acceptedMethods(config);

@@ -65,7 +65,7 @@ export class Verdict implements Record<RuleOption, unknown> {
   readonly cache: boolean;
   /** The route's own rules. Headers that a guard sets or removes do not pass either. */
   readonly requestHeaders: HeaderRules | undefined;
-  readonly answerHeaders: HeaderRules | undefined;
+  readonly responseHeaders: HeaderRules | undefined;
   readonly #guardedBodyBytes: number;
 
   /** `checks` include those of `route`. */
@@ -96,11 +96,13 @@ export class Verdict implements Record<RuleOption, unknown> {
       route.requestRules,
       guards.flatMap(({ requestRules }) => [...(requestRules?.dropped ?? [])]),
     );
-    const answerHeaders = alsoDropping(
+    const responseHeaders = alsoDropping(
       route.responseRules,
-      guards.flatMap(({ config }) => config.answerHeaders.remove),
+      guards.flatMap(({ config }) => config.responseHeaders.remove),
     );
-    this.answerHeaders = this.leavesCorsToUpstream ? { ...noRules, ...answerHeaders, keepsCors: true } : answerHeaders;
+    this.responseHeaders = this.leavesCorsToUpstream
+      ? { ...noRules, ...responseHeaders, keepsCors: true }
+      : responseHeaders;
   }
 
   /** Returns the size of the largest body. `usual` applies if the route has no limit of its own. */

@@ -299,7 +299,7 @@ for (const [kind, type, body] of [
 ] as const) {
   test(`a header that a route removes is missing from the hints and trailers of ${kind}`, async () => {
     const sent = { 'x-internal': 'db7', 'x-other': '1' };
-    const route = { answerHeaders: { remove: ['x-internal'], set: { 'x-added': '1' } } };
+    const route = { responseHeaders: { remove: ['x-internal'], set: { 'x-added': '1' } } };
     const respond = (_request, response) => {
       response.writeEarlyHints({ link: '</a>; rel=preload', ...sent });
       response.writeHead(200, { 'content-type': type, ...sent }).addTrailers(sent);

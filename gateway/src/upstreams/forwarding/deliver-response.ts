@@ -22,7 +22,7 @@ export function deliverResponse(
   original: UpstreamResponse,
   request: EdgeRequest,
   response: EdgeResponse,
-  rules = request.context.verdict?.answerHeaders,
+  rules = request.context.verdict?.responseHeaders,
 ): void {
   const { context } = request;
   const shown = context.isPreflight ? withoutBody(original) : original;

@@ -191,7 +191,7 @@ export function returnedHeaders(
  * as from the final head, but add none.
  */
 export function returnedExtraHeaders(headers: IncomingHttpHeaders, { verdict }: RequestContext): string[] {
-  const rules = verdict?.answerHeaders;
+  const rules = verdict?.responseHeaders;
   return returnedHeaders(headers, [], rules && { ...rules, set: [] });
 }
 

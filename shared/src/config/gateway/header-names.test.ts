@@ -12,7 +12,7 @@ test('the names of headers have no case in any option', () => {
     { apiKeyHeader: spell('x-a') },
     { claimHeaders: { [spell('x-a')]: 'Claim' } },
     { requestHeaders: { set: { [spell('x-a')]: 'Value' }, remove: [spell('x-b')] } },
-    { answerHeaders: { set: { [spell('x-a')]: 'Value' }, remove: [spell('x-b')] } },
+    { responseHeaders: { set: { [spell('x-a')]: 'Value' }, remove: [spell('x-b')] } },
     { keepHeaders: [spell('host')] },
     { transparent: true, requestHeaders: { set: { [spell('host')]: 'a' } } },
     { cors: { origins: ['*'], requestHeaders: [spell('x-a')], exposedHeaders: [spell('x-b')] } },
@@ -28,5 +28,5 @@ test('capitals neither free a reserved header, nor let a header have two values'
   assert.match(problemOf({ requestHeaders: { remove: ['Grapevine-Identity'] } }), /the gateway’s own/);
   assert.match(problemOf({ forwardAuth: { upstream: 'a', copyHeaders: ['Cookie'] } }), /cannot be copied/);
   assert.notEqual(problemOf({ requestHeaders: { set: { 'Content-Length': '1' } } }), undefined);
-  assert.match(problemOf({ answerHeaders: { set: { 'x-a': '1', 'X-A': '2' } } }), /x-a twice/);
+  assert.match(problemOf({ responseHeaders: { set: { 'x-a': '1', 'X-A': '2' } } }), /x-a twice/);
 });

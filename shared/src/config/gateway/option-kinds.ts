@@ -30,7 +30,7 @@ const optionKinds = {
   maxBodyBytes: 'rule',
   cache: 'rule',
   requestHeaders: 'rule',
-  answerHeaders: 'rule',
+  responseHeaders: 'rule',
 
   name: 'local',
   redirect: 'local',

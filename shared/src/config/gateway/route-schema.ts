@@ -39,12 +39,10 @@ const rewritableName = rewritableOr();
 /** The reserved headers that a route can set for its upstream. */
 const upstreamHeaders = ['host', 'authorization', 'x-forwarded-port'] as const;
 const headerRules = (settable: z.ZodString) =>
-  z
-    .strictObject({
-      set: byHeaderName(settable, headerValue).prefault({}).describe('Headers to add or replace.'),
-      remove: z.array(rewritableName).max(64).default([]).describe('Headers to remove.'),
-    })
-    .prefault({});
+  z.strictObject({
+    set: byHeaderName(settable, headerValue).prefault({}).describe('Headers to add or replace.'),
+    remove: z.array(rewritableName).max(64).default([]).describe('Headers to remove.'),
+  });
 
 const keptName = z.preprocess(
   (written: (typeof keepableHeaders)[number]) => (typeof written === 'string' ? written.toLowerCase() : written),
@@ -143,7 +141,11 @@ const routeSchema = z
     respond: z
       .strictObject({
         status: intBetween(200, 599).default(200).describe('Its status.'),
-        body: z.string().max(65_536).default('').describe('Its body: plain text, unless `answerHeaders` sets a type.'),
+        body: z
+          .string()
+          .max(65_536)
+          .default('')
+          .describe('Its body: plain text, unless `responseHeaders` sets a type.'),
       })
       .optional()
       .describe(
@@ -255,9 +257,11 @@ const routeSchema = z
       .describe(
         'Replaces the literal segments at the start of `path`. With a {name} of `path`, it replaces all but `/**`.',
       ),
-    requestHeaders: headerRules(rewritableOr(...upstreamHeaders)).describe(
-      'Changes to the headers that the upstream receives. `set` can also have `host`, `authorization` and `x-forwarded-port`.',
-    ),
+    requestHeaders: headerRules(rewritableOr(...upstreamHeaders))
+      .prefault({})
+      .describe(
+        'Changes to the headers that the upstream receives. `set` can also have `host`, `authorization` and `x-forwarded-port`.',
+      ),
     keepHeaders: z
       .array(keptName)
       .prefault([])
@@ -270,7 +274,12 @@ const routeSchema = z
       .describe(
         'Headers with claims of the token, such as {x-user-email: email}; percent-encoded. No route forwards these headers from clients.',
       ),
-    answerHeaders: headerRules(rewritableName).describe('Changes to the response headers that the client receives.'),
+    responseHeaders: headerRules(rewritableName)
+      .prefault({})
+      .describe('Changes to the response headers that the client receives.'),
+    answerHeaders: headerRules(rewritableName)
+      .optional()
+      .describe('Another name for `responseHeaders`. A route cannot have both.'),
     deprecation: z
       .strictObject({
         since: date.describe('Date of the deprecation, sent as Deprecation (RFC 9745).'),
@@ -288,6 +297,7 @@ const routeSchema = z
   .refine((route) => [route.upstream ?? route.respond, route.redirect, route.compose].filter(Boolean).length === 1, {
     error: 'expected either upstream or redirect or compose or respond; only upstream and respond can be combined',
   })
+  .overwrite(({ answerHeaders, ...route }) => ({ ...route, responseHeaders: answerHeaders ?? route.responseHeaders }))
   // A composed route only reads.
   .overwrite((route) =>
     route.compose === undefined ? route : { ...route, methods: route.methods.filter((one) => one === 'GET') },
@@ -357,8 +367,17 @@ const routeSchema = z
     error: 'expected false, because responses could depend on forwardAuth.copyHeaders',
   });
 
-export type GatewayRouteConfig = z.output<typeof routeSchema>;
+export type GatewayRouteConfig = Omit<z.output<typeof routeSchema>, 'answerHeaders'>;
 export type RouteInput = z.input<typeof routeSchema>;
 
+/** Checks the route as it was written, because `routeSchema` cannot tell `responseHeaders: {}` from the default. */
+const writtenRoute = z.preprocess((written: unknown, context) => {
+  if (typeof written === 'object' && written !== null && 'answerHeaders' in written && 'responseHeaders' in written) {
+    const message = 'is another name for responseHeaders, which is also set; keep only responseHeaders';
+    context.addIssue({ code: 'custom', path: ['answerHeaders'], message });
+  }
+  return withTransparentDefaults(written);
+}, routeSchema);
+
 /** Routes in the order in which they are matched. */
-export const routeList = z.array(z.preprocess(withTransparentDefaults, routeSchema)).max(maxRoutes);
+export const routeList = z.array(writtenRoute).max(maxRoutes);

@@ -149,7 +149,7 @@ function deliverRefusal(refusal: UpstreamResponse, request: EdgeRequest, respons
   if (status >= 500) throw new GrapevineError('UPSTREAM_FAILED', message);
   // A WebSocket that has sent its `connectionParams` can only be closed.
   if (request.context.isAccepted) throw new GrapevineError(status === 401 ? 'UNAUTHENTICATED' : 'FORBIDDEN', message);
-  // The route's `answerHeaders` were written for the responses of its upstream.
+  // The route's `responseHeaders` were written for the responses of its upstream.
   const rules = { ...noRules, keepsCors: request.context.verdict?.leavesCorsToUpstream === true };
   deliverResponse(
     request.method === 'HEAD' ? { ...refusal, body: Buffer.alloc(0) } : refusal,

@@ -41,8 +41,8 @@ const tightens: Record<RuleOption, (guard: GatewayRouteConfig, route: GatewayRou
   cache: (guard, route) => route.cache && !guard.cache && isConfidential(guard),
   requestHeaders: ({ requestHeaders: rules }, route) =>
     Object.keys(rules.set).length + rules.remove.length > 0 && !isDeepStrictEqual(rules, route.requestHeaders),
-  answerHeaders: (guard, route) =>
-    guard.answerHeaders.remove.some((name) => !route.answerHeaders.remove.includes(name)),
+  responseHeaders: (guard, route) =>
+    guard.responseHeaders.remove.some((name) => !route.responseHeaders.remove.includes(name)),
 };
 
 /** Returns the options by which a guard adds to the rules of a route, such as `scopes` and `rate`. */
