@@ -44,8 +44,8 @@ type ClusterOperation = Exclude<
 >;
 
 /**
- * `after` is a complete cursor with watermarks, so that the page includes messages that arrived late and sort before
- * it.
+ * A request for one page. `after` is a complete cursor with watermarks, so that the page also includes messages that
+ * arrived late and sort before the cursor.
  */
 export interface PageRequest extends Omit<RequestOf<'readPage'>, 'topic'> {
   /** Only the newest message of each key, without keys that ended. */
@@ -69,9 +69,9 @@ export interface PublishOutcome extends PublishResponse {
 const maxMetricsBytes = 1024 * 1024;
 
 interface ViewOfPeers {
-  /** The members that the node takes for dead. */
+  /** The members that the node considers dead. */
   readonly deadPeers: readonly string[];
-  /** The members whose name it also hears from another running process. */
+  /** The members whose name the node also hears from a second running process. */
   readonly contestedNames: readonly string[];
 }
 
@@ -163,8 +163,8 @@ export class ClusterClient implements Stoppable {
    * the first one certainly did not store them, or if every message has an idempotency key.
    *
    * All publishes go to the same node while it is available, from every BFF. They can then share requests and segments,
-   * keep their order, and two nodes rarely accept the same key at the same time. With `affinity`, the text chooses the
-   * node instead. Publishes leave a node that fails or is slow. If it is only busy, they get `OVERLOADED`.
+   * keep their order, and two nodes rarely accept the same key at the same time. With `affinity`, that text chooses the
+   * node instead. Publishes leave a node that fails or is slow. If the node is only busy, they get `OVERLOADED`.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages
    * are stored then, so each needs an idempotency key that makes the retry safe.
@@ -180,8 +180,8 @@ export class ClusterClient implements Stoppable {
     }
     const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
     const { acks = 1, timeoutMs } = request;
-    // Publishes share a batch only with similar ones, because a batch takes as long as its slowest publish. Those with
-    // keys are kept apart, because one that repeats a key may have to wait for the original publish.
+    // A batch takes as long as its slowest publish, so only similar publishes share a batch. Publishes with idempotency
+    // keys are batched separately, because a publish that repeats a key may have to wait for the original publish.
     const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;
     const isLoose = !hasKeys && affinity === publishAffinity;
     const topics = request.messages.map(({ topic }) => topic);
@@ -285,9 +285,9 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Passes the responses of several nodes to `take`, until it finds nothing missing; see `CallOptions.rest`. Only
-   * nodes that have everything that `consistency` covers count: others may lack a message, or its erasure. It waits for
-   * a node to catch up only if none has responded.
+   * Passes the responses of several nodes to `take`, until `take` finds nothing missing; see `CallOptions.rest`. Only
+   * nodes that have everything that `consistency` covers may respond: other nodes may be missing a message, or its
+   * erasure. The lookup waits for a node to catch up only if no node has responded.
    */
   async #lookUp<Name extends 'readMessages' | 'proveMessage'>(
     caller: Caller,
@@ -327,7 +327,7 @@ export class ClusterClient implements Stoppable {
       const erased = await this.find(caller, 'erase', { ...request, consistency });
       if (erased !== undefined) return erased;
       if (consistency !== request.consistency) {
-        // All nodes that were asked may have been behind.
+        // All nodes that were asked may have been behind, so ask once more with the consistency token.
         const { body } = await this.#calls.call(caller, 'erase', request, { further: 0 });
         if (!(body instanceof GrapevineError)) return body;
       }
@@ -367,7 +367,10 @@ export class ClusterClient implements Stoppable {
     return new TopicChanges(this.#calls, this.#writes, closesAfterMs);
   }
 
-  /** Returns the member record of the node `nodeName`, as it reports it, and what it has noticed about the others. */
+  /**
+   * Returns the member record of the node `nodeName`, as that node reports it, and what that node has noticed about the
+   * others.
+   */
   async member(caller: Caller, nodeName: string): Promise<Member & ViewOfPeers> {
     const body = await this.callAt(caller, nodeName, 'members', {});
     const own = body.members.find(({ name }) => name === nodeName);
@@ -433,7 +436,7 @@ export class ClusterClient implements Stoppable {
     await this.#calls.nodes.stop();
   }
 
-  /** Remembers a write, whether or not it succeeded. Without `topics`, it counts as a write to every topic. */
+  /** Remembers a write, whether or not it succeeded. Without `topics`, it is treated as a write to every topic. */
   #wrote(node: string | undefined, topics?: readonly string[]): void {
     this.#writes.add({ node, atMs: this.#calls.clock.monotonicMs() }, topics);
   }
@@ -463,7 +466,11 @@ async function readBounded(body: Readable, maxBytes: number): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-/** Another node may have the operation that one lacks, or a sound copy of its damaged data. All share one archive. */
+/**
+ * Returns `{}` if the overview should be requested from another node, and undefined if `body` is final. Another node
+ * may know an operation that this node does not, or have an intact replica of corrupt data. What the archive is missing
+ * is final, because all nodes share one archive.
+ */
 function restOfOverview(body: ResponseOf<'readOverview'> | GrapevineError): object | undefined {
   return body instanceof GrapevineError || body.items.some(({ lacks }) => lacks === 'damaged') ? {} : undefined;
 }

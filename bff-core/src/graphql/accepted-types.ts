@@ -41,8 +41,8 @@ function negotiate(accept: string): AcceptedTypes {
 }
 
 /**
- * Returns the one of `types` that the client prefers. Parameters such as a charset or a protocol version do not exclude
- * a type.
+ * Returns the member of `types` that the client prefers. Parameters such as a charset or a protocol version do not
+ * exclude a type.
  */
 export function preferredType<Type extends string>(accept: string, types: readonly Type[]): Type | undefined {
   const type = new Negotiator({ headers: { accept: accept.replace(parameter, '') || '*/*' } }).mediaType([...types]);

@@ -14,7 +14,7 @@ const empty: ComparedPlace = { selectors: new Set(), below: new Map() };
 /**
  * Counts the pairs of fields or fragments that select the same place of a result, and stops soon after `most`.
  * graphql-js compares each such pair, to check that the two can be merged, so repetitions take quadratic time. This
- * takes less, because it multiplies counts instead of forming pairs.
+ * function takes less time, because it multiplies counts instead of forming pairs.
  */
 export function countComparedPairs(document: DocumentNode, most: number): number {
   const fragments = fragmentsOf(document);
@@ -30,7 +30,8 @@ export function countComparedPairs(document: DocumentNode, most: number): number
       const before = selectors.size;
       for (const selector of part.selectors) selectors.add(selector);
       const added = selectors.size - before;
-      // Known selectors and the further fields of a fragment count once, because they are looked up at each spread.
+      // A selector that is already known counts once, and so does each field of a fragment after the first, because
+      // graphql-js looks them up at each spread.
       pairs += before * added + (part.selectors.size - added) + Math.max(part.below.size - 1, 0);
       for (const [alias, place] of part.below) byAlias.getOrInsertComputed(alias, () => new Set()).add(place);
     }

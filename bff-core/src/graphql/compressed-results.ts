@@ -5,7 +5,7 @@ import type { CompressedCopies } from '../page-cache/compressed-copies.ts';
 import { eventStream } from './accepted-types.ts';
 import type { HttpContext, Transport } from './transport.ts';
 
-/** A result of the response cache has `copies`. */
+/** Only a result from the response cache has `copies`. */
 export interface CachedResult extends ExecutionResult {
   readonly copies?: CompressedCopies | undefined;
 }

@@ -23,12 +23,18 @@ import type { HttpContext, Transport } from './transport.ts';
 const maxDocuments = 1_000;
 /** Characters of all documents in the cache. Parsed, they take about 100 MiB. */
 const maxCharacters = 8 * 1024 * 1024;
-/** Compared pairs for each of `maxTokens`. So many take about as long as the other rules take for the tokens. */
+/**
+ * The pairs of fields that a document may make graphql-js compare, per token of `maxTokens`. Comparing that many takes
+ * about as long as all other rules together.
+ */
 const pairsPerToken = 5;
 
 interface ValidDocument {
   readonly document: DocumentNode;
-  /** The price of each use. Only introspection has one, because it has no cost. */
+  /**
+   * The parsing points for each use of the cached document. Only introspection has any, because its fields are not
+   * included in the cost of an operation.
+   */
   readonly pointsPerUse: number;
 }
 
@@ -37,8 +43,9 @@ interface Refusal {
 }
 
 /**
- * Parses and validates documents within their limits, and caches the valid ones. It replaces Yoga's cache, which limits
- * only the number of documents, whatever their size, and builds a key from the names of all rules for every request.
+ * Parses and validates documents within their limits, and caches the valid ones. This class replaces Yoga's cache,
+ * which limits only the number of documents, whatever their size, and builds a key from the names of all rules for
+ * every request.
  */
 export class Documents {
   readonly #schema: GraphQLSchema;
@@ -63,7 +70,9 @@ export class Documents {
     return this.#valid.peek(text)?.pointsPerUse === 0;
   }
 
-  /** Returns the valid document of a text, or its errors. These are not cached, because each can quote the text. */
+  /**
+   * Returns the valid document of a text, or its errors. Errors are not cached, because each error can quote the text.
+   */
   read(text: string, spend: Spend): DocumentNode | Refusal {
     const found = this.#valid.get(text) ?? this.#readNew(text, spend);
     if ('errors' in found) return found;

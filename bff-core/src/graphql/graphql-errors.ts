@@ -17,7 +17,9 @@ const requestMistakes: ReadonlySet<ErrorCode> = new Set([
   'NOT_ACCEPTABLE',
 ]);
 
-/** Longest message in characters. Without a limit, a message that quotes the document could be as long as it. */
+/**
+ * Longest message in characters. Without a limit, a message that quotes the document could be as long as the document.
+ */
 const maxMessage = 1_000;
 
 /** Errors in the response to a request that was not executed. One mistake in a document can cause a hundred. */
@@ -118,8 +120,9 @@ function codeOf(error: GraphQLError): ErrorCode {
   if (typeof stated === 'string' && Object.hasOwn(renamed, stated)) return renamed[stated] ?? 'INTERNAL';
   if (error.extensions.http?.status === 405) return 'METHOD_NOT_ALLOWED';
   if (isErrorCode(stated)) return stated;
-  // Such an error is about a value that the caller has sent. The execution finds some, such as a variable that is null
-  // in spite of its default. The errors of resolvers and of results point at a field instead.
+  // An error that points at a value node is about a value that the caller has sent. Some of these errors appear only
+  // during execution, such as a variable that is null in spite of its default. The errors of resolvers and of results
+  // point at a field instead.
   if (error.nodes?.some(isValueNode)) return 'GRAPHQL_VALIDATION_FAILED';
   if (error.path !== undefined) return 'INTERNAL';
   // Nothing was executed, so the request is invalid. Yoga does not catch syntax errors in the JSON parameters of a GET.

@@ -81,7 +81,7 @@ export function withCost(result: ExecutionResult, { extensions }: GraphQLParams,
 }
 
 /**
- * Returns the cost of an operation. Throws `FORBIDDEN` if the caller lacks a scope, and `QUERY_TOO_COMPLEX` above
+ * Returns the cost of an operation. Throws `FORBIDDEN` if the caller is missing a scope, and `QUERY_TOO_COMPLEX` above
  * `maxCost`.
  */
 function allowedCost(planned: PlannedOperation, identity: Identity, maxCost: number): number {
@@ -96,7 +96,7 @@ function allowedCost(planned: PlannedOperation, identity: Identity, maxCost: num
 
 /**
  * Executors report each unknown member of a variable with a copy of all its members, which takes quadratic time. This
- * stops at the first.
+ * function stops at the first error.
  */
 function firstInvalidVariable({ schema, operation, variables }: PlannedOperation): GraphQLError | undefined {
   return getVariableValues(schema, operation.variableDefinitions ?? [], variables, { maxErrors: 1 }).errors?.[0];

@@ -55,8 +55,8 @@ export function costOf(planned: PlannedOperation): number {
 }
 
 /**
- * A list stands for its length. GraphQL takes a single object for a list of one. Texts are no sizes, and must not stay
- * in `knownCosts`.
+ * Returns the size that a variable's value stands for: a number itself, or the length of a list. GraphQL treats a
+ * single object as a list of one. A string is not a size, and must not be kept in `knownCosts`.
  */
 function sizeIn(value: unknown): number | null | undefined {
   if (value === null || typeof value === 'number') return value;

@@ -63,8 +63,8 @@ function requireFewSelectionSets(document: DocumentNode): void {
 }
 
 /**
- * Makes block strings ordinary ones with the same value. Error messages and keys of subscriptions print parts of a
- * document, which would indent each line of a block string by its depth.
+ * Turns block strings into ordinary strings with the same value. Error messages and keys of subscriptions print parts
+ * of a document, which would indent each line of a block string by its depth.
  */
 function withoutBlockStrings(document: DocumentNode): DocumentNode {
   return visit(document, { StringValue: (node) => (node.block === true ? { ...node, block: false } : undefined) });

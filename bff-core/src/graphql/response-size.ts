@@ -9,7 +9,7 @@ import { ResultLimit, ResultSize } from './result-size.ts';
 import { selectedPlaces } from './selected-places.ts';
 import type { Transport } from './transport.ts';
 
-/** Smaller results are not counted towards a quota again: their reads were, and aliases cannot have added much. */
+/** Smaller results are not charged to a quota again: their reads were charged, and aliases cannot have added much. */
 const countedBytes = 256 * 1024;
 /** Fields whose size the author of an event chooses. */
 const largeFields: ReadonlySet<string> = new Set(['body', 'headers', 'state', 'result']);
@@ -37,7 +37,7 @@ export function useResponseSize(maxBytes: number, quotas: Quotas): Plugin<Transp
         }
         if (!isEndUser(caller.identity) || !size.exceeds(countedBytes)) return undefined;
         if (isMutation()) return quotas.responseBytes.add(caller.identity.subject, size.bytes);
-        // The reads of this operation have counted about as much, which must not be the reason to refuse it.
+        // The reads of this operation were already charged about as many bytes. That charge must not cause its refusal.
         return quotas.responseBytes
           .take(caller.identity.subject, size.bytes, size.bytes)
           .catch((error: unknown) => setResult(refusal(toGrapevineError(error))));

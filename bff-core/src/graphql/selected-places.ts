@@ -2,17 +2,20 @@ import { type FragmentDefinitionNode, Kind, type SelectionNode, type SelectionSe
 
 /** A place in a result. Places form a tree, because a text for each path would repeat aliases of any length. */
 interface SelectedPlace {
-  /** The names of the fields that are selected for it. Fragments for different types can select different ones. */
+  /**
+   * The names of the fields that are selected for this place. Fragments for different types can select different
+   * fields.
+   */
   readonly fields: Set<string>;
-  /** The fragments that were expanded in it. */
+  /** The fragments that were expanded at this place. */
   readonly spreads: Set<string>;
   /** By alias. */
   readonly below: Map<string, SelectedPlace>;
 }
 
 /**
- * Returns, by the names of fields, at how many places of a result each is selected. The cost limit has bounded what the
- * fragments expand to.
+ * Returns the number of places in a result at which each field is selected, by the field's name. The cost limit has
+ * already bounded what the fragments expand to.
  */
 export function selectedPlaces(
   root: SelectionSetNode | undefined,

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 
 /**
- * Returns a strong entity tag for a body. It is the one that Express computes, so that clients keep their copies across
- * releases.
+ * Returns a strong entity tag for a body. It is the same tag that Express computes, so that clients keep their copies
+ * across releases.
  */
 export function etagOf(body: string | Buffer): string {
   return `"${Buffer.byteLength(body).toString(16)}-${hash('sha1', body, 'base64').slice(0, 27)}"`;

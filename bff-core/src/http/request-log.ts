@@ -17,7 +17,7 @@ export class RequestLog {
   /**
    * Must be called before other handlers change the request's `url` or `method`. When the request ends, `over` is
    * called with the response's status, or `aborted` if the client disconnected before the end, and the duration in
-   * milliseconds. It returns the principal, if it is known.
+   * milliseconds. `over` returns the principal, if it is known.
    */
   watch(
     request: IncomingMessage,

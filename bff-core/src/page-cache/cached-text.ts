@@ -15,7 +15,9 @@ export class CachedText {
   readonly #copies: CompressedCopies;
   /** The text around the tokens. Undefined if their places are not certain. */
   readonly #parts: readonly string[] | undefined;
-  /** Whether the copies end before the token, and so serve every token. */
+  /**
+   * Whether the text has one token near its end. The compressed copies then stop before it, and so serve every token.
+   */
   readonly #endsWithToken: boolean;
 
   /** `shownTokens` has one item for each member of the JSON that is the token of a page. */

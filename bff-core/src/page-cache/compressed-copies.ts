@@ -17,7 +17,7 @@ export class CompressedCopies {
 
   async compress(text: string, encoding: Encoding): Promise<Buffer<ArrayBuffer>> {
     const end = Buffer.from(text.slice(this.#startLength));
-    // Hardly any client prefers deflate, which would need a further kind of checksum.
+    // Hardly any client prefers deflate, which would need another kind of checksum.
     if (encoding === 'deflate' || end.length > maxEndBytes) return compress(text, encoding);
     return appendUncompressed(this.#starts.get(encoding) ?? (await this.#compressStart(text, encoding)), end);
   }

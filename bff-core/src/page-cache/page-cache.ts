@@ -13,21 +13,21 @@ import type { Quotas } from '../quotas/quotas.ts';
 export interface PageSource extends TopicState {
   /** Covers everything on the page. */
   readonly token: string;
-  /** What reading it counts towards an end user's quota. */
+  /** What reading the page is charged to an end user's quota. */
   readonly readBytes: number;
 }
 
 export interface CachedResponse {
   readonly sources: readonly PageSource[];
-  /** The memory that its content can come to take. */
+  /** The most memory that the response's content can take. */
   readonly bytes: number;
-  /** Whether it can be sent with a later token than those of its sources. */
+  /** Whether the response can be sent with a later token than the tokens of its sources. */
   readonly takesToken: boolean;
 }
 
 export interface Hit<Response> {
   readonly response: Response;
-  /** If set, the response must be sent with this token instead of those of its sources. */
+  /** If set, the response must be sent with this token instead of the tokens of its sources. */
   readonly laterToken?: string;
 }
 
@@ -41,7 +41,10 @@ export interface PageCachePorts {
 const maxBytes = 32 * 1024 * 1024;
 /** A page of 100 large messages should not replace a hundred small pages. */
 export const maxResponseBytes = 512 * 1024;
-/** Its key and its sources may take as much again. A query can have hundreds of sources, each with a long token. */
+/**
+ * A response's key and sources may take as much memory as its content. A query can have hundreds of sources, each with
+ * a long token.
+ */
 const maxEntryBytes = 2 * maxResponseBytes;
 /** Approximate memory of a response in addition to its content and key. */
 const overheadBytes = 1_000;
@@ -49,7 +52,10 @@ const overheadBytes = 1_000;
 const sourceBytes = 500;
 /** Approximate memory of each origin of a page, in its token and its vector. */
 const originBytes = 150;
-/** A page can come from a node with old data. Its repair changes nothing at the node whose changes are followed. */
+/**
+ * The longest time for which a response is cached. A page can come from a node whose data is outdated. Repairing that
+ * node changes nothing at the followed node, so no event would invalidate the page.
+ */
 const maxAgeMs = 60_000;
 
 /** `writes` is `ClusterClient.writes` from before the page was read. */
@@ -61,7 +67,7 @@ export function sourceOf(page: MessagesResponse, writes: number): PageSource {
 
 /**
  * Keeps responses that were built from pages, until one of their topics changes. All callers who may read those topics
- * share a response, whatever else they may read. So it must depend on nothing else about its caller.
+ * share a response, whatever else they may read. So a response must depend on nothing else about its caller.
  */
 export class PageCache<Response extends CachedResponse> {
   readonly #ports: PageCachePorts;
@@ -90,9 +96,9 @@ export class PageCache<Response extends CachedResponse> {
   }
 
   /**
-   * Returns the response if the caller may read it, and it is current, covers all `tokens` and is `isEnough`. It then
-   * counts towards the caller's quota as its pages would. A caller over the quota finds nothing, and is refused by its
-   * read.
+   * Returns the response if the caller may read it, and it is current, covers all `tokens` and is `isEnough`. The
+   * caller's quota is then charged as if it had read the pages. A caller over the quota finds nothing, and is refused
+   * when it reads the pages itself.
    */
   async find(
     identity: Identity,

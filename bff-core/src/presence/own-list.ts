@@ -15,7 +15,10 @@ export interface OwnListPorts {
 
 /** An entry that is in the list until `remove` is called. */
 export interface Added {
-  /** Resolves when a node has responded since. Rejects with `UNAVAILABLE` if none does. */
+  /**
+   * Resolves when a node has responded to an update after the entry was added. Rejects with `UNAVAILABLE` if no node
+   * does.
+   */
   readonly confirmed: Promise<void>;
   remove(): void;
 }

@@ -18,14 +18,14 @@ import type { Relays } from './relays.ts';
 import { type Member, noMembers, type PresenceChange } from './shown-members.ts';
 import { type Signal, type WatchedTopic, WatchedTopics, type Watcher } from './watched-topics.ts';
 
-/** Milliseconds for which `checkIn` counts. */
+/** Milliseconds for which `checkIn` makes its caller a member. */
 export const checkInMs = 30_000;
 /**
- * A claim that a member has left outlasts the earlier ones at other BFFs, even if one of these dies before it removes
- * its own.
+ * How long the claim that a member has left is kept. It must outlast the member's earlier claims at other BFFs, even if
+ * such a BFF dies before it removes its claim.
  */
 const checkOutMs = checkInMs + listLifeMs;
-/** Signals that wait for one reader. A slower reader misses the oldest ones. */
+/** Signals that wait for one reader. A slower reader misses the oldest signals. */
 const maxWaitingSignals = 256;
 
 export interface PresenceParts {
@@ -94,8 +94,8 @@ export class Presence {
   }
 
   /**
-   * Returns the signals of a topic from now on; those that have waited together in one list. The first list comes at
-   * once, and may be empty.
+   * Returns the signals of a topic from now on. Signals that have waited together come in one list. The first list
+   * comes at once, and may be empty.
    */
   async signals(caller: Caller, topic: string): Promise<Reader<readonly Signal[]>> {
     const { watchers } = await this.#watch(caller, topic);
@@ -127,8 +127,8 @@ export class Presence {
   }
 
   /**
-   * Returns the changes of a topic's members. In the first one, all members join. A slow reader gets several changes as
-   * one.
+   * Returns the changes of a topic's members. In the first change, all members join. A slow reader gets several changes
+   * as one.
    */
   async changes(caller: Caller, topic: string): Promise<Reader<PresenceChange>> {
     const { shown, watchers } = await this.#watch(caller, topic);
@@ -225,7 +225,7 @@ export class Presence {
     const session = parseInput(sessionSchema, request.session, 'session');
     const author = identity.subject;
     await this.#rate.count(author);
-    // The id includes the author, so a caller cannot replace or remove the members of another.
+    // The id includes the author, so a caller cannot replace or remove the members of another author.
     const id = hash('sha256', `${session} ${author}`).slice(0, 32);
     return { id, author, state, madeMs: this.#clock.wallMs() };
   }

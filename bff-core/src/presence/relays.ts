@@ -2,7 +2,7 @@ import type { RelayEvent, RelayUpdate } from '@grapevine/shared/contracts/cluste
 
 /** The nodes, as far as they relay signals and presence. */
 export interface Relays {
-  /** Returns the names of the few nodes that relay. BFFs that reach the same nodes get the same ones. Never throws. */
+  /** Returns the names of the few nodes that relay. BFFs that reach the same nodes get the same names. Never throws. */
   choose(): Promise<readonly string[]>;
   /** Returns whether the node has the copy that the update belongs to. Throws `GrapevineError` within a few seconds. */
   send(node: string, update: RelayUpdate): Promise<boolean>;

@@ -34,8 +34,8 @@ export interface PresenceChange {
 export const noMembers: MemberList = { count: 0, members: [] };
 
 /**
- * The members of a topic as a BFF shows them: those that its node reports, and for a while those that an earlier node
- * did. Times are monotonic.
+ * The members of a topic as a BFF shows them: the members that its node reports, and for a while the members that an
+ * earlier node reported. Times are monotonic.
  */
 export class ShownMembers {
   /** Replaced with every change, never modified. */
@@ -44,7 +44,7 @@ export class ShownMembers {
   #reported: MemberList | undefined;
   /** Members that only an earlier node has reported, by id. */
   readonly #kept = new Map<string, { readonly member: RelayedMember; readonly untilMs: number }>();
-  /** The changes from earlier lists to `list`. Readers that keep up all need the same one. */
+  /** The changes from earlier lists to `list`. Readers that keep up all need the same change. */
   #changes = new WeakMap<MemberList, PresenceChange>();
 
   report(list: MemberList): void {

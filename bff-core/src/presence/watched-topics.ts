@@ -28,7 +28,7 @@ export interface Watcher {
 
 export interface WatchedTopic {
   readonly shown: ShownMembers;
-  /** The topic stays watched while it has any, and for a few seconds more: clients that poll come back. */
+  /** The topic stays watched while it has any watchers, and for a few seconds more: clients that poll come back. */
   readonly watchers: Set<Watcher>;
 }
 
@@ -52,8 +52,8 @@ export class WatchedTopics {
   readonly #quota: Quota;
   readonly #watches = new Map<string, Watch>();
   /**
-   * The number of the last signal of each source. After a change of node, the new one may send signals that the old one
-   * has sent.
+   * The number of the last signal of each source. After a change of node, the new node may repeat signals that the old
+   * node has sent.
    */
   readonly #lastSignals = new LRUCache<string, number>({ max: maxSources });
   #stream: { readonly node: string; readonly ended: AbortController } | undefined;

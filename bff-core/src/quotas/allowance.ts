@@ -2,8 +2,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
 
 /**
- * Principals that one allowance counts, about 400 bytes each. Above it, the one that was seen least recently starts
- * afresh.
+ * Principals that one allowance counts, about 400 bytes each. Above this limit, the principal that was seen least
+ * recently starts afresh.
  */
 const maxPrincipals = 100_000;
 
@@ -21,7 +21,7 @@ export class Allowance {
   readonly #terms: AllowanceTerms;
   readonly #onRefused: (principal: string, limit: string) => void;
   readonly #limiter: RateLimiterMemory;
-  /** In the order of their last uses. The library's own memory is unlimited. */
+  /** In the order of their last uses. This set limits their number, which rate-limiter-flexible does not. */
   readonly #principals = new Set<string>();
 
   constructor(terms: AllowanceTerms, onRefused: (principal: string, limit: string) => void) {
@@ -31,8 +31,9 @@ export class Allowance {
   }
 
   /**
-   * Counts `amount`. If nothing was left, throws `RATE_LIMITED` and counts nothing. The last use may exceed what is
-   * left, so that no use is too large for ever. `counted` is what the same use may have added already.
+   * Charges `amount`. If nothing was left, throws `RATE_LIMITED` and charges nothing. The last use in a period may
+   * exceed what is left, so that even a use larger than the allowance can succeed. `counted` is what the same use may
+   * already have been charged; it is ignored in deciding whether anything was left.
    */
   async take(principal: string, amount: number, counted = 0): Promise<void> {
     const { consumedPoints, msBeforeNext } = await this.#count(principal, amount);
@@ -60,7 +61,7 @@ export class Allowance {
 
   async giveBack(principal: string, amount: number): Promise<void> {
     const { consumedPoints } = await this.#limiter.reward(principal, amount);
-    // It was taken in an earlier period.
+    // The amount was taken in an earlier period, and must not become a credit in this period.
     if (consumedPoints < 0) await this.#limiter.delete(principal);
   }
 

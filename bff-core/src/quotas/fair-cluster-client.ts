@@ -16,7 +16,7 @@ type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly quota
 
 /**
  * The client of a BFF: it keeps each end user within their quotas. All APIs publish and read through it, so a batch, a
- * stream or an alias counts for what it does. Its feeds get `quotas` with the other options.
+ * stream or an alias is charged for the calls that it causes. Its feeds get `quotas` with the other options.
  */
 export class FairClusterClient extends ClusterClient {
   readonly #quotas: Quotas;
@@ -37,7 +37,8 @@ export class FairClusterClient extends ClusterClient {
     const [{ identity }, { message }] = args;
     if (!isEndUser(identity)) return super.publishIf(...args);
     const bytes = messageBytes(message);
-    // A refusal makes the owner write an empty plan. After a failure, the next owner may store the message.
+    // A refused publish costs the overhead, because the owner still writes an empty plan. A failed publish costs its
+    // full size, because the next owner may store the message.
     const spent = (error: GrapevineError): number => {
       if (mayBeStored(error) || (error.status >= 500 && error.code !== 'QUEUE_FULL')) return bytes;
       return error.code === 'RATE_LIMITED' ? 0 : overheadBytes;
@@ -87,8 +88,8 @@ export class FairClusterClient extends ClusterClient {
     if (!isEndUser(identity)) return read(caller);
     return this.#quotas.read(identity.subject, () => {
       signal?.throwIfAborted();
-      // A node finishes a read whose caller has left. So the turn lasts until its response, or giving up would be a way
-      // around it.
+      // A node finishes a read even if its caller has left. So the turn lasts until the node responds. Otherwise a user
+      // could get around the turns by cancelling reads.
       return read({ ...caller, signal: undefined, deadlineMs: undefined });
     });
   }

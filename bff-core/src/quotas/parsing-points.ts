@@ -14,12 +14,12 @@ export const points = {
   documentToken: 2,
   /** Setting up the rules takes as long for the shortest document as for any other. */
   validation: 100,
-  /** Each has a stack trace, and may search the schema for similar names. */
+  /** Each error has a stack trace, and may search the schema for similar names. */
   validationError: 30,
   comparedPair: 1 / 2,
-  /** Each is resolved for many types or fields of the schema. */
+  /** Each field of introspection is resolved for many types or fields of the schema. */
   introspectionField: 50,
-  /** Each gets a response or an error of its own, and is no request for the gateway's rate. */
+  /** Each message of a stream gets its own response or error, but the gateway's rate does not count it as a request. */
   streamedMessage: 8,
   /** An item of an outbox gets an error of its own, which takes long to build even for `{}`. */
   invalidItem: 40,

@@ -23,8 +23,8 @@ const maxRunningReads = 2;
 const maxWaitMs = 5_000;
 
 /**
- * Bytes of a refused publish that count as one message. A node takes up to 40 µs to read and check so many, and no
- * stored bytes pay for that.
+ * Bytes of a refused publish that are charged as one message. A node takes up to 40 µs to read and check that many
+ * bytes, and the quota for stored bytes is not charged for a refused publish.
  */
 const bytesPerOperation = 1_024;
 
@@ -40,8 +40,8 @@ export class Quotas {
   /** What nodes examine for unread counts, whose small responses say nothing about that work. */
   readonly countedMessages: Allowance;
   /**
-   * The reads of subscriptions that are behind, at most one for each. They have their own turns, so that pages do not
-   * wait for them.
+   * The reads of subscriptions that are behind, at most one per subscription. They have separate turns, so that pages
+   * do not wait for them.
    */
   readonly catchUps = new Turns(maxRunningReads);
   readonly #storedBytes: readonly Allowance[];
@@ -73,7 +73,10 @@ export class Quotas {
     this.#reads = new Quota('waiting reads (endUsers.maxWaitingReads)', config.maxWaitingReads);
   }
 
-  /** Runs a publish as `store` does, and counts its messages. Its size counts too, unless it succeeds. */
+  /**
+   * Runs a publish as `store` does, and charges one operation per message. A publish that fails is charged by its size
+   * if that costs more; see `bytesPerOperation`.
+   */
   async publish<Result>(
     principal: string,
     { messages, bytes }: { readonly messages: number; readonly bytes: number },
@@ -88,8 +91,8 @@ export class Quotas {
   }
 
   /**
-   * Runs a publish of `bytes`. After an error, only `spent` of them count: by default all, or none if it is certain
-   * that nothing was stored.
+   * Runs a publish, and charges its `bytes`. After an error, only the bytes that `spent` returns stay charged: by
+   * default all, or none if it is certain that nothing was stored.
    */
   async store<Result>(
     principal: string,
@@ -127,8 +130,9 @@ export class Quotas {
   }
 
   /**
-   * Runs `work`, which parses or validates input of any caller, and says what it spends. That counts even if it throws.
-   * The calls for one caller run in their order. Work that `isFree` runs even if the quota is used up.
+   * Runs `work`, which parses or validates input of any caller, and reports its points to `spend`. They are charged
+   * even if `work` throws. The calls for one caller run in their order. Work that `isFree` runs even if the quota is
+   * used up.
    */
   parse<Result>(identity: Identity, work: (spend: Spend) => Result, isFree = false): Result | Promise<Result> {
     if (!isEndUser(identity)) return work(undefined);

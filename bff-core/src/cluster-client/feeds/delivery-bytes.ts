@@ -10,9 +10,12 @@ export const stepBytes = 16 * 1024;
 interface EventSize {
   readonly body: number;
   readonly headers: number;
-  /** Always counts, whatever is sent of it: it stands for the work that each delivery takes. */
+  /**
+   * Everything except body and headers. It is always charged, even if the client selects less, because it stands for
+   * the work that each delivery takes.
+   */
   readonly rest: number;
-  /** The end users for whom the read that has returned this event was counted. */
+  /** The end users who have already been charged for the read that returned this event. */
   readers?: Set<string>;
 }
 
@@ -20,9 +23,9 @@ interface EventSize {
 const sizes = new WeakMap<FeedEvent, EventSize>();
 
 /**
- * Returns what a delivery counts for an end user's quota: what is sent of it. But events that were read at a node for
- * the user `reader` count at least in full, once for all subscriptions of that user that share the read. Otherwise
- * selecting only ids would let a user read any amount there.
+ * Returns the bytes that a delivery is charged to an end user's quota: usually the bytes that are sent. But an event
+ * that was read at a node for the user `reader` costs at least its full size. That applies once per user, even if
+ * several subscriptions share the read. Otherwise a user who selects only ids could make nodes read any amount.
  */
 export function deliveryBytes(events: readonly FeedEvent[], parts: SentParts = {}, reader?: string): number {
   const { maxEvents = events.length } = parts;
@@ -36,7 +39,10 @@ export function deliveryBytes(events: readonly FeedEvent[], parts: SentParts = {
   }, 0);
 }
 
-/** Returns what `deliveryBytes` has counted at least for an event that an end user got; 0 if it is not from a feed. */
+/**
+ * Returns the least that `deliveryBytes` has charged for an event that an end user got; 0 if the event is not from a
+ * feed.
+ */
 export function countedBytes(event: unknown, parts: SentParts): number {
   const size = sizes.get(event as FeedEvent);
   return size === undefined ? 0 : sentBytes(size, parts);

@@ -89,8 +89,9 @@ function lengthOf(headers: Message['headers']): number {
 }
 
 /**
- * Returns `since` with room for the origins of one more page. A forged token can be full of invented origins. If it is
- * nearly full, only the origins stay that the node has kept in its own token `next`.
+ * Returns `since`, shortened if necessary so that the origins of one more page fit into a token. A forged token can be
+ * full of invented origins. If `since` is nearly full, it keeps only the origins that the node has kept in its token
+ * `next`.
  */
 function withRoom(since: Vector, next: string): Vector {
   if (since.size + limits.pageSize <= limits.tokenOrigins) return since;

@@ -9,15 +9,15 @@ import type { FeedEvent } from './subscription.ts';
  */
 const maxTopics = 50_000;
 /**
- * Origins that a subscriber's token may name although the feed has not seen them. Each makes every event of that
- * subscriber more expensive.
+ * Origins that a subscriber's token may name although the feed has not seen them. Each unknown origin makes every event
+ * of that subscriber more expensive.
  */
 export const maxUnknownOrigins = 100;
 
 /**
  * How far a feed has got, and which topics had events on the way. That tells whether a subscriber with an older token
  * has missed anything. The messages themselves are not kept: they may have been erased, replaced or found to be
- * duplicates since, which only nodes know.
+ * duplicates since, and only nodes know that.
  */
 export class FeedPosition<Event extends FeedEvent> {
   readonly #kind: FeedKind<Event>;
@@ -45,7 +45,7 @@ export class FeedPosition<Event extends FeedEvent> {
     return this.#uncovered;
   }
 
-  /** Moves behind `events`, to `token`. */
+  /** Advances the position past `events`, to `token`. */
   advance(events: readonly Event[], token: string): void {
     const kind = this.#kind;
     this.#token = token;
@@ -76,7 +76,7 @@ export class FeedPosition<Event extends FeedEvent> {
 
   /**
    * Whether `token` names too many origins that the feed has not seen. A read at a node removes the origins of closed
-   * logs from a token; those that remain after it are probably invented.
+   * logs from a token; unknown origins that remain after the read are probably invented.
    */
   hasTooManyUnknownOrigins(token: string): boolean {
     return [...decodeToken(token).keys()].filter((origin) => !this.#vector.has(origin)).length > maxUnknownOrigins;

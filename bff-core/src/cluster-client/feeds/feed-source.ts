@@ -31,10 +31,10 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
     async sync(reader, request, signal) {
       const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
       const options = {
-        // A node waits for entries that the token covers and that it lacks. If they are lost, that must not count as a
+        // A node waits for missing entries that the token covers. If they are lost, that wait must not end in a
         // timeout.
         waitsMs: stateWaitMs,
-        // Consecutive pages share segments, which each node would have to decode.
+        // Consecutive pages share segments. At the same node, each segment is decoded only once.
         affinity: `${reader.subject} ${request.topics}`,
       };
       for (let round = 0; ; round++) {
@@ -57,8 +57,8 @@ function isTemporary(error: unknown): boolean {
 }
 
 /**
- * Runs one request at a time. Callers that arrive during it share the next one, because its result could be older than
- * their call.
+ * Runs one request at a time. Callers that arrive during a request share the next request, because the result of the
+ * running request could be older than their call.
  */
 function sharedByCallers<Result>(request: () => Promise<Result>): () => Promise<Result> {
   let last: Promise<unknown> = Promise.resolve();

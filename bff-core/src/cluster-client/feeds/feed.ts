@@ -36,7 +36,10 @@ interface Run<Event extends FeedEvent> {
   hasSkipped: boolean;
 }
 
-/** The events of some topics that arrive during a read. Its subscribers get them when they join. */
+/**
+ * The events of some topics that arrive during a read. The subscribers who wait for the read get these events when they
+ * join.
+ */
 interface Recording<Event> {
   readonly topics: TopicAccess;
   readonly events: Event[];
@@ -62,7 +65,7 @@ export class Feed<Event extends FeedEvent> {
   readonly #live = new TopicIndex<Subscriber<Event>>();
   /** Subscribers that wait for the run to start. */
   readonly #starting = new Set<Subscriber<Event>>();
-  /** Subscribers that wait for a read, by what it reads. */
+  /** Subscribers that wait for a read, by the token and the topics of that read. */
   readonly #waiting = new Map<string, Subscriber<Event>[]>();
   readonly #recordings = new Set<Recording<Event>>();
   #run: Run<Event> | undefined;
@@ -197,7 +200,7 @@ export class Feed<Event extends FeedEvent> {
     position.advance(events, step.to);
   }
 
-  /** Gives a live subscriber its events of one step, without those that it already has. */
+  /** Gives a live subscriber its events of one step, without the events that it already has. */
   #offer(subscriber: Subscriber<Event>, events: readonly Event[], { from, to, leads }: Step<Event>): void {
     const [first] = events;
     if (subscriber.state !== 'live' || first === undefined) return;
@@ -210,7 +213,7 @@ export class Feed<Event extends FeedEvent> {
         return;
       }
       unseen = lead.unseen(events);
-      // The event at `to` is the last one that the subscriber can already have.
+      // Once the feed at `to` has everything that the subscriber had, later events cannot be duplicates.
       subscriber.isAhead = !lead.endsAt(to);
     }
     if (unseen.length === 0 || subscriber.sink.deliver(unseen)) return;
@@ -218,8 +221,8 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /**
-   * Whether the feed's events may be outdated for a subscriber of states that is ahead of the feed. The feed's node
-   * then lacks messages that the subscriber has, and could report an older message as the newest of its key. Like
+   * Whether the feed's events may be outdated for a subscriber of states that is ahead of the feed. The feed's node is
+   * then missing messages that the subscriber has, and could report an older message as the newest of its key. Like
    * nodes, the feed assumes after `stateWaitMs` that the missing messages are lost.
    */
   #mayBeOutdated(subscriber: Subscriber<Event>, isReached: boolean): boolean {
@@ -238,7 +241,10 @@ export class Feed<Event extends FeedEvent> {
     subscriber.token = token;
   }
 
-  /** Lets a subscriber that has everything up to the start of `step` join at its end. `events` are those in between. */
+  /**
+   * Lets a subscriber that has everything up to the start of `step` join at its end. `events` are the events of that
+   * step.
+   */
   #join(subscriber: Subscriber<Event>, events: readonly Event[], step: Step<Event>): void {
     subscriber.state = 'live';
     subscriber.isAhead = true;
@@ -266,7 +272,10 @@ export class Feed<Event extends FeedEvent> {
     }
   }
 
-  /** Subscribers with the same token and topics share a read, as those of one topic do when they reconnect together. */
+  /**
+   * Subscribers with the same token and topics share a read. That is common when the subscribers of one topic reconnect
+   * together.
+   */
   #queueRead(subscriber: Subscriber<Event>): void {
     const key = `${subscriber.token} ${subscriber.topics.key}`;
     const others = this.#waiting.get(key);
@@ -289,7 +298,7 @@ export class Feed<Event extends FeedEvent> {
     });
   }
 
-  /** Gives the readers their next page. After the last one, they join with the events that arrived during the read. */
+  /** Gives the readers their next page. After the last page, they join with the events that arrived during the read. */
   async #read(readers: readonly Subscriber<Event>[]): Promise<void> {
     const first = readers.find(isBehind);
     const run = this.#run;

@@ -86,7 +86,7 @@ export class Feeds {
     return this.#feedOf(request).isCoveredBy(request.since, topics);
   }
 
-  /** Ends all subscriptions with `UNAVAILABLE`, and refuses further ones. */
+  /** Ends all subscriptions with `UNAVAILABLE`, and refuses new subscriptions. */
   stop(): void {
     this.#stopped = true;
     for (const feed of this.#all) feed.fail(stopping());

@@ -29,8 +29,8 @@ export class Lead<Event extends FeedEvent> {
   }
 
   /**
-   * Whether these subscribers have closed logs that the feed at `token` may still send. The feed could not leave those
-   * events out, because only nodes know which entries a closing stands for.
+   * Whether these subscribers have closed logs that the feed at `token` may still send. The feed could not skip these
+   * duplicates, because only nodes know which entries a closing stands for.
    */
   hasClosingBeyond(token: string): boolean {
     if (this.endsAt(token)) return false;

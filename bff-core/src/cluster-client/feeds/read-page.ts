@@ -8,7 +8,10 @@ import type { FeedSource } from './feed-source.ts';
 import type { Subscriber } from './subscriber.ts';
 import type { FeedEvent } from './subscription.ts';
 
-/** Maximum number of bytes that a sink gets at once, apart from one message. A slow subscriber keeps them in memory. */
+/**
+ * Maximum number of bytes that a sink gets at once, apart from one message. A slow subscriber keeps that much in
+ * memory.
+ */
 export const maxDeliveryBytes = 1024 * 1024;
 
 export interface Page<Event> {
@@ -51,7 +54,10 @@ export async function readPage<Event extends FeedEvent>(
   };
 }
 
-/** Returns an identity that may read only the subscriber's topics, if one can name them. */
+/**
+ * Returns an identity that may read only the subscriber's topics. Returns the subscriber's identity unchanged if it
+ * selects all topics, or if its topics do not fit into a list of scopes.
+ */
 function limited({ identity, topics }: Subscriber<never>): Identity {
   const reader = readerOf(identity, topics);
   const fits = reader.scopes.length > 0 && reader.scopes.join(' ').length <= maxScopesLength;

@@ -3,8 +3,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 /** Reads of pages that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
 const maxRunningPages = 4;
 /**
- * Milliseconds after which a read no longer counts as running. Such a read is waiting for data that its node lacks, and
- * must not hold up other reads meanwhile.
+ * Milliseconds after which a read no longer counts as running. Such a read is waiting for data that its node does not
+ * have yet, and must not hold up other reads meanwhile.
  */
 const maxTurnMs = 1_000;
 
@@ -12,8 +12,8 @@ const maxTurnMs = 1_000;
 type Read = () => Promise<void>;
 
 /**
- * Runs the reads of subscribers that are behind, a few at a time. Subjects take turns, so that one with many reads
- * cannot delay the others.
+ * Runs the reads of subscribers that are behind, a few at a time. Subjects take turns, so that a subject with many
+ * reads cannot delay the others.
  */
 export class ReadQueue {
   /** In the order of their next turns. A subscriber has at most one read here. */
@@ -54,7 +54,7 @@ export class ReadQueue {
   }
 
   #next(): { readonly subject: string; readonly read: Read } | undefined {
-    // One subject never gets all places, because it could send tokens that make each of its reads wait at a node.
+    // One subject never gets all slots, because it could send tokens that make each of its reads wait at a node.
     const hasRoom = (subject: string): boolean =>
       this.#subjects.filter((one) => one === subject).length < this.#maxRunning - 1;
     const turn = this.#bySubject.entries().find(([subject]) => hasRoom(subject));

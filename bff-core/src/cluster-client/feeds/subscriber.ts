@@ -21,8 +21,8 @@ export interface Subscriber<Event> {
   readonly failIfExpired: boolean;
   state: SubscriberState | 'closed';
   /**
-   * Covers what it has received. A live subscriber also has everything up to the feed's position, and needs this token
-   * only while it is ahead of the feed, because another node gave it more.
+   * Covers what the subscriber has received. A live subscriber also has everything up to the feed's position, and needs
+   * this token only while it is ahead of the feed, because another node gave it more.
    */
   token: string;
   isAhead: boolean;

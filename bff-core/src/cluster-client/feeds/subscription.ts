@@ -21,7 +21,10 @@ export interface ErasureEvent extends FeedEvent, ErasedMessage {
   readonly until: string;
 }
 
-/** What a subscriber sends to its client, if that is not each message once. It counts for an end user's quota. */
+/**
+ * What a subscriber sends to its client, if it does not send each message exactly once. An end user's quota is charged
+ * for what is sent.
+ */
 export interface SentParts {
   /** How often the body and the headers of a message are sent. Default: once. */
   readonly bodies?: number;
@@ -54,7 +57,7 @@ export interface Sink<Event> {
 }
 
 export interface Subscription {
-  /** Covers the events that were delivered, and those that were skipped since. */
+  /** Covers the events that were delivered, and the events that were skipped since. */
   readonly token: string;
   /** Continues after the sink returned false. */
   resume(): void;

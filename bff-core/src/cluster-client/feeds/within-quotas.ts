@@ -19,8 +19,9 @@ export interface SharedSubscription<Event> {
 }
 
 /**
- * Starts a subscription of an end user. Throws `RATE_LIMITED` if they have too many. It fails with this code when they
- * have received too many bytes; its last token then continues without a gap.
+ * Starts a subscription of an end user. Throws `RATE_LIMITED` if the user has too many subscriptions. The subscription
+ * fails with the same code when the user has received too many bytes. The client can then resume from its last token
+ * without missing an event.
  */
 export function subscribeWithinQuotas<Event extends FeedEvent>(
   quotas: Quotas,
@@ -57,7 +58,8 @@ export function subscribeWithinQuotas<Event extends FeedEvent>(
     deliver(events, wereRead) {
       const bytes = deliveryBytes(events, sent, wereRead === true ? principal : undefined);
       uncounted += bytes;
-      // Old messages count first too. Otherwise each new subscription would get some, whatever is left of the quota.
+      // Messages from a read at a node are charged before their delivery too, even if they are small. Otherwise a user
+      // without any quota left would get some old messages with each new subscription.
       if (bytes < largeBytes && (wereRead !== true || bytes === 0)) {
         if (uncounted >= stepBytes) count();
         return pass(events);

@@ -17,7 +17,7 @@ export function timeCalls(registry: Registry): CallObserver {
   return ({ node, outcome, ms }) => calls.observe({ node, outcome }, ms / 1_000);
 }
 
-/** A node never sees the calls that a BFF refuses for it, so its own metric `grapevine_overloaded` can stay 0. */
+/** A node never sees the calls that a BFF refuses for it, so the node's metric `grapevine_overloaded` can stay 0. */
 export function exposeOverloadedNodes(registry: Registry, names: () => readonly string[]): void {
   exposeGauge(registry, {
     name: 'grapevine_node_overloaded',

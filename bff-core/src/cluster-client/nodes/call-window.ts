@@ -6,18 +6,18 @@ import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts
 import type { NodeChannel } from './node-channel.ts';
 import type { NodeHealth } from './node-health.ts';
 
-/** Requests that a node works on at the same time. Further ones would only wait inside the node. */
+/** Requests that a node works on at the same time. More requests would only wait inside the node. */
 const maxPlaces = 64;
 /** Enough to keep a node at work, however slow it is. */
 const minPlaces = 8;
 /**
- * A request that a busy node works on for longer takes one place away, and a quicker one adds one. So the queue inside
- * a weak node stays far shorter than the timeouts.
+ * A request that takes a busy node longer than this removes one slot from the window, and a quicker request adds one.
+ * So the queue inside a weak node stays far shorter than the timeouts.
  */
 const longMs = 1_000;
-/** Further places, for principals that have hardly any. They then need not wait until a greedy one's request ends. */
+/** Additional slots for principals that hold few slots. They then need not wait for a greedy principal's requests. */
 const sparePlaces = 16;
-/** A principal may take a spare place while it has fewer places than this. */
+/** A principal may take a spare slot while it holds fewer slots than this. */
 const fewPlaces = 4;
 /** Milliseconds for which a caller's requests may wait while the node serves others. A refusal then comes quickly. */
 const maxWaitMs = 500;
@@ -40,7 +40,7 @@ interface Turn {
   readonly operation: OperationName;
 }
 
-/** A request that waits for a place. Only the first call of these functions counts. */
+/** A request that waits for a slot. Only the first call of these functions counts. */
 interface Waiting {
   admit(): void;
   refuse(): void;
@@ -48,21 +48,24 @@ interface Waiting {
 
 /**
  * Limits the requests that one node works on, and so pushes back when the node is busy. Callers take turns for the free
- * places, so the caller who sends the most is refused with `NodeBusy`.
+ * slots, so the caller who sends the most is refused with `NodeBusy`.
  *
- * A request gives up its place as soon as the node reports that it only waits, for example for copies on other nodes.
- * A long wait therefore holds nothing but a connection of its own.
+ * A request gives up its slot as soon as the node reports that it only waits, for example for replicas on other nodes.
+ * A long wait therefore holds nothing but its connection.
  */
 export class CallWindow {
   readonly #channel: Pick<NodeChannel, 'url' | 'request'>;
   readonly #health: NodeLoad;
   readonly #clock: Clock;
   readonly #waiting = new FairQueue<Waiting>();
-  /** The places of each principal that has any. */
+  /** The number of slots that each principal holds. Principals without a slot have no entry. */
   readonly #held = new Map<string, number>();
   #places = maxPlaces;
   #taken = 0;
-  /** The time in which the node has freed places. A pause of the node is no reason to refuse a modest caller. */
+  /**
+   * A clock for `maxWaitMs` that advances only while the node frees slots. So a pause of the node does not get a caller
+   * with few requests refused.
+   */
   #servingMs = 0;
   #hasServed = false;
   #checks: Pick<Timer, 'close'> | undefined;
@@ -73,7 +76,7 @@ export class CallWindow {
     this.#clock = clock;
   }
 
-  /** Whether only principals with few places can begin at once. */
+  /** Whether the regular slots are taken, so that only principals with few slots can begin at once. */
   get isFull(): boolean {
     return this.#taken >= this.#places;
   }
@@ -124,7 +127,7 @@ export class CallWindow {
     const isReport = reports.has(operation);
     const timer = this.#clock.setTimer(refuse, timeoutMs * (isReport ? waitingShareOfReports : waitingShare)).unref();
     signal?.addEventListener('abort', abort);
-    // The queue never finds a request overdue whose wait begins in the infinite future.
+    // A report is exempt from `maxWaitMs`: a wait that begins at infinity is never overdue.
     const sinceMs = isReport ? Number.POSITIVE_INFINITY : this.#servingMs;
     this.#waiting.add({ admit, refuse }, { group: principal, caller: operation }, sinceMs);
     this.#checks ??= repeat(this.#clock, () => this.#refuseOverdue(), checkEveryMs);

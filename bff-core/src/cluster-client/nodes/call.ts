@@ -5,8 +5,9 @@ import { type OperationName, operations, type RequestOf } from '@grapevine/share
 import type { z } from 'zod';
 
 /**
- * Further nodes to ask for what one node lacks. A new message takes a gossip round to reach all nodes, and every node
- * that has it returns the same one. Work queues can be off at any number of nodes.
+ * How many more nodes to ask if the first node does not have what a call needs. Two are enough for messages: a new
+ * message reaches all nodes within a gossip round, and all replicas are equal. For work queues all nodes are asked,
+ * because queues can be turned off at any number of nodes.
  */
 const furtherNodes: Partial<Record<Operation['node'], number>> = {
   withData: 2,
@@ -19,7 +20,7 @@ const furtherNodes: Partial<Record<Operation['node'], number>> = {
 export interface CallOptions {
   /** Headers in addition to those of every call. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Called before each attempt. Returns headers for this one only, and a function that is called if it fails. */
+  /** Called before each attempt. Returns headers for this attempt only, and a function to call if the attempt fails. */
   readonly beginAttempt?: () => { readonly headers: Readonly<Record<string, string>>; failed(error: unknown): void };
   /** Milliseconds that the node may wait before it responds, if the operation does not say so. */
   readonly waitsMs?: number;
@@ -27,13 +28,16 @@ export interface CallOptions {
   readonly node?: string | undefined;
   /** Calls the owner of this group. */
   readonly ownerOf?: string | undefined;
-  /** How many further nodes to ask after `NOT_FOUND`, or after a response that `rest` finds incomplete. */
+  /** How many more nodes to ask after `NOT_FOUND`, or after a response that `rest` finds incomplete. */
   readonly further?: number;
-  /** Takes each response. Returns how to change the request to ask for what it lacks; undefined if it is complete. */
+  /**
+   * Takes each response. Returns the changes to the request that ask the next node for what is still missing; undefined
+   * if the response is complete.
+   */
   rest?(body: unknown): object | undefined;
   /** Base URL of the node to call if it is available. */
   readonly prefers?: string | undefined;
-  /** Calls with the same text go to the same node while it is available. */
+  /** Calls with the same `affinity` go to the same node while it is available. */
   readonly affinity?: string | undefined;
   /** Whether the call gives up its `affinity` for a node that fails far more calls than the others. */
   readonly isLoose?: boolean;
@@ -78,7 +82,7 @@ export interface Call extends EncodedRequest, CallOptions {
   readonly endsIfHung: boolean;
 }
 
-/** The members of requests to which `repeatable` and `waits` of operations refer. */
+/** The members of a request that decide whether its operation is `repeatable`, and how long it `waits`. */
 export interface CallTerms {
   readonly messages?: readonly { readonly idempotencyKey?: string | undefined }[];
   readonly acks?: number | undefined;

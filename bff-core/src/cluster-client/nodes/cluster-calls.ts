@@ -22,14 +22,14 @@ import { foundIn, isNodesFault, readResponse, refusalOf } from './responses.ts';
 import { type Attempt, type Failure, Search } from './search.ts';
 
 /**
- * Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a
- * second.
+ * Shortest time between two log lines about invalid events, in milliseconds: every stream may meet an invalid event ten
+ * times a second.
  */
 const invalidEventsLogMs = 10_000;
 
 /**
  * Receives the outcome of every attempt at a node, except for long polls that succeeded: `failed` is the node's fault,
- * `refused` the request's, and `busy` means that the request was not sent because the node has too many.
+ * `refused` the request's, and `busy` means that the request was not sent because the node has too many requests.
  */
 export type CallObserver = (attempt: {
   readonly node: string;
@@ -161,7 +161,8 @@ export class ClusterCalls {
       const ms = this.clock.monotonicMs() - startedMs;
       // The duration of a write depends on the peers that it waits for, so it says little about this node.
       node.health.succeeded(operation, method === 'GET' ? ms : undefined);
-      // A wait for other nodes says nothing about this one. A node of 0.7.0 shows it only by the status 202.
+      // Time spent waiting for other nodes says nothing about this node, so it is subtracted. A node of 0.7.0 does not
+      // report that time, and shows a wait only by the status 202.
       if (operation === 'publish' && response.status === 201) node.health.published(ms - (response.waitedMs ?? 0));
       if (!isLongPoll) this.#options.onAttempt?.({ node: node.url, outcome: 'ok', ms });
       return { node: node.url, status: response.status, body: decoded };
@@ -182,7 +183,7 @@ export class ClusterCalls {
   #judge({ node, call, isHurried }: Attempt, error: unknown, ms: number, isOwnCheck: boolean): boolean {
     if (error instanceof NodeBusy) {
       node.health.hadNoPlace();
-      // Only the node can tell whether its places are taken because it is busy, or because it hangs.
+      // Only the node can tell whether its slots are taken because it is busy, or because it hangs.
       if (!node.health.isBusy) void this.nodes.check(node);
     }
     const kind = error instanceof NodeFailure ? error.kind : undefined;
@@ -198,8 +199,8 @@ export class ClusterCalls {
 
   /**
    * Records `error` in the node's health, and returns whether the node caused it. Usually only the operation is blamed,
-   * because a client could repeat a request that always fails, and so take healthy nodes from everyone. The whole node
-   * is blamed only for a failed connection, or if this process's own check fails.
+   * because a client could repeat a request that always fails, and so make this process avoid healthy nodes for all
+   * clients. The whole node is blamed only for a failed connection, or if this process's own check fails.
    */
   #blame(node: KnownNode, error: unknown, operation: string, isOwnCheck: boolean): boolean {
     if (!isNodesFault(error)) {
@@ -234,7 +235,7 @@ export class ClusterCalls {
 
 /**
  * Adds `waitMs` to the path of a read with a consistency token if the node would otherwise wait for more than half of
- * the timeout. Its `NOT_YET` then arrives in time, and the node does not count as hung.
+ * the timeout. Its `NOT_YET` then arrives in time, and the node is not treated as hung.
  */
 function withShorterWait(path: string, timeoutMs: number): string {
   const isShort = timeoutMs < 2 * defaultWaitMs;

@@ -16,26 +16,29 @@ import type { NodeChannel } from './node-channel.ts';
 const connectTimeoutMs = 3_000;
 /**
  * A node without spare CPU time takes seconds to begin a handshake. If connections were given up before that, it would
- * spend its time on dead ones, and no new one would ever be established.
+ * spend its time on abandoned connections, and no new connection would ever be established.
  */
 const handshakeMs = 30_000;
-/** A node that has not begun a stream after this time hangs, and another one is tried. */
+/** A node that has not begun a stream after this time hangs, and another node is tried. */
 const streamHeadMs = 10_000;
 /** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
 const streamSilenceMs = streamKeepAliveMs * 2.5;
 /**
- * Milliseconds without a response after which a call checks whether the node's host has vanished, and between further
+ * Milliseconds without a response after which a call checks whether the node's host has vanished, and between later
  * checks.
  */
 const quietCallMs = 250;
 /** Like `quietCallMs`, for streams. It is longer, because they send no data most of the time. */
 const quietStreamMs = 1_000;
 
-/** The connections to one node. Its timers are real ones, like its sockets. */
+/** The connections to one node. This class uses real timers, because it uses real sockets. */
 export class HttpChannel implements NodeChannel {
   readonly url: string;
   readonly host: HostWatch;
-  /** `KnownNode` limits the open requests. Each kind has its own connections, so that none waits for another. */
+  /**
+   * `KnownNode` limits the open requests. Each kind of request has separate connections, so that no kind waits for
+   * another.
+   */
   readonly #clients: Readonly<Record<NonNullable<ChannelRequest['kind']> | 'call', HttpClient>>;
   readonly #streams: HttpClient;
   readonly #openCalls = new Set<JsonCall>();
@@ -69,7 +72,8 @@ export class HttpChannel implements NodeChannel {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
     }, timeoutMs).unref();
     signal?.addEventListener('abort', abort);
-    // Silence is normal for a long poll, so it tests no host. It ends when another call finds that the host is gone.
+    // Silence is normal for a long poll, so a long poll never tests the host. It ends when another call finds that the
+    // host is gone.
     const leaveHost =
       kind === 'long poll'
         ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
@@ -119,7 +123,7 @@ export class HttpChannel implements NodeChannel {
     let waitedMs = 0;
     const check = (): void => {
       waitedMs += everyMs;
-      // A frozen node completes no handshake. Unlike a busy one, it does not respond to other calls either.
+      // A frozen node completes no handshake. Unlike a busy node, it does not respond to other calls either.
       const isFrozen = !call.isSent && Math.min(waitedMs, this.host.silentMs) >= connectTimeoutMs;
       if (this.host.vanished) end(this.#vanished(call.isSent ? 'timeout' : 'refused'));
       else if (isFrozen) end(new NodeFailure('refused', `${this.url} accepts no connection, and sends nothing`));

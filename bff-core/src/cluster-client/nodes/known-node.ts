@@ -18,7 +18,7 @@ import { type BatchTarget, publishes, RequestCombiner, works } from './request-c
 
 /**
  * The most queues for publishes, one for each `CallOptions.group`. It needs a limit because the group depends on values
- * that clients choose, such as their timeout. A queue that is dropped still sends what it has.
+ * that clients choose, such as their timeout. A queue that is dropped still sends its waiting publishes.
  */
 const maxPublishGroups = 64;
 /** Long polls at one node, such as workers that wait for jobs: as many as a gateway admits. Each has a connection. */
@@ -32,7 +32,7 @@ export interface NodeOptions {
   readonly connect?: (url: string) => NodeChannel;
   /** Certificates of this service; required for https URLs. */
   readonly tls?: MutualTls | undefined;
-  /** Returns the identity header for a batch of several principals. Default: that of its first request. */
+  /** Returns the identity header for a batch of several principals. Default: the header of its first request. */
   readonly signBatch?: (() => string) | undefined;
   /** Longest time for which a publish waits for others, in milliseconds. */
   readonly lingerMs?: number | undefined;
@@ -80,8 +80,8 @@ export class KnownNode {
   }
 
   /**
-   * A node counts a request for the principal in its header, and can refuse it for that principal's sake. So a batch of
-   * several principals is sent in the name of this process.
+   * A node charges a request to the principal in its identity header, and refuses it if that principal has sent too
+   * much. So a batch of several principals is sent in the name of this process.
    */
   #sendBatch(batch: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
     if (batch.isMixed !== true || this.#signBatch === undefined) return this.#send(batch, operation);

@@ -2,7 +2,10 @@ import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
 import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
 
-/** The only way from the cluster client to a node. `HttpChannel` is the real one; tests can have nodes in memory. */
+/**
+ * The only way from the cluster client to a node. `HttpChannel` is the real implementation; tests can have nodes in
+ * memory.
+ */
 export interface NodeChannel {
   /** The base URL of the node. */
   readonly url: string;

@@ -30,12 +30,12 @@ const maxAttempts = 4;
  * such a request can take.
  */
 const secondOpinionMs = 3_000;
-/** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
+/** Groups whose owners are remembered, about 200 bytes each. A call for any other group costs one more request. */
 const maxOwners = 10_000;
 
 /**
- * The affinity of publishes, and of the feeds that wait for them. Other nodes then have no callers, and flush
- * less often. BFFs of the previous release use the same text.
+ * The affinity of publishes, and of the feeds that wait for them. Other nodes then have no callers, and flush less
+ * often. BFFs of the previous release use the same value.
  */
 export const publishAffinity = 'keys';
 
@@ -111,18 +111,18 @@ export class NodeDirectory {
     this.#checking.delete(node);
   }
 
-  /** Counts a failed call against the other nodes; see `NodeHealth.compareWith`. */
+  /** Compares the node of a failed call with the other nodes; see `NodeHealth.compareWith`. */
   compare(failed: KnownNode): void {
     failed.health.compareWith([...this.#nodes.values()].map(({ health }) => health));
   }
 
   /**
    * Returns one of the nodes of the best rank whose URLs are not in `avoid`; `undefined` if there is none:
-   * - the one that the call `prefers`;
-   * - with `affinity`, the same one for the same text in every process that knows the same nodes. Each text has its own
-   *   order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves the
-   *   texts that it served;
-   * - otherwise the less loaded of two random ones ("power of two choices": Mitzenmacher, 2001).
+   * - the node that the call `prefers`;
+   * - with `affinity`, the same node for the same text in every process that knows the same nodes. Each text has its
+   *   own order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves
+   *   the texts that it served;
+   * - otherwise the less loaded of two random nodes ("power of two choices": Mitzenmacher, 2001).
    */
   choose(avoid: ReadonlySet<string>, choice: Choice = {}): KnownNode | undefined {
     const { prefers, affinity } = choice;
@@ -156,7 +156,7 @@ export class NodeDirectory {
     return this.#nodes.values().some((node) => isAllowed(node, avoid));
   }
 
-  /** Returns the name of a node that is not in `avoid` and can forward calls to `owner`, if that needs a detour. */
+  /** If `owner` cannot be reached directly, returns the name of a node outside `avoid` that can forward calls to it. */
   detourTo(owner: string, avoid: ReadonlySet<string>): string | undefined {
     const node = this.byName(owner);
     if (node?.health.needsDetour !== true) return undefined;
@@ -217,7 +217,7 @@ export class NodeDirectory {
     return new GrapevineError('UNAVAILABLE', 'No node of the cluster responds.', { retryAfterSeconds: 1 });
   }
 
-  /** Fetches the membership from a node, and notes whether that node is cut off. Throws if it does not respond. */
+  /** Fetches the membership from a node, and records whether that node is cut off. Throws if it does not respond. */
   async #reportOf(node: KnownNode): Promise<MembersResponse> {
     const report = await this.#options.fetchMembers(node).catch((error: unknown) => {
       node.health.liveMembers = 0;
@@ -231,15 +231,15 @@ export class NodeDirectory {
     return report;
   }
 
-  /** The last report of a node that is no longer asked may be long outdated, so it does not count. */
+  /** Only nodes that are still asked are considered: the last report of any other node may be long outdated. */
   #mostLiveMembers(): number {
     const asked = [...this.#nodes.values()].filter(({ health }) => health.isAsked);
     return Math.max(0, ...asked.map(({ health }) => health.liveMembers));
   }
 
   /**
-   * Returns the report to believe. A node that is cut off lists the others as silent, and they would then get no more
-   * calls. So one of those is asked too, and its report counts if it has more live members.
+   * Returns the report to believe. A node that is cut off lists the other nodes as silent, and they would then get no
+   * more calls. So one of the silent nodes is asked too, and its report wins if it has more live members.
    */
   async #verified(report: MembersResponse): Promise<MembersResponse> {
     if (reachesMajority(report)) return report;
@@ -249,8 +249,8 @@ export class NodeDirectory {
   }
 
   /**
-   * Only nodes that get calls are asked for the membership, so one that is avoided is asked from time to time. A node
-   * that was cut off may have returned to the majority. And if `report` is that of a minority, the nodes that it finds
+   * Only nodes that get calls are asked for the membership, so this asks an avoided node from time to time. A node that
+   * was cut off may have returned to the majority. And if `report` is that of a minority, the nodes that it lists as
    * silent may be the majority.
    */
   async #askAvoided(report: MembersResponse): Promise<void> {
@@ -294,8 +294,9 @@ export class NodeDirectory {
     for (const [url, node] of this.#nodes) {
       // The node has another address now, for example because its container was replaced.
       if (!named.has(url) && node.name !== undefined && names.has(node.name)) node.name = undefined;
-      // A node is not removed merely because the report lacks it. The report may come from a node that has just started
-      // and does not know all members yet, and that may be the only one that responds while others restart.
+      // A node is not removed merely because the report does not list it. The report may come from a node that has just
+      // started and does not know all members yet, and that node may be the only one that responds while others
+      // restart.
       if (named.has(url) || (!dropped.has(url) && node.health.downForMs < forgetAfterMs)) continue;
       this.#nodes.delete(url);
       void node.channel.close();
@@ -319,7 +320,7 @@ export class NodeDirectory {
 
   /**
    * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it
-   * again. Or a node that had left has returned, and no other one can report it.
+   * again. Or a node that had left has returned, and no other node can report it.
    */
   #widenSearch(): void {
     if (this.#stopped) return;
@@ -351,8 +352,8 @@ function isSilent({ state }: Pick<Member, 'state'>): boolean {
 }
 
 /**
- * Whether the node that made the report and the members that respond to it are more than half of those that have not
- * left.
+ * Whether the node that made the report and the members that respond to it are more than half of the members that have
+ * not left.
  */
 function reachesMajority(report: MembersResponse): boolean {
   return countAlive(report) > report.members.filter(isSilent).length;

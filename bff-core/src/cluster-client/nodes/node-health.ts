@@ -10,47 +10,54 @@ import type { Choice } from './call.ts';
 import type { NodeChannel } from './node-channel.ts';
 
 /**
- * The states of a node, from the best to the worst. A node can be in several, and its rank is their sum. Each outweighs
- * all earlier ones together, so these decide only among nodes that share it. No state refuses a call.
+ * The states of a node, from the best to the worst. A node can be in several states, and its rank is the sum of their
+ * numbers. Each state outweighs all earlier states together: a node that is only `failing` (4) ranks worse than a node
+ * that is `suspect` and `slow` (3). A rank only orders the nodes; no state refuses a call.
  */
 const states = {
   sound: 0,
-  /** It has failed far more calls than the other nodes. */
+  /** The node has failed far more calls than the other nodes. */
   suspect: 1,
-  /** All its publishes are slow although CPU time is left, as with a failing disk. */
+  /** All publishes at the node are slow although CPU time is left, as with a failing disk. */
   slow: 2,
   /** The operation of the call has just failed there. */
   failing: 4,
-  /** It is far behind or stands still, so its responses would lack many messages. */
+  /** The node is far behind or makes no progress, so many messages would be missing from its responses. */
   catchingUp: 8,
-  /** By its own last report, it reaches no majority of the members. What it stores then has too few copies. */
+  /** By its last report, the node reaches no majority of the members. What it stores then has too few replicas. */
   cutOff: 16,
-  /** It is listed with another URL. A seed can be a host name of a member, or a load balancer. */
+  /** The members list the node under another URL. A seed can be a host name of a member, or a load balancer. */
   alias: 32,
-  /** The members do not list it as alive, or a connection or this process's own check has just failed. */
+  /** The members do not list the node as alive, or a connection or this process's own check has just failed. */
   down: 64,
-  /** Its host accepts no connections. */
+  /** The node's host accepts no connections. */
   unreachable: 128,
 } as const;
 
 /**
  * Time for which a node is `failing` or `down` after a failure. A recovered node gets its first call after `maxMs` at
- * the latest; a hung one causes one slow call per period.
+ * the latest; a hung node causes one slow call per period.
  */
 const skips: Backoff = { firstMs: 100, maxMs: 5_000 };
 /** Time until a slow node gets one publish as a trial. It is long, because each trial may be slow for its caller. */
 const slowSkips: Backoff = { firstMs: 30_000, maxMs: 300_000 };
 /** A publish that takes longer is slow, in milliseconds. A healthy node needs a few. */
 const slowMs = 500;
-/** Milliseconds for which all publishes must be slow, so that one stall of the disk or the process moves none. */
+/**
+ * Milliseconds for which all publishes must be slow, so that one stall of the disk or the process moves no publishes to
+ * another node.
+ */
 const lastingMs = 2_000;
-/** Milliseconds for which a node counts as busy after it has said so. */
+/** Milliseconds for which a node is treated as busy after it has said so. */
 const busyMs = 1_000;
-/** Milliseconds for which a node counts as overloaded after a refusal, as in its own metric. */
+/** Milliseconds for which a node is treated as overloaded after a refusal, as in the node's metric. */
 const overloadedMs = 10_000;
 /** A busy BFF keeps its turns short, so it delays a call by less than this many milliseconds. */
 const maxOwnDelayMs = 1_000;
-/** Failures, beyond what another node would have had, after which a node is suspect until they are forgotten. */
+/**
+ * A node is `suspect` while it has this many more failures than another node would have had for the same calls.
+ * Failures are forgotten over time.
+ */
 const maxSuspicion = 3;
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
 const latencyWeight = 0.2;
@@ -65,16 +72,21 @@ export class NodeHealth {
   /** The live members in its last report, including itself; 0 if it has failed to report. */
   liveMembers = 0;
   isAlias = false;
-  /** Whether a call to it as an owner got no response, and no check has passed since. Others then forward to it. */
+  /**
+   * Whether a call to the node as an owner got no response, and no check has passed since. Calls then reach it through
+   * other nodes.
+   */
   needsDetour = false;
   readonly #clock: Clock;
   readonly #host: NodeChannel['host'];
   readonly #ownCpu: Cpu;
   readonly #down = breakerWith(skips);
   readonly #slow = breakerWith(slowSkips);
-  /** The operations whose last call failed. One that works has no breaker, and costs nothing. */
+  /** The operations whose last call failed. An operation that works has no breaker, and costs nothing. */
   readonly #failing = new Map<string, Breaker>();
-  /** Its failures, compared with those of the other nodes. Unlike a breaker, it outlasts a success. */
+  /**
+   * The node's failures, compared with the failures of the other nodes. Unlike a breaker, a success does not reset it.
+   */
   readonly #record = new TrackRecord();
   #inFlight = 0;
   readonly #inFlightByOperation = new Map<string, number>();
@@ -93,7 +105,9 @@ export class NodeHealth {
     this.#ownCpu = ownCpu;
   }
 
-  /** Returns the sum of the states that matter for a call; lower is better. `isPreferred`: the call prefers it. */
+  /**
+   * Returns the sum of the states that matter for a call; lower is better. `isPreferred`: the call prefers this node.
+   */
   rankFor({ operation, affinity, isLoose = false }: Choice, isPreferred: boolean): number {
     let rank = this.#rankAsMember(affinity !== undefined);
     if (operation !== undefined && this.#pauses(this.#failing.get(operation), operation)) rank += states.failing;
@@ -105,34 +119,37 @@ export class NodeHealth {
   }
 
   /**
-   * Whether the node has lacked spare CPU time during a request that has taken `tookMs` until now, or this process
-   * lacks it and may have caused the delay. A late response is then no sign of a failure.
+   * Whether the node or this process was short of CPU time during a request that has taken `tookMs` so far. A late
+   * response is then no sign of a failure.
    */
   wasUnderLoad(tookMs: number): boolean {
     return (this.#ownCpu.isBusy && tookMs < maxOwnDelayMs) || this.#clock.monotonicMs() - tookMs < this.#busyUntilMs;
   }
 
-  /** Whether the node has just said that it lacks spare CPU time. */
+  /** Whether the node has just said that it has no spare CPU time. */
   get isBusy(): boolean {
     return this.#clock.monotonicMs() < this.#busyUntilMs;
   }
 
-  /** Whether a call has lately found no place at the node while that lacked spare CPU time. */
+  /** Whether a call has lately found no free slot while the node had no spare CPU time. */
   get isOverloaded(): boolean {
     return this.#clock.monotonicMs() < this.#overloadedUntilMs;
   }
 
-  /** False during the pause after a failure of the whole node. It then gets one call at a time until one succeeds. */
+  /**
+   * False during the pause after a failure of the whole node. After the pause, the node gets one call at a time until a
+   * call succeeds.
+   */
   get usable(): boolean {
     return !this.#pauses(this.#down);
   }
 
-  /** Whether refreshes of the membership would rather ask it than a node that is cut off. */
+  /** Whether refreshes of the membership usually ask this node: its rank is better than `cutOff`. */
   get isAsked(): boolean {
     return this.#rankAsMember(true) < states.cutOff;
   }
 
-  /** Whether the reports of the members give no reason to think that it misses new messages. */
+  /** Whether the reports of the members give no reason to think that this node misses new messages. */
   get isCurrent(): boolean {
     return this.memberState === 'alive' && !this.isCutOff && !this.isCatchingUp;
   }
@@ -181,17 +198,17 @@ export class NodeHealth {
     this.#measuredAtMs = this.#clock.monotonicMs();
   }
 
-  /** Records whether a response says that the node lacks spare CPU time. */
+  /** Records whether a response says that the node has no spare CPU time. */
   noteLoad({ headers }: Pick<ChannelResponse, 'headers'>): void {
     if (headers[busyHeader] !== undefined) this.#busyUntilMs = this.#clock.monotonicMs() + busyMs;
   }
 
-  /** Records that a call has found no place at the node. */
+  /** Records that a call has found no free slot at the node. */
   hadNoPlace(): void {
     if (this.isBusy) this.#overloadedUntilMs = this.#clock.monotonicMs() + overloadedMs;
   }
 
-  /** Records a failure that no caller can cause. Further ones during the pause count as the same. */
+  /** Records a failure that no caller can cause. More failures during the pause are treated as the same failure. */
   failed(): void {
     if (this.#down.state === 'closed') this.#downSinceMs = this.#clock.monotonicMs();
     this.#down.record('failed');
@@ -202,13 +219,19 @@ export class NodeHealth {
     this.#failing.getOrInsertComputed(operation, () => breakerWith(skips)).record('failed');
   }
 
-  /** Counts a failed call against the other nodes. Only for calls whose callers could not choose the node. */
+  /**
+   * Records a failed call, and compares this node's failures with the failures of `all` nodes. Use it only for calls
+   * whose callers could not choose the node.
+   */
   compareWith(all: readonly NodeHealth[]): void {
     const records = all.filter((other) => other !== this && other.usable).map((other) => other.#record);
     this.#record.failed(records, this.#clock.monotonicMs());
   }
 
-  /** Records the duration of a publish. A quick one ends `slow`, so one client cannot cause it while others publish. */
+  /**
+   * Records the duration of a publish. A quick publish ends the state `slow`, so one client cannot cause that state
+   * while other clients publish.
+   */
   published(tookMs: number): void {
     if (this.wasUnderLoad(tookMs) || tookMs <= slowMs) {
       if (this.#slowSinceMs !== undefined) this.#slow.close();
@@ -217,7 +240,8 @@ export class NodeHealth {
     }
     const nowMs = this.#clock.monotonicMs();
     this.#slowSinceMs ??= nowMs;
-    // It counts only if it began after the first slow one had ended. Otherwise both have waited for the same stall.
+    // This publish counts only if it began after the first slow publish had ended. Otherwise both have waited for the
+    // same stall.
     if (nowMs - this.#slowSinceMs >= Math.max(lastingMs, tookMs)) this.#slow.record('failed');
   }
 
@@ -233,7 +257,10 @@ export class NodeHealth {
     return rank;
   }
 
-  /** Whether `breaker` is open, or half open with a trial in progress: a call of `operation`, or without it any. */
+  /**
+   * Whether `breaker` is open, or half open with a trial in progress. Any open call of `operation` is a trial; without
+   * `operation`, any open call is.
+   */
   #pauses(breaker: Breaker | undefined, operation?: string): boolean {
     const state = breaker?.state;
     if (state !== 'half-open') return state === 'open';

@@ -16,9 +16,12 @@ import { parseTraceparent, sampledFlag, traceparentHeader } from '@grapevine/sha
  */
 const maxLength = 256 * 1024;
 
-/** With so many batches in progress, a node is busy or its callers wait long, and further batches may be refused. */
+/** With so many batches in progress, a node is busy or its callers wait long, and more batches may be refused. */
 const backlogBatches = 16;
-/** A principal with this part of the waiting text then gets batches of its own, so that it is refused by itself. */
+/**
+ * During a backlog, a principal that has sent this share of the waiting text gets separate batches. A refusal then hits
+ * only that principal.
+ */
 const busiestShare = 0.25;
 
 /** How requests of one kind are combined. */
@@ -29,7 +32,7 @@ export interface Combination {
   readonly maxItems: number;
   /** Longest time for which a request waits for others, in milliseconds. */
   readonly lingerMs: number;
-  /** Whether a batch waits for the callers of the previous one; see `RequestCombiner`. */
+  /** Whether a batch waits for the callers of the previous batch; see `RequestCombiner`. */
   readonly expectsCallers: boolean;
 }
 
@@ -40,7 +43,7 @@ export function publishes(lingerMs: number): Combination {
 
 /**
  * Requests of workers that each have one job at a time. Jobs take different times, so a batch does not wait for the
- * workers of the previous one. It waits briefly for a request in progress, which may depend on distant nodes.
+ * workers of the previous batch. It waits briefly for a request in progress, which may depend on distant nodes.
  */
 export const works: Combination = {
   path: operations.workBatch.path,
@@ -53,7 +56,7 @@ export const works: Combination = {
 /** Where batches go. */
 export interface BatchTarget {
   send(request: ChannelRequest): Promise<ChannelResponse>;
-  /** Whether a batch would have to wait for a place at the node now, and so might be refused. */
+  /** Whether a batch would have to wait for a slot at the node now, and so might be refused. */
   isFull(): boolean;
 }
 
@@ -67,12 +70,13 @@ interface Waiting {
 /**
  * Sends publishes, or requests of workers, to one node in batches, because a request costs more than storing a message.
  *
- * A batch is sent when no other one is in progress and the expected callers are there, or else after `lingerMs`. The
- * expected callers are those of the previous batch, and those that arrived while it was in progress:
+ * A batch is sent when no other batch is in progress and the expected callers are there, or else after `lingerMs`. The
+ * expected callers are the callers of the previous batch, and the callers that arrived while it was in progress:
  *
  * - One caller that awaits each response is the only one expected, so it never waits.
  * - Ten such callers share every batch, which is sent as soon as the tenth is back.
- * - Independent callers also arrive during a batch. Each raises the number, until batches take `lingerMs` to fill.
+ * - Independent callers also arrive during a batch. Each raises the expected number, until batches take `lingerMs` to
+ *   fill.
  * - After a pause of `lingerMs`, no caller is expected.
  */
 export class RequestCombiner {
@@ -98,8 +102,8 @@ export class RequestCombiner {
     const abort = (): void => reject(signal?.reason);
     signal?.addEventListener('abort', abort, { once: true });
     const expire = (): void => reject(new NodeFailure('timeout', 'a request got no response in time'));
-    // With `unref`, Node keeps its list of such timers when the last one is closed, and need not build another for the
-    // next request.
+    // With `unref`, Node keeps its internal list of timers with this duration when the last timer is closed, and need
+    // not build a new list for the next request.
     const timer = this.#clock.setTimer(expire, timeoutMs).unref();
     // A traced request is sent alone, because a batch can belong to only one trace.
     if (isTraced(request)) void this.#deliver([{ request, resolve, reject }]);
@@ -123,7 +127,7 @@ export class RequestCombiner {
     else this.#timer ??= this.#clock.setTimer(() => this.#sendWaiting(), this.#combination.lingerMs);
   }
 
-  /** Whether waiting for further requests is of no use. */
+  /** Whether waiting for more requests is of no use. */
   get #isComplete(): boolean {
     const { maxItems, lingerMs } = this.#combination;
     if (this.#waiting.length >= maxItems || lingerMs === 0) return true;
@@ -190,7 +194,7 @@ export class RequestCombiner {
   }
 }
 
-/** Returns the requests of each of the busiest principals, and then those of all others together. */
+/** Returns the requests of each of the busiest principals, and then the requests of all other principals together. */
 function apartFromBusiest(all: readonly Waiting[]): Waiting[][] {
   const lengthOf = (some: readonly Waiting[]): number => some.reduce((sum, one) => sum + lengthInBatch(one.request), 0);
   const leastLength = busiestShare * lengthOf(all);

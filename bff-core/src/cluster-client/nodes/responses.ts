@@ -91,11 +91,14 @@ export function mayRetryElsewhere(error: NodeFailure | GrapevineError, repeatabl
 
 class AfterUnknownOutcome extends GrapevineError {}
 
-/** Returns the error of a command whose earlier attempt had an unknown outcome. Only a final refusal settles that. */
+/**
+ * Returns the error for a command that has failed after an earlier attempt with an unknown outcome. If the error
+ * invites a retry, it must also say that the earlier attempt may have succeeded.
+ */
 export function afterUnknownOutcome(error: GrapevineError): GrapevineError {
   if (mayBeStored(error) || !catalogue[error.code].retryable) return error;
   const message = `${error.message} An earlier attempt may have succeeded.`;
-  // This code promises that they are not stored.
+  // `QUEUE_FULL` promises that the messages are not stored.
   if (error.code === 'QUEUE_FULL') return new GrapevineError('UPSTREAM_FAILED', message);
   return new AfterUnknownOutcome(error.code, message, error);
 }
@@ -105,17 +108,20 @@ export function mayBeStored(error: GrapevineError): boolean {
   return error instanceof AfterUnknownOutcome || nodeErrors.has(error.code) || afterStoring.has(error.code);
 }
 
-/** Returns the name of the owner, if another node than the one that was asked owns the group. */
+/** Returns the name of the owner, if the node that was asked does not own the group. */
 export function ownerIn({ code, extensions: { owner } }: GrapevineError): string | undefined {
   return code === 'NOT_OWNER' && typeof owner === 'string' ? owner : undefined;
 }
 
-/** Whether a node did not execute a request because it has too many. */
+/** Whether a node did not execute a request because it has too many requests. */
 export function isPushback(failure: unknown): boolean {
   return failure instanceof NodeBusy || (failure instanceof GrapevineError && failure.code === 'OVERLOADED');
 }
 
-/** Whether another node may have the groups of an owner by now. An error that names a `topic` is the same at all. */
+/**
+ * Whether another node may have taken over the owner's groups by now. An error that names a `topic` would be the same
+ * at every node.
+ */
 export function mayHaveMoved({ code, extensions }: GrapevineError): boolean {
   return ownerIsGone.has(code) && !('topic' in extensions);
 }

@@ -17,11 +17,11 @@ import {
   ownerIn,
 } from './responses.ts';
 
-/** Attempts in a row that may fail. Further ones rarely help, and put more load on the remaining nodes. */
+/** Attempts in a row that may fail. More attempts rarely help, and put more load on the remaining nodes. */
 const maxFailures = 4;
 /**
- * If no node can be reached, they are tried once more after this many milliseconds, ±50 %: a node that is restarting or
- * a busy machine often accepts the call then.
+ * If no node can be reached, all nodes are tried once more after this many milliseconds, ±50 %: a node that is
+ * restarting or a busy machine often accepts the call then.
  */
 const retryAfterMs = 250;
 /** Time between two attempts to find the new owner after the last one has stopped, in milliseconds. */
@@ -55,16 +55,19 @@ interface SearchParts {
   readonly requestTimeoutMs: number;
 }
 
-/** The attempts to get one response. A response that points further, to other nodes or an owner, ends a round. */
+/**
+ * The attempts to get one response. A round also ends with a response that sends the call on, to other nodes or to an
+ * owner.
+ */
 interface Round {
   readonly call: Call;
-  /** The owner that it calls, directly or through `call.node`. */
+  /** The owner that the round calls, directly or through `call.node`. */
   readonly owner: string | undefined;
-  /** The base URLs that it does not try again. */
+  /** The base URLs that the round does not try again. */
   readonly tried: Set<string>;
   /** The nodes that have failed, once for each failure. */
   readonly failed: KnownNode[];
-  /** The most useful one so far. */
+  /** The failure that tells the caller most so far; see `moreUseful`. */
   failure: Failure | undefined;
   readonly hasWaited: boolean;
 }
@@ -75,7 +78,7 @@ export class Search<Name extends OperationName> {
   readonly #caller: Caller;
   readonly #waitEndMs: number;
   readonly #deadlineMs: number;
-  /** The base URLs of the nodes that have responded, but lack the data or the operation. */
+  /** The base URLs of the nodes that have responded, but do not have the data or the operation. */
   readonly #lacking = new Set<string>();
   /** The names of the nodes that were called as the owner. */
   readonly #owners: string[] = [];
@@ -83,7 +86,7 @@ export class Search<Name extends OperationName> {
   #call: Call;
   #current: Round | undefined;
   #rounds = 0;
-  /** Whether it is a command that an earlier attempt may have executed. */
+  /** Whether the call is a command that an earlier attempt may have executed. */
   #mayHaveRun = false;
 
   constructor(parts: SearchParts, caller: Caller, name: Name, request: RequestOf<Name>, options?: CallOptions) {
@@ -113,7 +116,7 @@ export class Search<Name extends OperationName> {
     const mayTryOthers = call.repeatable && call.node === undefined && failed.length + 1 < maxFailures;
     // Half of the remaining time, so that enough is left for another node if this one hangs.
     const spareMs = mayTryOthers && nodes.hasOthers(this.#spent) ? Math.max(0, leftMs - call.waitsMs) / 2 : 0;
-    // A caller can also shorten the time of later rounds, with a request that makes the earlier ones wait.
+    // A caller can also shorten the time of later rounds, with a request that makes the earlier rounds wait.
     const isHurried = leftMs < fairTimeMs && (this.#deadlineMs === this.#caller.deadlineMs || this.#rounds > 1);
     return { node, call, timeoutMs: leftMs - spareMs, isHurried };
   }
@@ -157,12 +160,13 @@ export class Search<Name extends OperationName> {
     this.#mayHaveRun ||= round.call.method === 'POST' && !mayRetryElsewhere(failure, false);
     round.failure = moreUseful(round.failure, failure);
     round.failed.push(node);
-    // At another node, a publish could overtake earlier ones or be stored twice. So load alone does not move it.
+    // At another node, a publish could overtake earlier publishes or be stored twice. So load alone does not move a
+    // publish to another node.
     if (round.call.operation === 'publish' && isCausedByLoad(failure, attempt)) {
       const otherSpent = this.#spent.difference(new Set([node.url]));
       if (this.#parts.nodes.choose(otherSpent, round.call) === node) return this.#endRound(round.failure);
     }
-    // The connection may have been closed while it was idle. The node gets one more attempt if no better one is left.
+    // The connection may have been closed while it was idle. The node gets one more attempt if no better node is left.
     const isBroken = failure instanceof NodeFailure && failure.kind === 'broken';
     if (isBroken && round.failed.filter((one) => one === node).length === 1) round.tried.delete(node.url);
     return { next: 'another node' };
@@ -176,7 +180,8 @@ export class Search<Name extends OperationName> {
     const named = ownerIn(error);
     const isMoving = named !== undefined || (owner !== undefined && mayHaveMoved(error));
     if (call.ownerOf === undefined) return this.#failWith(error);
-    // A former owner that is behind or full can refuse every call before it names its successor.
+    // Forgets or replaces the remembered owner. That is also needed after other errors: a former owner that is behind
+    // or full can refuse every call without ever naming its successor.
     if (isMoving || (mayRetryElsewhere(error, true) && !isPushback(error))) nodes.owners.set(call.ownerOf, named);
     if (!isMoving) return this.#failWith(error);
     this.#current = undefined;
@@ -198,7 +203,7 @@ export class Search<Name extends OperationName> {
     const { ownerOf } = this.#call;
     const owner = ownerOf === undefined ? undefined : this.#parts.nodes.owners.get(ownerOf);
     if (++this.#rounds > 1 && this.#call.isLongPoll) {
-      // The search takes a part of the time for which the request waits.
+      // The time spent searching is subtracted from the wait of the long poll.
       const waitMs = this.#waitEndMs - this.#parts.clock.monotonicMs();
       this.#call = this.#callWith({ waitMs: Math.max(0, Math.round(waitMs)) });
     }
@@ -244,7 +249,7 @@ function moreUseful(earlier: Failure | undefined, later: Failure): Failure {
   if (earlier === undefined || later instanceof GrapevineError) return later;
   // An error that a node returned, such as `NOT_YET`, says more than a connection failure.
   if (earlier instanceof GrapevineError) return earlier;
-  // That a node is busy says more than that another is down, but must not hide that a request was sent.
+  // `NodeBusy` tells the caller more than a refused connection. But it must not hide that an earlier request was sent.
   if (later instanceof NodeBusy) return earlier.kind === 'refused' ? later : earlier;
   return earlier instanceof NodeBusy && later.kind === 'refused' ? earlier : later;
 }

@@ -1,6 +1,6 @@
 /**
- * The calls of auditors, for callers with one of `auditScopes`. Those that name a node go to no other one, and throw
- * `NOT_FOUND` if there is no such node or it lacks the entries.
+ * The calls of auditors, for callers with one of `auditScopes`. A call that names a node goes only to that node, and
+ * throws `NOT_FOUND` if the node does not exist or does not have the entries.
  */
 import type {
   AuditNode,
@@ -27,7 +27,7 @@ export async function auditNodes(cluster: Calls, caller: Caller): Promise<AuditN
   return members.map(({ name, origin, state }) => ({ name, origin, state })).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Returns a page of the newest heads of a node, including those of closed logs. */
+/** Returns a page of the newest heads of a node, including the heads of closed logs. */
 export async function headsPage(
   cluster: Calls,
   caller: Caller,

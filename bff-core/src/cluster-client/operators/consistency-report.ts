@@ -56,13 +56,13 @@ export interface NodeReport {
   readonly mendedViews: number | null;
   /** `null` if the node did not respond or does not report it. */
   readonly damage: DamageHistory | null;
-  /** The members that this node takes for dead; `null` if it did not respond. */
+  /** The members that this node considers dead; `null` if it did not respond. */
   readonly deadPeers: readonly string[] | null;
   /** The node's list of voters; `null` if it did not respond or does not report it. */
   readonly voters: readonly string[] | null;
   /** Why the node should not own slots; `null` if it is fit, did not respond or does not report it. */
   readonly unfitness: Unfitness | null;
-  /** Open forks between the node's logs and those of others; `null` if it did not respond. */
+  /** Open forks between the node's logs and the logs of other nodes; `null` if it did not respond. */
   readonly forks: number | null;
   /** The first few objects of the archive that the node has found broken; `null` if it did not respond. */
   readonly brokenObjects: readonly string[] | null;
@@ -132,7 +132,7 @@ export async function consistencyReport(
     Promise.all(counted.map(({ name }) => unlessUnreachable(cluster.member(timed, name)))),
   ]);
   const nodes = counted.map((member, i) => nodeReport(member, responses[i], records[i], reasons.get(i)));
-  // The comparisons have their own timeout, because a hung node has used up the first one.
+  // The comparisons have their own timeout, because a hung node has used up the first timeout.
   const rootAt = cachedRoots(cluster, cluster.within(caller, timeoutMs));
   const pairs: PairReport[] = [];
   for (const [i, a] of counted.entries()) {
@@ -145,8 +145,9 @@ export async function consistencyReport(
 }
 
 /**
- * Like `consistencyReport`, for regular checks. Its deadline also shortens the call for the members. A hung node can
- * use up half of that time there, and `stepMs` for its heads; the rest is left for comparing the others.
+ * Like `consistencyReport`, for regular checks, with a deadline of three times `stepMs` for the whole report. A hung
+ * node can use up half of that time in the call for the members, and `stepMs` in the call for its heads. The rest is
+ * left for comparing the other nodes.
  */
 export function quickReport(
   cluster: ReportSource,

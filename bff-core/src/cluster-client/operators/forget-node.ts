@@ -12,7 +12,7 @@ export interface ForgetReport {
   readonly dryRun: boolean;
   /** The logs of which the node reported more entries than any other node has. */
   readonly missing: readonly MissingLog[];
-  /** Nodes that did not confirm it, because they did not respond. They learn of it from the others. */
+  /** Nodes that did not confirm the removal, because they did not respond. They learn of it from the other nodes. */
   readonly unreached: readonly string[];
 }
 
@@ -21,7 +21,7 @@ export type ForgetCalls = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'wi
 
 type Lost = Pick<Member, 'name' | 'state'>;
 
-/** Timeout for nodes that do not respond, in milliseconds. Running ones respond in a few. */
+/** Timeout for nodes that do not respond, in milliseconds. Running nodes respond in a few milliseconds. */
 const timeoutMs = 2_000;
 
 /**
@@ -42,12 +42,12 @@ export async function forgetNode(
     identity: { subject, scopes: [...new Set([...scopes, 'cluster:read' as const])] },
   };
   const { members } = await cluster.call(reader, 'members', {});
-  // Each step has its own timeout, because a lost node may use up that of the first one.
+  // Each step has its own timeout, because a lost node may use up the timeout of the first step.
   const timed = (): Caller => cluster.within(reader, timeoutMs);
   const others = members.filter((one) => one.name !== name && (one.state === 'alive' || one.state === 'suspect'));
   const plan = (node: string): Promise<ForgetResponse> =>
     cluster.callAt(timed(), node, 'forget', { node: name, dryRun: true });
-  // Nodes that joined after the loss do not know the lost one, and one of them may have returned `members`.
+  // Nodes that joined after the loss do not know the lost node, and one of them may have returned `members`.
   const member =
     members.find((one) => one.name === name) ??
     (await Promise.all(others.map((one) => orUndefined(plan(one.name))))).find((one) => one !== undefined)?.member;
@@ -81,7 +81,7 @@ async function requireSilent(cluster: ForgetCalls, caller: Caller, { name, state
 }
 
 /**
- * Returns the responses by node, without those of nodes that do not respond or do not know the member. Throws if none
+ * Returns the responses by node. Leaves out nodes that do not respond or do not know the member. Throws if no response
  * is left.
  */
 async function askAll(
@@ -104,7 +104,7 @@ async function askAll(
 /**
  * Returns the logs of which the lost node had more entries than any remaining node. The nodes differ in what the lost
  * node last reported to them, and in what they have. So for each log, the largest reported size is compared with the
- * longest copy.
+ * longest replica.
  */
 async function missingEverywhere(
   cluster: ForgetCalls,

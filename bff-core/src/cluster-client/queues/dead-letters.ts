@@ -18,7 +18,7 @@ import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { Caller } from '../caller.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 
-/** A message that failed for good. After you add a field, `npm run check` names each BFF that lacks it. */
+/** A message that failed for good. After you add a field, `npm run check` names each BFF that does not have it. */
 export interface DeadLetter {
   /** Id of the copy in the dead-letter topic. */
   readonly id: string;
@@ -49,17 +49,17 @@ export interface DeadLetterList {
 export interface Redrive {
   /** How many are back in their topics. */
   readonly redriven: number;
-  /** Those that could not be published, such as messages that do not match the current schema. They stay. */
+  /** The dead letters that could not be published, such as messages that do not match the current schema. They stay. */
   readonly refused: readonly { readonly id: string; readonly code: ErrorCode; readonly detail: string }[];
   /** How many dead letters are left. */
   readonly remaining: number;
 }
 
-/** What became of dead letters that were named by their ids. Those that had left the list before are not counted. */
+/** What became of dead letters that were named by their ids. Letters that had left the list before are not counted. */
 export interface Clearance {
   /** How many were redriven or discarded. */
   readonly count: number;
-  /** Those that stay, because they are in use or could not be published. */
+  /** The dead letters that stay, because they are in use or could not be published. */
   readonly refused: Redrive['refused'];
 }
 
@@ -73,7 +73,7 @@ const parallelLeases = 20;
 const maxRefusedMs = 10_000;
 
 type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
-/** For each of some dead letters, why it could not be published. */
+/** For each dead letter of a list, why it could not be published; undefined if it was published. */
 type Refusals = readonly (GrapevineError | undefined)[];
 type Settlement = SettleRequestInput['settlements'][number];
 type Reader = Pick<GroupReport, 'group' | 'topics'>;
@@ -88,7 +88,7 @@ export async function listDeadLetters(
   const { unsettled, next } = await cluster.call(caller, 'inspectGroup', { group: deadLetterTopic(group), ...part });
   const ids = unsettled.map(({ id }) => id);
   const messages = ids.length === 0 ? [] : await cluster.messagesByIds(caller, ids);
-  // An erased one has nothing left to show or to redrive.
+  // An erased dead letter has nothing left to show or to redrive.
   const items = messages.flatMap((message) =>
     message === undefined || message instanceof Error ? [] : [deadLetterOf(group, message)],
   );
@@ -177,8 +177,8 @@ export function discardByIds(
 }
 
 /**
- * Leases dead letters, and takes those off the list for which `handle` returns no refusal. All others are released,
- * also after an error.
+ * Leases dead letters, and takes each letter off the list for which `handle` returns no refusal. All other letters are
+ * released, also after an error.
  */
 async function clear(
   cluster: Cluster,
@@ -255,7 +255,7 @@ async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, i
 
 /**
  * Gives the group that reads the dead letters the most attempts possible. Each refused redrive counts as an attempt, so
- * a letter would otherwise soon move on to a further dead-letter topic.
+ * a letter would otherwise soon move on to yet another dead-letter topic.
  */
 async function allowAllAttempts(
   cluster: Cluster,
@@ -277,7 +277,7 @@ async function publishAll(cluster: Cluster, caller: Caller, reader: Reader, jobs
     }
   };
   const drafts = jobs.map(({ message }) => draftOf(reader.group, message));
-  // One request for all. If it is refused, one for each shows which messages are the reason.
+  // One request for all messages. If it is refused, one request per message shows which messages are the reason.
   if ((await publish(drafts)) === undefined) return drafts.map(() => undefined);
   const refusals: (GrapevineError | undefined)[] = [];
   for (const draft of drafts) refusals.push(await publish([draft]));

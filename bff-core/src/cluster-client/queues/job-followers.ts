@@ -9,7 +9,7 @@ export type OwnerCalls = Pick<QueueCalls, 'callOwner'>;
 /** A client that waits for some jobs. */
 export interface JobListener {
   readonly ids: readonly string[];
-  /** These of its jobs have to be read again. */
+  /** The client's jobs with these ids have to be read again. */
   changed(ids: readonly string[]): void;
 }
 
@@ -33,7 +33,7 @@ interface Followed {
   readonly stop: AbortController;
 }
 
-/** Learns which jobs have changed, with one long poll for each group, however many clients wait. */
+/** Learns which jobs have changed, with one long poll per group, however many clients wait. */
 export class JobFollowers {
   readonly #calls: OwnerCalls;
   readonly #clock: Clock;

@@ -56,8 +56,8 @@ export class JobWatches {
 
   /**
    * Returns the status of a job once it has ended, or after `waitMs`. With `seenProgress`, it also returns once the job
-   * has another progress than that; empty text stands for none. Throws `NOT_FOUND` instead of returning the state
-   * `unknown`.
+   * has a progress other than `seenProgress`; empty text stands for none. Throws `NOT_FOUND` instead of returning the
+   * state `unknown`.
    */
   async read(caller: Caller, group: string, id: string, waitMs = 0, seenProgress?: string): Promise<KnownJobStatus> {
     const statuses = this.#open(caller, group, [id], waitMs > 0);
@@ -89,8 +89,8 @@ export class JobWatches {
   }
 
   /**
-   * Yields the status of each job, and then those that change. States that last only briefly can be left out. Ends when
-   * all jobs have ended, or `caller.signal` is aborted. Throws like `ClusterClient.call`.
+   * Yields the status of each job, and then each changed status. States that last only briefly can be left out. Ends
+   * when all jobs have ended, or `caller.signal` is aborted. Throws like `ClusterClient.call`.
    */
   watch(caller: Caller, group: string, ids: readonly string[]): Statuses {
     return this.#open(caller, group, ids, true);
@@ -118,7 +118,7 @@ export class JobWatches {
     const due = new DueJobs(this.#clock, ids, signal);
     /**
      * Since when the owner has reported each job as `unknown`. That can also happen later in a watch, because a new
-     * owner can lack a job that its predecessor had.
+     * owner can be missing a job that its predecessor had.
      */
     const missedMs = new Map<string, number>();
     let unfollow: (() => void) | undefined;

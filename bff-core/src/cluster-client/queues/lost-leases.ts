@@ -8,8 +8,8 @@ const retryMs = 500;
 /** Attempts for one report. By then, a lease of the usual length has ended anyway. */
 const maxAttempts = 60;
 /**
- * The most lost calls of one group that can wait to be reported: as many as the group can have jobs in flight. Further
- * calls are not reported, and their jobs are delivered again when their leases end.
+ * The most lost calls of one group that can wait to be reported: as many as the group can have jobs in flight.
+ * Additional calls are not reported, and their jobs are delivered again when their leases end.
  */
 const maxWaiting = limits.inFlight;
 /** Groups with a report in progress, each of which takes a request. */
@@ -51,7 +51,9 @@ export class LostLeases {
     return done;
   }
 
-  /** Reports all calls in the name of the first one's caller. A refusal drops only the calls of that principal. */
+  /**
+   * Reports all calls in the name of the caller of the first call. A refusal drops only the calls of that principal.
+   */
   async #send(group: string, calls: Set<LostCall>): Promise<void> {
     let failures = 0;
     for (let [first] = calls; first !== undefined && failures < maxAttempts; [first] = calls) {

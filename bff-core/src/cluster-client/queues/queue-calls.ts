@@ -79,7 +79,7 @@ export class QueueCalls {
     let reported: Promise<void> | undefined;
     const beginAttempt = () => {
       // The owner gives no jobs to a call id that was reported as lost. So after a report, attempts use a new id
-      // instead of the one that the worker chose.
+      // instead of the id that the worker chose.
       const call = (reported === undefined ? caller.leaseCall : undefined) ?? toHex(this.#calls.random.bytes(8));
       const failed = (error: unknown): void => {
         if (mayHaveLeased(error)) reported = this.#lost.report(caller, group, call);
@@ -104,7 +104,7 @@ export class QueueCalls {
     }
   }
 
-  /** Calls the owner of `group`, or without one any node that has work queues. */
+  /** Calls the owner of `group`, or without a group any node that has work queues. */
   async call<Name extends OperationName>(
     caller: Caller,
     group: string | undefined,
@@ -119,7 +119,10 @@ export class QueueCalls {
   }
 }
 
-/** A write can wait for an owner, and `NOT_FOUND` would seem to be about its key. */
+/**
+ * The error for a conditional publish while work queues are off. Its code is `UNAVAILABLE`: a write can be retried
+ * until there is an owner, and `NOT_FOUND` would seem to be about the message's key.
+ */
 function noConditions(topic: string): GrapevineError {
   const detail = `Conditional publishes need node.queues.voters, so that a node owns ${topic}.`;
   return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });

@@ -28,9 +28,9 @@ export interface EventFormat<Event> {
 export const reconnects: Backoff = { firstMs: 100, maxMs: 2_000 };
 
 /**
- * Returns the events of all topics after `from`, those that arrived together in one list. If a node's stream ends,
- * breaks or sends no more data, continues from the last token at another node, without gaps or duplicates. Ends and
- * closes the connection when `caller.signal` is aborted. Throws `GrapevineError` if no stream can be opened for
+ * Returns the events of all topics after `from`. Events that arrived together come in one list. If a node's stream
+ * ends, breaks or sends no more data, continues from the last token at another node, without gaps or duplicates. Ends
+ * and closes the connection when `caller.signal` is aborted. Throws `GrapevineError` if no stream can be opened for
  * `requestTimeoutMs`, or if a node rejects the request itself.
  */
 export async function* followEvents<Event extends { readonly token: string }>(
@@ -42,7 +42,8 @@ export async function* followEvents<Event extends { readonly token: string }>(
   const { signal } = caller;
   try {
     let since = from;
-    // Only the first stream prefers the node that accepts the publishes, which may be unable to continue it.
+    // Only the first stream prefers the node that accepts the publishes. Later streams do not, because that node may be
+    // the reason why the first stream ended.
     let affinity: string | undefined = publishAffinity;
     while (!signal.aborted) {
       const { path } = encodeRequest('stream', { since, ...format.streamQuery });
@@ -63,8 +64,8 @@ export async function* followEvents<Event extends { readonly token: string }>(
 
 /**
  * Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is
- * over. That time begins with the first failure, because a node that hangs can take all of it. The stream breaks
- * when the members report that another node gets new messages, and its own does not.
+ * over. That time begins with the first failure, because a node that hangs can take all of it. The stream breaks when
+ * the members report that another node gets new messages, and the stream's node does not.
  */
 export async function openSomewhere(
   calls: ClusterCalls,

@@ -1,6 +1,6 @@
 /**
- * The most topics whose last write is remembered, about 150 bytes each. If there are more, every topic counts as just
- * written.
+ * The most topics whose last write is remembered, about 150 bytes each. If there are more, every topic is treated as
+ * just written.
  */
 const maxTopics = 10_000;
 /** Time in milliseconds after which all nodes usually have a write. */
@@ -33,7 +33,7 @@ export class OwnWrites {
 
   /**
    * Call this when a write has ended, even if it failed: nodes may have accepted it nevertheless. Omit `topics` if they
-   * are not known; the write then counts for every topic.
+   * are not known; the write then applies to every topic.
    */
   add(end: WriteEnd, topics?: Iterable<string>): void {
     this.#latest = { ...end, number: this.count + 1 };

@@ -19,7 +19,7 @@ interface Progress {
 }
 
 /**
- * Returns items one by one, as fast as the client reads them. Further ones stay in the cluster's logs, so a slow client
+ * Returns items one by one, as fast as the client reads them. Later items stay in the cluster's logs, so a slow client
  * takes little memory. If the client takes longer than `readTimeoutMs` for one item, the source is closed, and the next
  * read throws `SLOW_READER`; the client can resume with its token. If it does not read this error within the same time,
  * its connection is closed.

@@ -21,8 +21,8 @@ const maxWaiting = 1_024;
 
 /**
  * Reports the messages of a topic as soon as each of `nodes` shows them. Retries unreachable nodes until
- * `caller.signal` is aborted or the consumer returns. Once a node has shown a message, those that it receives during
- * an interruption are reported afterwards.
+ * `caller.signal` is aborted or the consumer returns. Once a node has shown a message, the messages that it receives
+ * during an interruption are reported afterwards.
  */
 export function sightings(
   calls: ClusterCalls,

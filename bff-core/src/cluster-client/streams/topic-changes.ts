@@ -36,7 +36,9 @@ export interface TopicState {
 export interface FeedPosition {
   readonly token: string;
   readonly vector: Vector;
-  /** The vector of the last event that was not complete. Since then, no topic has changed without its digest. */
+  /**
+   * The vector of the last event without `isComplete`. Since then, every change of a topic has also changed its digest.
+   */
   readonly completeFrom: Vector;
 }
 
@@ -101,14 +103,15 @@ export class TopicChanges implements Stoppable {
   }
 
   /**
-   * Returns the position of the followed node, if a read there would get the same as the reads of `states`, which must
-   * all stand. Its token then covers theirs, and can replace them.
+   * Returns the position of the followed node, if a read at that position would return the same as the reads of
+   * `states`. `stands` must be true for all `states`. The position's token then covers their tokens, and can replace
+   * them.
    */
   positionOf(states: readonly TopicState[]): FeedPosition | undefined {
     const position = this.#position;
     if (position === undefined) return undefined;
-    // An earlier read can show a message that an erasure has hidden since. A later one can have messages that the
-    // position does not cover.
+    // A read from before `completeFrom` can show a message that an erasure has hidden since. A read from after the
+    // position can have messages that the position does not cover.
     const isBetween = ({ vector }: TopicState): boolean =>
       covers(vector, position.completeFrom) && covers(position.vector, vector);
     return states.every(isBetween) ? position : undefined;

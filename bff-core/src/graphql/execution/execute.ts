@@ -13,7 +13,7 @@ import { FieldErrors } from './field-errors.ts';
 import { Planner } from './planner.ts';
 import { requirePlannable } from './require-plannable.ts';
 
-/** Replaces Yoga's executor. Throws if the schema needs something that plans lack. */
+/** Replaces Yoga's executor. Throws if the schema needs something that plans do not support. */
 export function usePlannedExecution(schema: GraphQLSchema): Plugin {
   requirePlannable(schema);
   return { onExecute: ({ setExecuteFn }) => setExecuteFn(execute) };

@@ -61,7 +61,8 @@ export class Planner {
     const fieldName = node.name.value;
     const field = schema.getField(parentType, fieldName);
     if (field === undefined) throw new RangeError(`Expected a valid document, found the field ${fieldName}.`);
-    // The resolvers of graphql-js read only these members, and `requirePlannable` refuses others that take `info`.
+    // The resolvers of graphql-js read only these members, and `requirePlannable` refuses other resolvers that take
+    // `info`.
     const known: Partial<GraphQLResolveInfo> = { schema, parentType, fieldName, fieldNodes: nodes };
     const info = known as GraphQLResolveInfo;
     const resolve = field.resolve ?? defaultFieldResolver;
@@ -155,7 +156,7 @@ function list(completeItem: Plan): Plan {
     const result: unknown[] = [];
     const waiting: Promise<unknown>[] = [];
     const all = [...(items as Iterable<unknown>)];
-    // If an item throws at once, the later ones are never awaited.
+    // If an item throws at once, the later items are never awaited.
     for (const item of all) if (item instanceof Promise) item.catch(ignore);
     for (const item of all) {
       const key = result.length;
@@ -169,7 +170,7 @@ function list(completeItem: Plan): Plan {
 
 /** Starts all fields of an object without waiting for any. */
 function atOnce({ name: typename }: GraphQLObjectType, fields: FieldPlans): Plan {
-  // An object without a prototype is slower to fill and to serialize, so only this alias gets one.
+  // An object without a prototype is slower to fill and to serialize, so it is used only if an alias is `__proto__`.
   const hasProto = fields.some(({ key }) => key === '__proto__');
   return (source, prev) => {
     const result: Record<string, unknown> = hasProto ? Object.create(null) : {};

@@ -3,7 +3,10 @@ import { type GraphQLSchema, isAbstractType, isIntrospectionType, isObjectType, 
 /** A resolver takes a source, arguments and a context. Its fourth parameter would be `info`. */
 const resolverParameters = 3;
 
-/** Throws if a schema needs something that graphql-js has and plans lack. The error names all such places. */
+/**
+ * Throws if a schema needs a feature of graphql-js that plans do not support. The error names every use of such a
+ * feature.
+ */
 export function requirePlannable(schema: GraphQLSchema): void {
   const needs = [...unmetNeeds(schema)];
   if (needs.length > 0) throw new Error(`The GraphQL executor does not support ${needs.join(', ')}.`);
