@@ -91,7 +91,7 @@ export function pipeline(
     forwardAuth(routes, forwarder),
   ];
   const forwarding = [cacheResponses(cache, currentCache, forwarder, clock), forward(forwarder, clock)];
-  // The parts of a composed route pass the same steps as a client's request, except those about its connection.
+  // The parts of a composed route pass the same steps as a client's request, except the steps for its connection.
   const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], onError);
   // A WebSocket that has waited for its `connectionParams` continues here.
   const acceptedApp = createEdgeApp([confineAccepted(routes), match, ...admission, ...forwarding], onError);

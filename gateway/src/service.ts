@@ -152,8 +152,8 @@ async function startPrimary(config: Config, logger: Logger, sources: ConfigSourc
 }
 
 /**
- * Counts rates in this process, or in Redis for all gateways that use it. Workers ask their primary, so only that
- * process needs the store.
+ * Counts rates in this process, or in Redis for all gateways that use it. Workers ask their primary, so only the
+ * primary needs the store.
  */
 async function openPoints({ rateLimit }: GatewayConfig, logger: Logger): Promise<PointSource> {
   if (rateLimit.redis === undefined) return memoryPoints;

@@ -154,8 +154,8 @@ function sendReadiness(response: ServerResponse, readiness: Readiness): void {
 }
 
 /**
- * Returns a route without the values of request headers, which may be keys: those that it sets, and those that it
- * expects.
+ * Returns a route without the values of request headers, which may be keys: both the values that the route sets, and
+ * the values that it expects.
  */
 function shownRoute(route: GatewayRouteConfig): GatewayRouteConfig {
   const hidden = '(hidden)';

@@ -17,7 +17,7 @@ export class Flight {
    * Whether the resource has changed since the request was sent. The response was correct then, but must not be stored.
    */
   invalidated = false;
-  /** Whether a request has waited for it in vain, so that no further ones join it. */
+  /** Whether a request has timed out waiting for this flight, so that no more requests join it. */
   isLate = false;
   readonly #outcome = Promise.withResolvers<FlightOutcome>();
   readonly outcome = this.#outcome.promise;
@@ -27,7 +27,7 @@ export class Flight {
   #waiting = 0;
   #onAbandoned: (() => void) | undefined = undefined;
 
-  /** `timeoutMs`: longest time that another request waits for it. */
+  /** `timeoutMs`: longest time that another request waits for this flight. */
   constructor(parts: Pick<Flight, 'uri' | 'route' | 'selection' | 'order'>, timeoutMs: number) {
     this.uri = parts.uri;
     this.route = parts.route;
@@ -85,7 +85,7 @@ export class Flights {
     this.#byUri.getOrInsert(flight.uri, []).push(flight);
   }
 
-  /** Call it when the flight is settled. Until then, a change of its resource must find it. */
+  /** Call it when the flight is settled. Until then, a change of its resource must be able to find the flight. */
   delete(flight: Flight): void {
     const left = (this.#byUri.get(flight.uri) ?? []).filter((one) => one !== flight);
     if (left.length === 0) this.#byUri.delete(flight.uri);
@@ -93,7 +93,7 @@ export class Flights {
   }
 
   /**
-   * The resources that `matches` have changed: responses in progress are not stored, and further requests cannot join
+   * The resources that `matches` have changed: responses in progress are not stored, and later requests cannot join
    * them.
    */
   invalidate(matches: (uri: string) => boolean): void {

@@ -1,9 +1,10 @@
-/** Tells the other workers the URIs that writes have changed. It may be lost when one of them is overloaded. */
+/** Tells the other workers the URIs that writes have changed. The notice may be lost if a worker is overloaded. */
 export type NotifyWorkers = (changedUris: readonly string[]) => void;
 
 /**
  * Announces the resources that writes through this worker have changed, so that the other workers remove their
- * responses. Those of one turn of the event loop go together, because a message for each would slow down publishes.
+ * responses. The changes of one turn of the event loop go together, because one message per change would slow down
+ * publishes.
  */
 export class Invalidations {
   readonly #notify: NotifyWorkers;

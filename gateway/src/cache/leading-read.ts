@@ -25,8 +25,8 @@ export interface CacheParts {
 }
 
 /**
- * How long the cache remembers that a response cannot be stored. Requests for it then do not wait for each other, and
- * keep their conditions.
+ * How long the cache remembers that a response cannot be stored. Requests for that response then do not wait for each
+ * other, and keep their conditions.
  */
 const uncacheableSeconds = 10;
 const noBytes = Buffer.alloc(0);
@@ -90,7 +90,7 @@ export class LeadingRead {
     return staleIfError(this.#stored, this.#read.directives, nowMs, this.#forwardReason, status);
   }
 
-  /** The stored response is still valid; its new policy is that of the 304 (RFC 9111 section 4.3.4). */
+  /** The stored response is still valid; its new policy comes from the 304 (RFC 9111 section 4.3.4). */
   #confirmed(stored: StoredResponse, response: UpstreamResponse): ReadResult {
     const headers = updatedHeaders(stored.headers, withDate(response.headers, this.#parts.clock.wallMs()));
     const policy = this.#policy(stored.status, headers);
@@ -174,7 +174,7 @@ export class LeadingRead {
 
   #storedResponse(status: number, received: IncomingHttpHeaders, body: Buffer, policy: StoragePolicy): StoredResponse {
     const { uri, route, principal, read } = this.#read;
-    // Many servers echo the id. Later requests have their own.
+    // Many servers echo the request id. It must not be stored, because later requests have other ids.
     const { [requestIdHeader]: _id, ...headers } = received;
     const selection = selectionOf(variedNames(headers), read);
     const owner = policy.sharing === 'principal' ? principal : undefined;

@@ -31,7 +31,10 @@ export interface CacheStatus {
 
 /** Used for refreshes in the background: the client has already received the stale response. */
 const noClient: WaitingClient = { onSent: () => {}, onFinished: () => {} };
-/** A request joins at most one flight that started before it arrived, and one after. Then it is sent by itself. */
+/**
+ * A request joins at most one flight that started before it arrived, and one flight that started later. After that, it
+ * is sent by itself.
+ */
 const maxWaits = 2;
 
 /** A shared cache (RFC 9111) that merges identical reads into one request. */
@@ -168,7 +171,8 @@ export class ResponseCache {
     const { principal, selection } = response.key;
     if (principal !== undefined && principal !== read.principal) return false;
     if (!selects(selection, read.read)) return false;
-    // The flight started after this request arrived, so its response is as new as one of its own would be.
+    // The flight started after this request arrived, so its response is as new as the response to a separate request
+    // would be.
     if (flight.order > arrived) return true;
     return reuseOf(response, read.directives, this.#clock.monotonicMs()) === 'fresh';
   }

@@ -9,7 +9,7 @@ import type { Sharing, StoragePolicy } from './stored-response.ts';
  * them would let one client block a page for all others ("cache-poisoned denial of service").
  */
 const storable = new Set([200, 203, 204, 300, 301, 302, 303, 307, 308, 404, 410]);
-/** Those that may be stored without explicit directives (RFC 9110 section 15.1). */
+/** The statuses that may be stored without explicit directives (RFC 9110 section 15.1). */
 const storableByDefault = new Set([200, 203, 204, 300, 301, 308, 404, 410]);
 
 /** When a request was sent, and its response received. */
@@ -76,7 +76,7 @@ function sharingOf(
   return directives.has('must-revalidate') ? 'principal' : 'none';
 }
 
-/** Whether it can ever be used: fresh, revalidated, or stale where allowed. */
+/** Whether a response can ever be used: fresh, revalidated, or stale where allowed. */
 function isReusable(policy: Omit<StoragePolicy, 'sharing'>, headers: IncomingHttpHeaders): boolean {
   const staleSeconds = Math.max(policy.staleWhileRevalidateSeconds, policy.staleIfErrorSeconds);
   if (policy.lifetimeSeconds + staleSeconds > policy.initialAgeSeconds) return true;

@@ -42,7 +42,7 @@ export interface ResponseKey {
 /** Estimated memory for the objects around body and headers. */
 const overheadBytes = 1_024;
 
-/** A stored response, or a marker that the response cannot be stored. Immutable: a newer one replaces it. */
+/** A stored response, or a marker that the response cannot be stored. Immutable: a newer response replaces it. */
 export class StoredResponse extends ListEntry {
   readonly key: ResponseKey;
   readonly status: number;

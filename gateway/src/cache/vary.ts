@@ -69,8 +69,9 @@ function principalText({ subject, scopes, ownScopes = [] }: Caller): string {
 }
 
 /**
- * Returns the list members of a header in `lines`, each after a comma, so that only a missing header has an empty text.
- * The white space around members is insignificant, but no other (RFC 9110 section 5.6.1).
+ * Returns the list members of the header `name` in `lines`, each after a comma: `gzip, br` becomes `,gzip,br`. So only
+ * a missing header gives an empty text. White space around members is insignificant, but white space inside them is not
+ * (RFC 9110 section 5.6.1).
  */
 function normalized(name: string, lines: readonly string[]): string {
   let text = '';

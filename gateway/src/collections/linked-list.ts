@@ -41,7 +41,7 @@ export class LinkedList<Entry extends ListEntry> {
     if (previous === undefined || next === undefined) return;
     previous.next = next;
     next.previous = previous;
-    // A deleted entry must neither retain the open ones nor be retained by them.
+    // A deleted entry must neither retain the remaining entries nor be retained by them.
     entry.previous = undefined;
     entry.next = undefined;
     this.#size--;

@@ -54,7 +54,7 @@ export class Composition {
     return `{"data":{${data.join(',')}},"missing":${JSON.stringify(missing)}}`;
   }
 
-  /** Returns the JSON of a part, or why an optional one is missing. */
+  /** Returns the JSON of a part, or why an optional part is missing. */
   async #outcomeOf(name: string, part: PartConfig): Promise<string | GrapevineError> {
     try {
       return await this.#fetch(part);

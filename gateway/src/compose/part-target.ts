@@ -39,8 +39,8 @@ export function partTarget(template: string, parameters: Parameters): string {
 }
 
 /**
- * Fills in the placeholders of a query's `name=value` pair. A pair with one placeholder is repeated for each value. One
- * with several is not, because their values would multiply.
+ * Fills in the placeholders of a query's `name=value` pair. A pair with one placeholder is repeated for each value. A
+ * pair with several placeholders is not repeated, because their values would multiply.
  */
 function filledPairs(pair: string, parameters: Parameters): readonly string[] {
   const [name = '', ...others] = Array.from(pair.matchAll(placeholder), ([, one]) => one);

@@ -37,12 +37,12 @@ const contradicted: Readonly<Record<string, string | undefined>> = {
 };
 
 /**
- * Headers of which clients read one value from each line. RFC 9110 allows several challenges in one, but Chromium takes
- * them for the first.
+ * Headers of which clients read one value from each line. RFC 9110 allows several challenges in one line, but Chromium
+ * reads that line as a single challenge.
  */
 const keptApart = new Set(['set-cookie', 'www-authenticate']);
 
-/** Lists that the gateway parses in calls too, and needs as one string. */
+/** Headers with lists that the gateway also parses in calls of gRPC, and therefore needs as one string. */
 const listsOfHttp = new Set(['cache-control', 'connection', 'sec-websocket-protocol']);
 
 /**

@@ -16,7 +16,7 @@ export const webSocketFrames: FrameFormat = (header) => {
 
 /**
  * Follows the lengths of the frames in a stream to find their ends. The gateway's own frame may only be sent between
- * two frames; inside one it would become part of the payload. Payloads are neither decoded nor stored.
+ * two frames; inside a frame, it would become part of the payload. Payloads are neither decoded nor stored.
  */
 export class FrameBoundary {
   /** Length of the longest payload so far, as announced by its header. */

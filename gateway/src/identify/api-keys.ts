@@ -46,7 +46,10 @@ type ApiKeyCredentials = Pick<Credentials, 'apiKeys' | 'revocations' | 'cells'>;
 export class ApiKeyVerifier {
   readonly #credentials: ApiKeyCredentials;
   readonly #clock: Clock;
-  /** A key keeps one identity, for which signed headers are reused. */
+  /**
+   * Each key with its cell resolved. Cached, so that a key keeps the same identity object, whose signed headers are
+   * reused.
+   */
   readonly #inCells = new WeakMap<ApiKey, ApiKey>();
 
   constructor(credentials: ApiKeyCredentials, clock: Clock) {

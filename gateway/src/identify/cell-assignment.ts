@@ -54,7 +54,7 @@ export class CellAssignment {
     return this.#cellFor(cell, "The API key's cell");
   }
 
-  /** An unknown value never leads to the default cell: its tenant may have been moved or removed. */
+  /** An unknown value never leads to the default cell: the value's tenant may have been moved or removed. */
   #cellFor(value: unknown, source: string): string {
     if (value === undefined) {
       if (this.#default !== undefined) return this.#default;

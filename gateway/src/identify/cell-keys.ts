@@ -11,7 +11,7 @@ export interface OwnEdgeKeys {
   readonly guardEdgeKeys?: (check: KeyCheck) => () => void;
 }
 
-/** Returns the keys of a cell, or without a name those of the gateway itself. */
+/** Returns the keys of a cell, or without a name the keys of the gateway itself. */
 type KeysOf = (cell: string | undefined) => readonly Uint8Array[];
 
 /** The edge keys of cells. */
@@ -47,12 +47,12 @@ export class CellKeys extends KeyFiles {
 }
 
 /**
- * Throws `CONFIG_INVALID` if two cells have the same key: a wrong address in one's upstreams would then lead its
- * callers into the other.
+ * Throws `CONFIG_INVALID` if two cells have the same key: a wrong address in the upstreams of one cell would then lead
+ * its callers into the other cell.
  *
- * If a service is `acting` for its callers, it also throws if one of several cells has the gateway's own key, as a
- * cluster does that has become the first cell. Its hosts could sign an identity for that service, and so act as any
- * caller of another cell.
+ * `acting` names a service with `actsForCaller`. If there is one, this function also throws if one of several cells has
+ * the gateway's own key. That happens when an existing cluster becomes the first cell. The hosts of that cell could
+ * sign an identity for that service, and so act as any caller of another cell.
  */
 function requireDistinct(cells: readonly string[], keysOf: KeysOf, acting: string | undefined): void {
   const owners = new Map<string, string>();

@@ -48,7 +48,7 @@ function principalOf(claims: Claims, issuer: Issuer): string {
 /** Returns the subject named by `claims`, normalized for comparison (NFC); undefined when there is none. */
 export function subjectIn(claims: Claims, { subject }: ClaimsConfig): string | undefined {
   const value = claimAt(claims, subject);
-  // Nodes join an author and an idempotency key with NUL, so two principals could share a key.
+  // Nodes join an author and an idempotency key with NUL, so with NUL in a subject, two principals could share a key.
   if (typeof value !== 'string' || value.includes('\0')) return undefined;
   const normal = normalClaim(value);
   return normal !== '' && normal.length <= maxSubjectLength ? normal : undefined;

@@ -10,7 +10,7 @@ export type ApiKeySet = ReadonlyMap<string, ApiKey>;
 export interface Credentials {
   /** The keys of the main issuer. */
   readonly tokenKeys: TokenKeys;
-  /** The keys of the further issuers, by name. */
+  /** The keys of the additional issuers, by name. */
   readonly issuerKeys?: ReadonlyMap<string, TokenKeys>;
   readonly apiKeys: ApiKeySet;
   readonly revocations: Revocations;

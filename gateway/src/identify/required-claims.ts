@@ -5,8 +5,8 @@ import { claimAt, textOf } from './claims.ts';
 const anyValue = '*';
 
 /**
- * Returns the name of a claim that lacks its required value. Of a list, one member must have it. Values are compared as
- * text, because some providers send `"true"` for `true`.
+ * Returns the name of a claim that does not have its required value. If the claim is a list, one member must have the
+ * value. Values are compared as text, because some providers send `"true"` for `true`.
  */
 export function unmetClaim(claims: Claims, required: RequiredClaims): string | undefined {
   return Object.entries(required).find(([name, values]) => {

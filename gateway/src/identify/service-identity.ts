@@ -7,8 +7,8 @@ import type { Caller } from '../request/caller.ts';
 import type { Proof } from '../request/credential.ts';
 
 /**
- * A signature costs more than all other steps of a request, so a caller's is reused. Two thirds of its lifetime are
- * left.
+ * A signature costs more than all other steps of a request, so a caller's signed identity is reused for a third of its
+ * lifetime. The service then gets it with at least two thirds left.
  */
 const reuseMs = (serviceIdentity.lifetimeSeconds * 1_000) / 3;
 
@@ -71,7 +71,8 @@ function encoded(part: object): string {
 }
 
 /**
- * Returns the JWK set with which services verify identities. During a rotation, it has the next key before that signs.
+ * Returns the JWK set with which services verify identities. During a rotation, the set has the next key before that
+ * key signs anything.
  */
 export function publicIdentityKeys({ verifying }: IdentityKeys): { readonly keys: readonly JWK[] } {
   return { keys: verifying.map((key) => keyPairOf(key).publicJwk) };
@@ -83,7 +84,7 @@ export function keyPairOf(edgeKey: Uint8Array): KeyPair {
   return keyPairs.getOrInsertComputed(edgeKey, deriveKeyPair);
 }
 
-/** The pair is derived from an edge key, so that all gateways have the same one and rotate it without another file. */
+/** The pair is derived from an edge key, so that all gateways have the same pair and rotate it without another file. */
 function deriveKeyPair(edgeKey: Uint8Array): KeyPair {
   const seed = new Uint8Array(hkdfSync('sha256', edgeKey, '', 'grapevine service-identity', 32));
   const privateKey = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, seed]), format: 'der', type: 'pkcs8' });

@@ -28,7 +28,10 @@ interface LastCheck {
  * much.
  */
 const tickMs = 1_000;
-/** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
+/**
+ * The errors that end a stream. `UNAVAILABLE` is among them because it can mean that the token's key was removed, while
+ * the issuer's keys cannot be fetched.
+ */
 const rejections: ReadonlySet<string> = new Set([
   'UNAUTHENTICATED',
   'REVOKED',
@@ -85,8 +88,8 @@ export class StreamWatch {
   }
 
   /**
-   * Verifies a stream's credential again. Only a rejection makes it invalid; after an unexpected error, the next tick
-   * repeats the check.
+   * Verifies a stream's credential again. Only a rejection makes the credential invalid; after an unexpected error, the
+   * next tick repeats the check.
    */
   async #check(stream: WatchedStream, last: LastCheck): Promise<void> {
     try {
@@ -101,8 +104,8 @@ export class StreamWatch {
   }
 
   /**
-   * There may be more streams than the verifier caches tokens, and a revocation must not wait for thousands of
-   * signatures.
+   * Keeps the verified token in `last`. There may be more streams than tokens in the verifier's cache, and a revocation
+   * must not wait for thousands of signature checks.
    */
   async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
     const { tokens, apiKeys, returned, sessions } = this.#verifiers;

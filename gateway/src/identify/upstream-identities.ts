@@ -8,10 +8,13 @@ import { ServiceIdentitySigner } from './service-identity.ts';
 /** Returns the value of the identity header for a request to `upstream`. */
 export type SignIdentity = (proof: Proof, upstream: string) => string;
 
-/** Returns the edge keys of a cell, or without a name those of the gateway itself. */
+/** Returns the edge keys of a cell, or without a name the keys of the gateway itself. */
 export type EdgeKeysOf = (cell: string | undefined) => IdentityKeys;
 
-/** Every BFF of a cell accepts the header for BFFs, so each other service gets one that is valid only there. */
+/**
+ * Every BFF of a cell accepts the header for BFFs, so each other service gets an identity that is valid only for that
+ * service.
+ */
 export function identitySigning(upstreams: readonly NamedUpstream[], keysOf: EdgeKeysOf, clock: Clock): SignIdentity {
   const signingFor = (upstream: NamedUpstream): ((proof: Proof) => string) => {
     if (upstream.isBff) {

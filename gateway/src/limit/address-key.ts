@@ -1,6 +1,9 @@
 import { isIPv6 } from 'node:net';
 
-/** Groups of an IPv6 address that identify a customer's network, usually a /64. Addresses inside it are free. */
+/**
+ * Groups of an IPv6 address that identify a customer's network, usually a /64. A customer can use any address inside
+ * that network.
+ */
 const networkGroups = 4;
 
 /** Returns the peer's address as text, with IPv4-mapped IPv6 written as IPv4. */

@@ -6,8 +6,8 @@ import { addressOf, rateKeyOf } from './address-key.ts';
 const nothing = (): void => {};
 
 /**
- * Limits how many of something each address (IPv6: each /64 network) can have open, so that one client cannot use up
- * what is meant for all. Trusted proxies serve many clients and are not limited.
+ * Limits how many connections or requests each address (IPv6: each /64 network) can have open, so that one client
+ * cannot use up what is meant for all. Trusted proxies serve many clients and are not limited.
  */
 export class AddressLimit {
   readonly #max: number;

@@ -9,20 +9,21 @@ import { keyLimit } from './point-store.ts';
 import type { KeyedRateLimiter, RateStatus } from './rate-limiter.ts';
 
 /**
- * An address has its rate once for each of these, so that the refused requests of one caller cost the others nothing:
+ * Each address has three separate counts, each with the full rate, so that the refused requests of one caller cost the
+ * other callers nothing:
  *
  * - `verified`: requests with valid credentials that all other limits have admitted;
- * - `anonymous`: requests on public routes, and those without valid credentials;
+ * - `anonymous`: requests on public routes, and requests without valid credentials;
  * - `sign-in`: requests of the sign-in that do not lead to the provider.
  */
 type Count = 'verified' | 'anonymous' | 'sign-in';
 
 /**
- * Checks of tokens and cookies are counted too, but only by the second. Their limit protects the processor, and with a
+ * Checks of tokens and cookies are counted too, but only per second. Their limit protects the processor, and with a
  * longer period, the rejected credentials of one caller would keep new callers out long after they were sent.
  *
- * - `checks`: of credentials that are neither cached nor known as rejected;
- * - `rechecks`: of rejected credentials, once in `rejectedMs` for each.
+ * - `checks`: checks of credentials that are neither cached nor known as rejected;
+ * - `rechecks`: checks of rejected credentials, once per credential and `rejectedMs`.
  */
 type CheckCount = 'checks' | 'rechecks';
 
@@ -62,9 +63,10 @@ export class AddressRates {
   }
 
   /**
-   * Runs `verify`, the costly check of a credential, or throws `RATE_LIMITED` instead. A page that retries with an
-   * expired token takes none of the checks for new credentials, and another page with its own expired token still
-   * learns that it must renew it.
+   * Runs `verify`, the costly check of a credential, or throws `RATE_LIMITED` instead. A rejected credential is charged
+   * to `rechecks` once per `rejectedMs`, and otherwise to `anonymous`. So a page that keeps retrying with an expired
+   * token uses up no checks for new credentials. And a second page with another expired token still learns that it must
+   * renew its token.
    */
   async check<Result>(context: RequestContext, credential: string, verify: () => Promise<Result>): Promise<Result> {
     const digest = hash('sha256', credential, 'base64');

@@ -10,7 +10,7 @@ const withPort = /^(?:\[([0-9A-Fa-f:.]+)\](?::\d{1,5})?|([0-9.]+):\d{1,5})$/;
 /**
  * Returns the client's address. If the peer is a trusted proxy, this is the last address in `X-Forwarded-For`; if that
  * is a trusted proxy too, the one before it, and so on. Everything to the left of the first untrusted address can be
- * forged. If a trusted proxy sends an invalid address, its own address is returned.
+ * forged. If a trusted proxy sends an invalid address, the proxy's address is returned.
  */
 export function clientAddress(peer: string, forwardedFor: string | undefined, trusted: AddressList): string {
   if (forwardedFor === undefined) return peer;

@@ -4,7 +4,7 @@ import type { WarnClosed } from './closed-connections.ts';
 
 /**
  * Closes new connections of an address that already has the maximum number. Returns a function with the number of
- * closed connections, including those over the limit for all clients together.
+ * closed connections, including connections over the limit for all clients together.
  */
 export function limitConnections(server: Server, limit: AddressLimit, warnClosed: WarnClosed): () => number {
   let closed = 0;

@@ -33,8 +33,8 @@ export interface LoadStatus extends LoadOptions {
 const priorityShare = 1.1;
 
 /**
- * Detects overload of this process. Requests wait only briefly for CPU time, and never for a place: they would be
- * served late and delay the others, whereas rejected ones can be retried elsewhere or later.
+ * Detects overload of this process. Requests wait only briefly for CPU time, and never for a slot: waiting requests
+ * would be served late and delay other requests, whereas rejected requests can be retried elsewhere or later.
  */
 export class LoadLimits {
   readonly slowTransfers: SlowTransfers;
@@ -43,7 +43,7 @@ export class LoadLimits {
   #options: LoadOptions;
   /**
    * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
-   * requests of the old ones are still open.
+   * requests of the old routes are still open.
    */
   readonly #byRoute = new Map<string, number>();
   /** Open requests without streams, by the name of their cell. */
@@ -67,8 +67,8 @@ export class LoadLimits {
   }
 
   /**
-   * Lets a request wait for which the pacer has no time now. Routes take turns, and so do the callers of each, so a
-   * flood on one route leaves the others alone. Calls neither function if the client has gone meanwhile.
+   * Queues a request for which the pacer has no time now. Routes take turns, and so do the callers of each route, so a
+   * flood on one route does not delay other routes. Calls neither function if the client has gone meanwhile.
    */
   defer(context: RequestContext, begin: () => void, refuse: () => void): void {
     const { route, cell } = context;
@@ -106,9 +106,9 @@ export class LoadLimits {
   }
 
   /**
-   * Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests.
-   * Returns false for one above its caller's quota, which must be ended: it did not look like a stream, or others began
-   * at the same time.
+   * Counts an admitted request as a stream from now on. A stream above `maxStreams` stays counted as a request. Returns
+   * false for a stream above its caller's quota, which must then be ended. `enter` can have admitted it because it did
+   * not look like a stream, or because other streams began at the same time.
    */
   countAsStream(context: RequestContext): boolean {
     if (context.countsAsStream) return true;
@@ -163,7 +163,8 @@ export class LoadLimits {
 
   #isReserved(limit: RequestLimit, context: RequestContext): boolean {
     const size = this.#sizeOf(limit, context);
-    // Operators are not exempt: any service with a scope such as `cluster:read` counts as one.
+    // Only the route's priority exempts a request. Being an operator does not, because any service with a scope such as
+    // `cluster:read` is treated as an operator.
     const isExempt = limit !== 'route' && context.route?.config.priority === 'high';
     if (size === Infinity || isExempt) return false;
     return this.reserved.areKeptFrom(context, this.#takenOf(limit, context), size);

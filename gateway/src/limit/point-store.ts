@@ -18,7 +18,7 @@ export interface PointsTaken {
 export interface PointStore {
   /**
    * Takes up to `points` of `key`, from the current second and then from the burst, and up to `spare` more from the
-   * second alone. A rate with longer periods has none to spare. The promise rejects only when the store fails.
+   * second alone. A rate with longer periods grants no spare points. The promise rejects only when the store fails.
    */
   take(key: string, points: number, spare: number): Promise<PointsTaken>;
 }
@@ -72,7 +72,10 @@ export class CountedPoints implements PointStore {
     this.#longer = [...this.#windows].filter(([window]) => longPeriods.some(({ name }) => name === window));
   }
 
-  /** What a shorter period refuses costs the longer ones nothing. Spare points that expire would. */
+  /**
+   * Points that a shorter period refuses are not charged to the longer periods. Spare points would be charged even if
+   * they expired unused, so a rate with longer periods takes none.
+   */
   async take(key: string, points: number, spare: number): Promise<PointsTaken> {
     let taken = await this.#takeFromSecond(key, points, this.#longer.length === 0 ? spare : 0);
     for (const [period, window] of this.#longer) {
@@ -120,7 +123,7 @@ export function keyLimit(maxKeys: number): { maxSize: number; sizeCalculation: (
   return { maxSize: maxKeys, sizeCalculation: () => 1 };
 }
 
-/** Points in this process's memory. Above `maxKeys` keys, those not used recently are forgotten. */
+/** Points in this process's memory. Above `maxKeys` keys, the keys that were not used recently are forgotten. */
 export class MemoryPoints implements PointStore {
   readonly #points: CountedPoints;
   readonly #keys: LRUCache<string, true>;

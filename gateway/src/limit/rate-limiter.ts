@@ -17,7 +17,7 @@ export interface RateStatus extends Rate {
 /** The result of charging a request. */
 interface RateVerdict {
   readonly allowed: boolean;
-  /** Requests left in the current second, without the burst, or in a longer `period` if that has fewer. */
+  /** Requests left in the current second, without the burst, or in a longer `period` if fewer are left there. */
   readonly remaining: number;
   readonly period?: string | undefined;
   /** Whole seconds until `remaining` is reset; when rejected, until a retry can succeed. */
@@ -28,7 +28,10 @@ interface RateVerdict {
 interface Admission {
   /** Names the caller in the error. */
   readonly whose: string;
-  /** If so, it replaces the headers of an earlier, narrower limit only when it refuses. */
+  /**
+   * Whether this limit is wider than an earlier one. It then replaces the headers of the narrower limit only if it
+   * refuses the request.
+   */
   readonly isWider?: boolean;
   readonly onRefused?: (context: RequestContext) => void;
 }
@@ -38,12 +41,14 @@ interface Lease {
   points: number;
   /** When they expire, by the clock that the store uses. */
   endsMs: number;
-  /** Points left in the store when these were taken, and in which period. */
+  /** Points left in the store when these points were taken, and in which period. */
   remaining: number;
   period?: string | undefined;
   /** Requests that this process has allowed in the current second. */
   used: number;
-  /** Whether further points are on their way. Requests then take only their own. */
+  /**
+   * Whether more points are on their way from the store. Requests then take only their own point, and none in advance.
+   */
   isRefilling: boolean;
   /** Until then the store has no points and is not asked. */
   refusedUntilMs: number;
@@ -58,10 +63,11 @@ const maxRefusalMs = 60_000;
 
 /**
  * Counts requests by key. Each second allows `perSecond` requests, and a burst allows `burst - perSecond` more. The
- * burst recovers in ten times the seconds that it is worth. So `burst` requests can arrive at once, a steady
- * `perSecond` passes even if some seconds have slightly more, and the sustained rate is at most a tenth above
- * `perSecond`. Seconds start with a key's first request, so a client can get up to `perSecond` more at once around the
- * end of one. Minutes, hours and days are counted in the same way, without a burst.
+ * burst recovers at a tenth of `perSecond`: with 100 per second and a burst of 300, the extra 200 return within 20 s.
+ * So `burst` requests can arrive at once, a steady `perSecond` passes even if some seconds have slightly more, and the
+ * sustained rate is at most a tenth above `perSecond`. Seconds start with a key's first request, so a client can get up
+ * to `perSecond` more at once around the end of a second. Minutes, hours and days are counted in the same way, without
+ * a burst.
  *
  * At most `maxKeys` keys are counted. Above that, the key that was seen least recently is forgotten and starts with a
  * full rate when it returns. This helps only callers with that many addresses, whom a limit per address cannot stop
@@ -181,7 +187,7 @@ export class KeyedRateLimiter {
 
 /**
  * Returns how many points to take in advance, because asking the store for each request would cost more than all other
- * checks. They are paid for when they are taken, so the limit is never exceeded, but other processes cannot use them.
+ * checks. Points are charged when they are taken, so the limit is never exceeded, but other processes cannot use them.
  * So a process takes at most a quarter of what is left, and hardly more than it has used in this second.
  */
 function spareFor({ remaining, used }: Lease): number {

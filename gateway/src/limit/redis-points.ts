@@ -29,7 +29,7 @@ const threshold = { failureRatio: 0, windowMs: 10_000 };
  * Counts points in Redis, for all gateways that use it, and in this gateway's memory while Redis is unavailable.
  *
  * A request waits at most `timeoutMs` for Redis. After one failure a breaker stays open for a second, in which Redis is
- * not used; then one request at a time tries it. A hanging Redis therefore does not delay the others.
+ * not used; then one request at a time tries it. A hanging Redis therefore does not delay the other requests.
  *
  * While Redis is unavailable, each of `gateways` allows its share of the rate, and keeps these counts when Redis
  * returns and fails repeatedly. A caller therefore never gets more than twice the rate and twice the burst over any
@@ -105,7 +105,7 @@ export class RedisPoints implements PointSource {
   #onFailure(error: NodeJS.ErrnoException, isTrial: boolean): void {
     // Without a connection, a command's own error says only that.
     const reason = this.#connection.failure ?? redisFailure(error, this.#config.url);
-    // Further requests that were open at the first failure are not reported.
+    // Other requests that were open at the first failure are not reported.
     if (this.#reason === '' || (isTrial && reason !== this.#reason)) {
       this.#reason = reason;
       this.#logger.warn({ reason }, 'Redis is unavailable: rates are counted in memory');

@@ -4,9 +4,9 @@ import { keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
 
-/** The part of a limit's places that callers with many open requests must leave free. */
+/** The share of a limit's slots that callers with many open requests must leave free. */
 const reserve = 1 / 10;
-/** More than this part of the places counts as many. */
+/** A caller has many open requests if it holds more than this share of the slots. */
 const many = 1 / 100;
 
 export const tooManyOpen = new GrapevineError(
@@ -16,18 +16,18 @@ export const tooManyOpen = new GrapevineError(
 );
 
 /**
- * Keeps one caller from taking all places of a limit for open requests, for example with requests that wait. It has no
- * effect until places become scarce, because a single service may be the only caller.
+ * Keeps one caller from taking all slots of a limit for open requests, for example with requests that wait. It has no
+ * effect until slots become scarce, because a single service may be the only caller.
  */
 export class ReservedPlaces {
-  /** Open requests without streams, by principal, or without one by address. */
+  /** Open requests without streams, by principal, or by address for anonymous callers. */
   readonly #open = new Counts();
 
   count(context: RequestContext, change: number): void {
     this.#open.add(callerOf(context), change);
   }
 
-  /** Whether the free places of a limit are kept for other callers. Limits below 100 are too small to be divided. */
+  /** Whether the free slots of a limit are kept for other callers. Limits below 100 are too small to be divided. */
   areKeptFrom(context: RequestContext, taken: number, size: number): boolean {
     if (size * many < 1 || size - taken > size * reserve) return false;
     return this.#open.of(callerOf(context)) > size * many;

@@ -5,7 +5,9 @@ import { rateKeyOf } from './address-key.ts';
 
 /** A response has stalled if its client has taken nothing between two checks. Most end before the first. */
 const checkMs = 1_000;
-/** The part of a limit's places that the slow transfers of one address keep even when others need them. */
+/**
+ * The share of a limit's slots that the slow transfers of one address may keep, even when other addresses need slots.
+ */
 const share = 1 / 10;
 
 class Transfer extends ListEntry {
@@ -29,9 +31,9 @@ class Transfer extends ListEntry {
 }
 
 /**
- * Keeps one address from taking all places of a limit with responses that it does not read. Refusing its requests would
- * not do, because it can send all of them before the first one stalls. So its downloads are broken off, but only when
- * another address needs their places. The same holds for uploads that have outlasted the timeout of a request.
+ * Keeps one address from taking all slots of a limit with responses that it does not read. Refusing its requests would
+ * not do, because it can send all of them before the first response stalls. So its downloads are broken off, but only
+ * when another address needs their slots. The same holds for uploads that have outlasted the timeout of a request.
  */
 export class SlowTransfers {
   readonly #clock: Clock;
@@ -61,7 +63,7 @@ export class SlowTransfers {
       const holding = all.filter((one) => one.isSlow && places.isHeldBy(one.context));
       for (const { context, response } of holding.slice(kept)) {
         response.destroy();
-        // The event `close` would release its place too late for this request.
+        // The event `close` would release its slot too late for this request.
         context.finish();
         if (places.hasRoom()) return true;
       }

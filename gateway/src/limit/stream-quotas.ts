@@ -6,15 +6,15 @@ import type { RequestContext } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
 
 /**
- * The parts of all places that a principal, and an address, with many streams must leave free. That of an address is
- * smaller, so that a principal which has reached its limit leaves room for others at its address.
+ * The shares of all slots that a principal or an address with many streams must leave free. The share for an address is
+ * smaller, so that a principal that has reached its limit leaves slots for other callers at its address.
  */
 const reserve = { principal: 1 / 10, address: 1 / 20 };
-/** More than this part of all places counts as many. */
+/** A principal or an address has many streams if it holds more than this share of all slots. */
 const many = 1 / 100;
 
 /**
- * Keeps one principal or address from taking all streams of this process. It has no effect until places become scarce,
+ * Keeps one principal or address from taking all streams of this process. It has no effect until slots become scarce,
  * because a single service may be the only caller.
  */
 export class StreamQuotas {
@@ -40,7 +40,7 @@ export class StreamQuotas {
     if (identity !== undefined) this.#byPrincipal.add(keyIn(cell, identity.subject), change);
   }
 
-  /** Returns the error if the caller may have no further stream. `isPriority` exempts it from its address's quota. */
+  /** Returns the error if the caller may have no more streams. `isPriority` exempts it from its address's quota. */
   refusal({ identity, cell, address }: RequestContext, isPriority: boolean): GrapevineError | undefined {
     if (identity && this.#exceeds(this.#byPrincipal.of(keyIn(cell, identity.subject)), reserve.principal)) {
       this.#limited.add(identity.subject, 'gateway.load.maxStreams', cell?.name);

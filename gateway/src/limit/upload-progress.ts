@@ -4,8 +4,8 @@ import type { EdgeRequest } from '../request/request-context.ts';
 const minBytesPerSecond = 1_000;
 
 /**
- * Whether an incomplete request deserves another period: enough of its body has arrived in the last one, or it is the
- * upstream that does not read, which has its own timeout. Call it once at the end of each period.
+ * Whether an incomplete request deserves another period: enough of its body has arrived in the last period, or the
+ * upstream has stopped reading, for which there is a separate timeout. Call it once at the end of each period.
  */
 export function keepsUploading(request: EdgeRequest, periodMs: number): boolean {
   const { context, body } = request;

@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 
 /** Interval between two checks whether the client still sends. */
 const tickMs = 100;
-/** Ticks without data after which the client has stopped: longer than the way to it and back. */
+/** Ticks without data after which the client has stopped: longer than a round trip. */
 const maxIdleTicks = 3;
 /** Maximum number of ticks to wait, even while data still arrives: 30 s. */
 const maxTicks = 300;

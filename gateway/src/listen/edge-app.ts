@@ -31,8 +31,8 @@ export function createEdgeApp(steps: readonly (Step | undefined)[], onError: Err
     router(request, response, (thrown) => {
       // The error could not be sent.
       if (thrown !== undefined) return void response.destroy();
-      // The router runs nothing for a target that it cannot parse. With this one, the steps log, count and reject the
-      // request.
+      // The router runs nothing for a target that it cannot parse. With the target `*`, the steps log, count and reject
+      // the request.
       request.url = '*';
       app(request, response);
     });

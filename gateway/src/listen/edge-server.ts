@@ -10,7 +10,7 @@ import { type EdgeServer, maxHeaderBytes } from './protocol-errors.ts';
 import type { EdgeCertificates } from './tls/gateway-certificates.ts';
 import { isWebSocketUpgrade } from './upgrades.ts';
 
-/** Idle timeout while many connections are open. Longer than that of browsers, so that they close first. */
+/** Idle timeout while many connections are open. Longer than the idle timeout of browsers, so that they close first. */
 const crowdedIdleMs = 75_000;
 /**
  * Share of the maximum number of connections from which the shorter idle timeout applies, to keep the rest free for new

@@ -21,7 +21,8 @@ export interface HttpPort {
 
 /**
  * Serves `gateway.httpPort` if it is set, and keeps the certificates of `tls.acme` up to date. One process of a gateway
- * does that, before any reads them. Disposing `opened` ends both. Throws `PORT_TAKEN` and `CONFIG_INVALID`.
+ * does that, before any process reads the certificates. Disposing `opened` ends both. Throws `PORT_TAKEN` and
+ * `CONFIG_INVALID`.
  */
 export async function openHttpPort(
   config: GatewayConfig,

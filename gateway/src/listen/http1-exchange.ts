@@ -51,7 +51,10 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
     this.req.socket.setDefaultEncoding('utf8');
   }
 
-  /** HTTP/1.0 has no chunks, so a connection that closes normally would complete the body. TLS marks its own end. */
+  /**
+   * HTTP/1.0 has no chunks, so a client would take a normal close for the end of the body. The connection is therefore
+   * reset. TLS needs no reset, because it marks a clean end itself.
+   */
   override destroy(error?: Error): this {
     const { httpVersion, socket } = this.req;
     if (httpVersion === '1.0' && !(socket instanceof TLSSocket) && !socket.destroyed) socket.resetAndDestroy();
@@ -74,9 +77,10 @@ function finishRequest(this: Http1Response): void {
 function prepareEarlyResponse(request: EdgeRequest, response: Pick<ServerResponse, 'shouldKeepAlive'>): void {
   if (!request.hasOpenBody && announcedBytes(request) === 0) return;
   const { headers, socket } = request;
-  // After the body of such a request, Node's parser drops the next request if both arrive together.
+  // After the body of a request with `Upgrade`, Node's parser drops the next request if both arrive together.
   if (headers.upgrade !== undefined) response.shouldKeepAlive = false;
-  // Node calls it after the last response. Its own method closes the connection with unread data, which resets it.
+  // Node calls `destroySoon` after the last response. The original method closes the connection with unread data, which
+  // resets it.
   socket.destroySoon = () => {
     const close = (): void => {
       if (socket.destroyed) return;

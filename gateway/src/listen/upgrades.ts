@@ -23,13 +23,14 @@ export function handleUpgrades(server: EdgeServer, app: EdgeApp): void {
     try {
       response.assignSocket(request.socket);
     } catch {
-      // It was sent before the previous response had finished. Both cannot use the connection.
+      // The upgrade request was sent before the previous response had finished. The two cannot share the connection.
       socket.destroy();
       return;
     }
     if (head.length > 0) socket.unshift(head);
     response.shouldKeepAlive = false;
-    // The server no longer does this for the connection, and a long refusal would wait for it.
+    // After an upgrade, the server no longer passes `drain` on to the response. A long refusal would wait for it for
+    // ever.
     request.socket.on('drain', () => response.emit('drain'));
     response.once('finish', () => lingeringClose(socket));
     request.context.upgrade = socket;

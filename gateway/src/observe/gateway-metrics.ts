@@ -18,7 +18,7 @@ import type { InstanceStatus } from '../upstreams/health/upstream-instance.ts';
 /** From a cache hit on loopback (0.5 ms) to the upstream timeout. */
 const secondsBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
-/** Series have the label `cell` only if they concern one. */
+/** Series have the label `cell` only if they concern a cell. */
 export function cellLabel(cell: string | undefined): { cell?: string } {
   return cell === undefined ? {} : { cell };
 }

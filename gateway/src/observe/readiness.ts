@@ -24,8 +24,8 @@ export interface Readiness extends Omit<ClusterReadiness, 'status'> {
 }
 
 /**
- * Returns whether a running gateway can serve its clients. Own services play no part: each affects only its routes.
- * One certificate is enough, because a domain that fails its challenges does so at all gateways.
+ * Returns whether a running gateway can serve its clients. The operator's own services play no part: each affects only
+ * its routes. One certificate is enough, because a domain that fails its challenges does so at all gateways.
  */
 export function readinessOf(
   upstreams: readonly UpstreamStatus[],
@@ -39,8 +39,8 @@ export function readinessOf(
 }
 
 /**
- * With cells, one that is ready is enough: a cell that is down is down for all gateways, and a load balancer would be
- * left with none for the others. `loading`: the clusters whose revocations are not loaded.
+ * With cells, one ready cell is enough. A cell that is down is down for all gateways, so a load balancer would have no
+ * gateway left for the other cells. `loading`: the clusters whose revocations are not loaded.
  */
 function readinessOfClusters(upstreams: readonly UpstreamStatus[], loading: readonly ClusterName[]): Readiness {
   const bffs = upstreams.filter(({ isBff }) => isBff);
@@ -54,7 +54,7 @@ function readinessOfClusters(upstreams: readonly UpstreamStatus[], loading: read
   }
   const states = Object.values(cells);
   const best = states.find(({ status }) => status === 'ready') ?? states.find(({ status }) => status !== 'unreachable');
-  // If all cells are down, no other gateway could do better, and this one still serves its own services.
+  // If all cells are down, no other gateway could do better, and this gateway still serves the operator's own services.
   const lacksAllRevocations = [...names].every((name) => loading.some(({ cell }) => cell === name));
   return { ...(best ?? { status: lacksAllRevocations ? 'starting' : 'ready' }), cells };
 }

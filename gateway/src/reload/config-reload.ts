@@ -60,7 +60,7 @@ export class ConfigReload {
   #written: WrittenConfig;
   /** The text of a valid file that could not be applied, for example because a key file that it names is missing. */
   #unapplied: string | undefined;
-  /** Every issuer since the start, by `iss`. Only the operator's reloads add to them. */
+  /** Every issuer since the start, by `iss`. Only the operator's reloads add issuers. */
   #issuers: ReadonlyMap<string, Issuer>;
   /** Reloads run one after the other; this is the last one that was started. */
   #lastCheck: Promise<unknown> = Promise.resolve();
@@ -101,8 +101,8 @@ export class ConfigReload {
   }
 
   /**
-   * Tries again to apply a valid file that was rejected, because the reason lies outside it. The same reason is neither
-   * logged nor counted again. Never throws.
+   * Tries again to apply a valid file that was rejected, because the reason may lie outside the file, such as a missing
+   * key file. The same reason is neither logged nor counted again. Never throws.
    */
   async review(): Promise<void> {
     const text = this.#unapplied;
@@ -204,9 +204,9 @@ function problemsOf(error: unknown): readonly ConfigProblem[] {
 }
 
 /**
- * Returns why `next` cannot follow `known`: every issuer since the start, with its latest rules. Revocations, bans and
- * authors name principals, so users would escape them under another name. Removing an issuer for one reload is no way
- * around this, nor around its required claims.
+ * Returns why the issuers in `next` cannot be applied. Revocations, bans and authors name principals, so users would
+ * escape them if a reload renamed their principals. `known` has every issuer since the start, with its latest rules. So
+ * removing an issuer and adding it again can neither rename its principals nor drop its required claims.
  */
 function changedIssuers(known: Issuers, next: Issuers, { options }: WrittenConfig): readonly ConfigProblem[] {
   return [...next].flatMap(([iss, issuer]) => {

@@ -47,7 +47,7 @@ export class Generation {
     this.#disposeWhenUnused();
   };
 
-  /** No further request starts in this generation. */
+  /** No more requests start in this generation. */
   retire(): void {
     this.#retired = true;
     this.#disposeWhenUnused();

@@ -6,7 +6,7 @@ import type { Route } from '@grapevine/shared/routes/route.ts';
 import type { Match } from '@grapevine/shared/routes/route-table.ts';
 import type { Check } from '@grapevine/shared/routes/verdict.ts';
 
-/** What a request has to pass. If it is refused whoever sends it, the only check is that of the refusing route. */
+/** What a request has to pass. If it is refused whoever sends it, the only check is the check of the refusing route. */
 export interface Access {
   readonly isRefused: boolean;
   readonly checks: readonly Check[];
@@ -24,7 +24,7 @@ export function accessOf(judge: () => Match): Access | undefined {
   }
 }
 
-/** Returns a route that kept a caller out before, who may get in `now`. */
+/** Returns a route whose rules kept out a caller that may get in `now`. */
 export function lostGuard(before: Access, now: Access): Route | undefined {
   return before.checks.find((check) => before.isRefused || !isKept(check, now.checks))?.route;
 }
@@ -50,7 +50,7 @@ function keepsForwardAuth(before: Check, now: Check): boolean {
   return earlier === undefined || (earlier.upstream === later?.upstream && earlier.path === later.path);
 }
 
-/** Networks are compared as they are written, so a narrower network counts as a new one. */
+/** Networks are compared as they are written, so a narrower network is treated as a new network. */
 function keepsAddresses(before: Check, now: Check): boolean {
   const earlier = before.route.config.ipAccess;
   if (earlier === undefined) return true;

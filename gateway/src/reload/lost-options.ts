@@ -24,9 +24,11 @@ const guarded = [
   'gateway.upstreams.web',
   'gateway.upstreams.mobile',
 ];
-/** Entries may be removed from these. */
+/** Entries may be removed from these options. */
 const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
-/** Changes in these are rejected when the new file is the beginning of the old one: it was probably cut off. */
+/**
+ * Changes in these sections are rejected when the new file is the beginning of the old one: it was probably cut off.
+ */
 const guardedSections = [...collections, 'gateway.auth', 'gateway.ipAccess', 'gateway.rateLimit', 'gateway.upstreams'];
 
 /** The guarded lists of claims, from which entries may be removed too. Matches the beginning of a change's path. */
@@ -65,7 +67,10 @@ export function lostOptions(
   return problems.filter(({ place }, index) => problems.findIndex((other) => other.place === place) === index);
 }
 
-/** Entries may be removed from some options. An upstream has several forms, whose members differ. */
+/**
+ * Whether the option only has to stay in the file, while its members may go. That holds for options from which entries
+ * may be removed. It also holds for an upstream that is not added or removed, because its forms have different members.
+ */
 function onlyHasToExist(option: string, { before, after }: ConfigChange): boolean {
   if (option.startsWith('gateway.upstreams.')) return before === undefined || after === undefined;
   return collections.includes(option) || claimList.test(option);

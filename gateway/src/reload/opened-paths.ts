@@ -30,7 +30,8 @@ export interface OpenedPath {
 
 /**
  * A reload waits for the comparison, so it may compute only this long. 256 routes that do not overlap need a tenth of
- * it. The number of samples would be no limit: one takes milliseconds if a hundred routes cover its path.
+ * that time. Limiting the number of samples would not limit the time: one sample takes milliseconds if a hundred routes
+ * cover its path.
  */
 const maxComputingMs = 5_000;
 /** Requests get a turn after this time. */
@@ -103,7 +104,8 @@ class Comparison {
     const earlier = this.#byPlainRequest(route, sample) ?? this.#bySameRoute(route, sample);
     if (earlier !== undefined) return lostGuard(earlier, now);
 
-    // The route is a new way to this path. It opens nothing if one of the earlier ways asked no more.
+    // The route is a new way to this path. It opens nothing if an earlier way to the path demanded no more than it
+    // does.
     const isGuarded =
       guard.protectedMethods.has(sample.method) && guard.appliesAt(sample.headers.host, judge.entry.reach);
     const guardRoute = this.#before.routes.find(({ config }) => config === guard.route);
@@ -113,7 +115,10 @@ class Comparison {
     return lost && !this.#wasOpen(route, sample, now) ? lost : undefined;
   }
 
-  /** What the sample needed as a client usually spells it. Undefined if `route` does not get that request now. */
+  /**
+   * Returns what the sample needed before the reload, when sent by its usual URL. Undefined if `route` does not get
+   * that request now.
+   */
   #byPlainRequest(route: Route, { url, method, headers }: Sample): Access | undefined {
     if (url === undefined) return undefined;
     const now = accessOf(() => this.#next.find({ url, method, headers }));
@@ -124,7 +129,10 @@ class Comparison {
     return earlier?.isRefused === true || isSameResource ? earlier : undefined;
   }
 
-  /** What the sample needed on the same route, which other spellings reach: `/ADMIN` on `/**`, below `/admin/**`. */
+  /**
+   * Returns what the sample needed on the same route before the reload. That matters for other spellings: the route
+   * `/**` gets `/ADMIN`, even though `/admin/**` stands above it.
+   */
   #bySameRoute({ name, upstream }: Route, sample: Sample): Access | undefined {
     const route = this.#before.routes.find((one) => one.name === name);
     const judge = route && this.#before.judges.get(route);

@@ -27,7 +27,7 @@ export interface Sample {
 /** Stands for any segment of a path or name of a host. No route can have it as a literal. */
 const anyName = '*';
 
-/** Yields requests on a route for the paths that it can reach of what `guard` covers. */
+/** Yields sample requests on a route, for the paths that the route can reach and `guard` covers. */
 export function* samplesOf(route: Route, entry: Entry, guard: Reach): Generator<Sample> {
   for (const pattern of commonPatterns(entry, guard)) {
     const conditions = headersFor(route);

@@ -20,7 +20,7 @@ export interface ClusterName {
 /** Returns the cells of a configuration, in its order. */
 export function cellsOf(config: GatewayConfig): readonly Cell[] {
   const cells = Object.entries(config.cells);
-  // A cell that hangs leaves the other half to the rest.
+  // A cell that hangs can take only half of the slots, so the other cells keep working.
   const defaultInFlight = cells.length === 1 ? Infinity : Math.ceil(config.load.maxInFlight / 2);
   return cells.map(([name, { hosts, maxInFlight = defaultInFlight }]) => {
     const upstreams = [...upstreamsOf(config, name)].map(([inRoutes, one]) => [inRoutes, one.name] as const);
@@ -28,7 +28,9 @@ export function cellsOf(config: GatewayConfig): readonly Cell[] {
   });
 }
 
-/** Returns a key that differs from the same one in every other cell. Names of cells contain no slash. */
+/**
+ * Returns a key that is unique to the cell, even if other cells use the same `key`. Names of cells contain no slash.
+ */
 export function keyIn(cell: Pick<Cell, 'name'> | undefined, key: string): string {
   return cell === undefined ? key : `${cell.name}/${key}`;
 }

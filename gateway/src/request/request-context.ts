@@ -10,7 +10,7 @@ import type { Caller } from './caller.ts';
 import type { Cell } from './cell.ts';
 import type { ApiKey, Credential, Proof, WatchedStream } from './credential.ts';
 
-/** The places of one limit for open requests. */
+/** The slots of one limit for open requests. */
 export interface Places {
   readonly size: number;
   isHeldBy(context: RequestContext): boolean;
@@ -45,7 +45,7 @@ export class RequestContext {
   verdict: Verdict | undefined = undefined;
   /** The routes that guard the request, also if one has refused it before it had a verdict. */
   guardNames: readonly string[] | undefined = undefined;
-  /** Whether it is a preflight request that the upstream responds to. Browsers send these without credentials. */
+  /** Whether this is a preflight request that the upstream responds to. Browsers send these without credentials. */
   isPreflight = false;
   identity: Caller | undefined = undefined;
   /** `identity`, with what can end its credential. */
@@ -57,7 +57,7 @@ export class RequestContext {
   streams: { watch(stream: WatchedStream): () => void } | undefined = undefined;
   /** The API key that proved `identity`, if there was one. */
   apiKey: ApiKey | undefined = undefined;
-  /** The `copyHeaders` of forward auth, also those without a value. Undefined unless a service was asked. */
+  /** The `copyHeaders` of forward auth, including headers without a value. Undefined unless a service was asked. */
   copiedHeaders: ReadonlyMap<string, string | string[] | undefined> | undefined = undefined;
   /** The lines of `Set-Cookie` from the services of forward auth. They are also among the `responseHeaders`. */
   refreshedCookies: readonly string[] | undefined = undefined;
@@ -96,15 +96,17 @@ export class RequestContext {
   responseStartedMs: number | undefined = undefined;
   /** The client's connection, if it asks for a WebSocket. */
   upgrade: Duplex | undefined = undefined;
-  /** Whether the gateway has completed that handshake to read `connectionParams`. No HTTP response can follow. */
+  /**
+   * Whether the gateway has completed the WebSocket handshake to read `connectionParams`. No HTTP response can follow.
+   */
   isAccepted = false;
   /** Ends a stream that would not end by itself, as its protocol requires. */
   endStream: (() => void) | undefined = undefined;
   /** Whether the gateway stops, so that a stream ends as soon as it has begun. */
   isStopping = false;
   /**
-   * Called once, when the response was sent or its connection has closed. One event listener for all costs less than
-   * one for each.
+   * Called once, when the response was sent or its connection has closed. One event listener for all functions costs
+   * less than one listener per function.
    */
   readonly onFinished: (() => void)[] = [];
   /** Whether the response was sent or its connection has closed. */
@@ -181,7 +183,7 @@ export interface EdgeResponse {
   readonly headersSent: boolean;
   /** Whether the response was sent completely. */
   readonly writableFinished: boolean;
-  /** Whether it was sent, or its connection has closed. */
+  /** Whether the response was sent, or its connection has closed. */
   readonly closed: boolean;
   /** Bytes that were written to the client so far, also for earlier responses on the same connection. */
   readonly bytesWritten: number;

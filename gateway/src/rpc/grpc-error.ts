@@ -42,7 +42,7 @@ export function encodeDetail(detail: ReturnType<typeof errorDetail>): Buffer {
   ]);
 }
 
-/** Returns the status of gRPC for `error`. Connect has the same, with names. */
+/** Returns the status of gRPC for `error`. Connect uses the same statuses, under names. */
 export function rpcStatusOf(error: GrapevineError): number {
   return grpcStatuses[error.status] ?? internal;
 }

@@ -6,7 +6,7 @@ import { grpcTrailers } from './grpc-error.ts';
 /** Flag of the last message of a response, which contains its status. */
 const endFlags = { connect: 0x02, 'grpc-web': 0x80 };
 
-/** Returns the message that ends a response with `error`. Like that of gRPC, its HTTP status is 200. */
+/** Returns the message that ends a response with `error`. As with gRPC, the HTTP status of the response is 200. */
 export function lastMessage(
   protocol: keyof typeof endFlags,
   error: GrapevineError,

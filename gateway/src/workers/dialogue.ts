@@ -15,8 +15,9 @@ export interface Channel {
  */
 const maxWaiting = 50_000;
 /**
- * Maximum number of notices that have not left this process, because the other one is too busy to read. Further ones
- * are dropped, and a worker then serves outdated responses until they expire. Notices are short, so the limit is high.
+ * Maximum number of notices that have not left this process, because the other process is too busy to read. Additional
+ * notices are dropped, and a worker then serves outdated responses until they expire. Notices are short, so the limit
+ * is high.
  */
 const maxUnsentNotices = 5_000;
 

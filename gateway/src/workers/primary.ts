@@ -45,7 +45,7 @@ const maxErrorChars = 4_096;
 export interface WorkersOptions {
   /** The configuration for the workers. */
   readonly config: Config;
-  /** Further variables for the workers. */
+  /** Additional variables for the workers. */
   readonly environment: Readonly<Record<string, string>>;
   /** Counts rates for all workers. */
   readonly points: OpenPointStore;
@@ -79,8 +79,8 @@ export class Workers {
   }
 
   /**
-   * Starts `count` workers from the same program as this process. They get their configuration from it, not from the
-   * file. Throws the error that prevented the first one from starting.
+   * Starts `count` workers from the same program as this process. They get their configuration from this process, not
+   * from the file. Throws the error that prevented the first worker from starting.
    */
   static async start(count: number, options: WorkersOptions): Promise<Workers> {
     cluster.setupPrimary({ stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
@@ -98,7 +98,7 @@ export class Workers {
 
   /**
    * Returns the metrics of this process and of all workers added up. Counters include workers that have ended;
-   * everything else is from those that respond now.
+   * everything else is from the workers that respond now.
    */
   async metrics(): Promise<string> {
     const present: MetricsAsJson[] = [];
@@ -218,7 +218,7 @@ export class Workers {
       if (sentConfig === this.#config) continue;
       sentConfig = this.#config;
       await prepare(dialogue, sentConfig).catch((error: unknown) => {
-        // It already listens, and would serve clients with the old configuration.
+        // The worker already listens, and would serve clients with the old configuration.
         child.kill('SIGTERM');
         throw error;
       });

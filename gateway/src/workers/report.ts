@@ -29,7 +29,7 @@ function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus): UpstreamStatus {
   return { ...a, attempts: added(a.attempts, b.attempts), instances };
 }
 
-/** Adds loads and counts, and uses the worst state. */
+/** Adds up loads and counts, and uses the worst state. */
 function mergeInstance(one: InstanceStatus, other: InstanceStatus): InstanceStatus {
   return {
     url: one.url,
@@ -51,7 +51,7 @@ function mergeRate(a: RateStatus, b: RateStatus): RateStatus {
   return { ...a, tracked: Math.max(a.tracked, b.tracked), refused: a.refused + b.refused };
 }
 
-/** Merges the status of two workers. Each has its own cache, and the limits of the load apply to each. */
+/** Merges the status of two workers. Each has its own cache, and the load limits apply per worker. */
 export function mergeStatus(a: GatewayStatus, b: GatewayStatus): GatewayStatus {
   const { inFlight, streams, shed } = added(a.load, b.load);
   return {

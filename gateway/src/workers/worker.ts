@@ -37,7 +37,7 @@ export interface WorkerHandlers {
 export class Primary {
   readonly dialogue: Dialogue;
   #handlers: WorkerHandlers | undefined;
-  /** The primary may give up on it, and send the next one, before it is ready. */
+  /** The change that is being prepared. The primary may give up on it, and send the next change, before it is ready. */
   #prepared: Promise<PreparedChange> | undefined;
 
   constructor() {
@@ -91,7 +91,7 @@ export class Primary {
   async #finishChange(outcome: keyof PreparedChange): Promise<void> {
     const preparing = this.#prepared;
     this.#prepared = undefined;
-    // Its error was the answer to `prepare`.
+    // If preparing has failed, the primary already got that error in response to `prepare`.
     const change = await preparing?.catch(() => undefined);
     change?.[outcome]();
   }

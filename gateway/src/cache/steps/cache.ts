@@ -74,8 +74,8 @@ export function cacheResponses(
 }
 
 /**
- * Callers share cached responses of a route only if they may read the same topics of the same cell. Without limits to
- * topics, this is the name of the route.
+ * Callers share cached responses of a route only if they may read the same topics of the same cell. For a caller that
+ * may read all topics, the group is the name of the route.
  */
 function cacheGroup({ name }: Route, { identity, cell }: RequestContext): string {
   const access = identity === undefined ? everyTopic : topicAccess(identity, 'messages:read');

@@ -9,7 +9,8 @@ import { Composition, type CompositionPorts } from '../composition.ts';
 import { PartRequest } from '../part-request.ts';
 
 /**
- * Responds on composed routes. `deadlineMs` applies to those without their own. Returns undefined if there are none.
+ * Responds on composed routes. `deadlineMs` applies to routes that do not set one. Returns undefined if no route is
+ * composed.
  */
 export function compose({ routes }: RouteTable, deadlineMs: number, ports: CompositionPorts): Step | undefined {
   if (routes.every(({ config }) => config.compose === undefined)) return undefined;

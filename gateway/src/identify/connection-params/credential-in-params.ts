@@ -1,15 +1,15 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** The names in the manuals of graphql-ws, Apollo Client and urql, and those for API keys. */
+/** The names in the manuals of graphql-ws, Apollo Client and urql, and the names for API keys. */
 const credentialName = /^(?:authorization|token|authToken|x-api-key|apiKey)$/i;
 const scheme = /^(?:bearer|apikey)(?: +|$)/i;
-/** It becomes a header, which a route may pass on. */
+/** The credential becomes a header, which a route may pass on. */
 const visibleAscii = /^[\x21-\x7e]+$/;
 
 /**
- * Returns the token or API key in `connectionParams` or their `headers`, without its scheme. An empty text or null
- * counts as none: pages send these while no user is signed in. Throws `UNAUTHENTICATED` for two different ones, and for
- * a value that cannot be one.
+ * Returns the token or API key in `connectionParams` or their `headers`, without its scheme. An empty text or null is
+ * treated as no credential: pages send these while no user is signed in. Throws `UNAUTHENTICATED` for two different
+ * credentials, and for a value that cannot be a credential.
  */
 export function credentialInParams(params: unknown): string | undefined {
   const members = membersOf(params);

@@ -21,7 +21,10 @@ export function isGraphqlHandshake(request: EdgeRequest): boolean {
   );
 }
 
-/** Completes such a handshake before an upstream is asked. The request then offers only what was agreed on. */
+/**
+ * Completes a handshake for `graphql-transport-ws` before an upstream is asked. The request then offers only what was
+ * agreed on.
+ */
 export function acceptEarly({ context, headers, socket }: EdgeRequest): void {
   socket.write(responseHead(headers, context.responseHeaders), 'latin1');
   context.isAccepted = true;

@@ -8,9 +8,15 @@ import type { EdgeRequest } from '../../request/request-context.ts';
 
 /** Milliseconds until `connection_init` must have arrived. Clients may fetch their token in this time. */
 const waitMs = 5_000;
-/** All frames up to its end may have as many bytes as the headers of a request, so the longest token fits. */
+/**
+ * All frames up to the end of `connection_init` together may have as many bytes as the headers of a request, so the
+ * longest token fits.
+ */
 const maxBytes = maxHeaderBytes;
-/** Each ping costs a write, and no rate counts them. A socket that has sent its credentials gets as many at once. */
+/**
+ * The most pings before `connection_init`. Each ping costs a write, and no rate counts pings. A socket that has sent
+ * its credentials may send a burst of the same size.
+ */
 const maxPings = 200;
 
 const initWithoutParams = clientFrame('{"type":"connection_init"}');

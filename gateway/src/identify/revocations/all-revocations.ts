@@ -9,8 +9,8 @@ export interface GenerationCredentials extends OpenCredentials {
 }
 
 /**
- * Returns credentials whose revocations are those of their file, of the current configuration's file, and of their
- * cluster, which `cells` says if there are several.
+ * Returns credentials that apply three lists of revocations: their own file, the file of the current configuration, and
+ * the list of their cluster. With several clusters, `cells` says which cluster that is.
  */
 export function withAllRevocations(
   credentials: OpenCredentials,

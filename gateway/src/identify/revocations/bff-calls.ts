@@ -27,9 +27,9 @@ export interface BffCall<Result> {
 const maxResponseBytes = 4 * 1024 * 1024;
 
 /**
- * Sends a call to one BFF after another, healthy ones first, until one serves it. The call bypasses breakers and counts
- * as no load. Returns undefined if those that responded do not know the call: a configuration can make other services
- * count as BFFs. Throws `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
+ * Sends a call to one BFF after another, healthy BFFs first, until a BFF serves it. The call bypasses breakers and is
+ * not counted as load. Returns undefined if the BFFs that responded do not know the call: a configuration can make
+ * other services pass for BFFs. Throws `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
  */
 export async function callSomeBff<Result>(bffs: readonly Bff[], call: BffCall<Result>): Promise<Result | undefined> {
   let failure = 'no instance was found';

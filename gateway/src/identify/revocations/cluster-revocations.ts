@@ -47,7 +47,7 @@ export class ClusterRevocations implements Revocations {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Follows these clusters and no others. Resolves after the first attempt to load the lists of new ones. */
+  /** Follows these clusters and no others. Resolves after the first attempt to load the lists of new clusters. */
   async follow(clusters: FollowedClusters): Promise<void> {
     this.#clusters = clusters;
     const removed = [...this.#followed].filter(([cell]) => !clusters.has(cell));

@@ -4,8 +4,9 @@ import type { Credentials } from '../credentials.ts';
 type FileOwner = Pick<Credentials, 'revocations'>;
 
 /**
- * The revocation file of the current configuration, for the streams of earlier ones, which may have another file or
- * none. `own` are the credentials of the configuration that asks; if they are the current ones, nothing is added.
+ * Applies the revocation file of the current configuration to streams that began under an earlier configuration, which
+ * may have had another file or none. `own` are the credentials of the stream's configuration. If they are the current
+ * credentials, this class adds nothing.
  */
 export class CurrentRevocationFile {
   #current: FileOwner | undefined;
@@ -28,7 +29,7 @@ export class CurrentRevocationFile {
     return own !== this.#current && this.#current?.revocations.covers(credential) === true;
   }
 
-  /** Calls `listener` when the file may cover further credentials, until the returned function is called. */
+  /** Calls `listener` when the file may cover more credentials, until the returned function is called. */
   onChange(own: FileOwner, listener: () => void): () => void {
     this.#listeners.set(listener, own);
     return () => void this.#listeners.delete(listener);

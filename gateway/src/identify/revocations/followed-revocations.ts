@@ -64,8 +64,8 @@ const rereadEveryMs = 3_600_000;
 const gatewayItself: Identity = { subject: 'gateway', scopes: ['cluster:revoke'] };
 
 /**
- * The revocations in the cluster's log, followed through a BFF by one long poll. The list stays in force while none can
- * be reached.
+ * The revocations in the cluster's log, followed through a BFF by one long poll. The list stays in force while no BFF
+ * can be reached.
  */
 export class FollowedRevocations implements Revocations {
   readonly #index = new RevocationIndex();

@@ -12,7 +12,7 @@ export class RevocationIndex implements Revocations {
     return this.#tokens.size + this.#principals.size;
   }
 
-  /** A credential that does not say when it was issued counts as an old one. */
+  /** A credential that does not say when it was issued is treated as older than every revocation. */
   covers({ subject, tokenId, tokenDigest, issuedAtMs = 0 }: Revocable): boolean {
     if (this.size === 0) return false;
     const issuedUntilMs = this.#principals.get(subject)?.issuedUntilMs;
@@ -23,7 +23,7 @@ export class RevocationIndex implements Revocations {
     );
   }
 
-  /** Returns whether it may cover further credentials. */
+  /** Returns whether the index may now cover more credentials. */
   add(revocation: Revocation): boolean {
     const { kind, id, issuedUntilMs = 0, expiresMs } = revocation;
     const byId = kind === 'principal' ? this.#principals : this.#tokens;

@@ -22,9 +22,9 @@ export interface RevocationList extends Revocations {
 export const noRevocations: Revocations = { covers: () => false };
 
 /**
- * Parses a revocation list. Throws `CONFIG_INVALID` naming `path` and what is wrong. A list that had entries in
- * `before`, the file's previous contents, must still exist: if it were missing, all its credentials would become valid
- * again.
+ * Parses a revocation list. Throws `CONFIG_INVALID` naming `path` and what is wrong. `before` is the file's previous
+ * contents. A list that had entries there must still exist: if that list were missing, all its credentials would become
+ * valid again.
  */
 export function parseRevocations(text: string, path: string, before?: RevocationList): RevocationList {
   const lists = readCredentials(revocationFileSchema, text, what, path);

@@ -38,8 +38,8 @@ export class Cookies {
   }
 
   /**
-   * Returns the values in a `Cookie` header by name, in the order of browsers: the oldest first. Of two with one name,
-   * the last counts, unlike in the package `cookie`.
+   * Returns the values in a `Cookie` header by name, in the order of browsers: the oldest first. If two cookies have
+   * the same name, the last is used, unlike in the package `cookie`.
    */
   read(header: string | undefined): ReadonlyMap<string, string> {
     const values = new Map<string, string>();

@@ -94,7 +94,7 @@ async function repeatAsGet({ config, byAddress }: EndpointParts, request: EdgeRe
 async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
   const { config, issuer, cells, logger } = parts;
   const pending = await parts.logins.take(request, query.get('state') ?? '');
-  // The login has paid for one callback. Its user has already typed a password, and is not refused now.
+  // The login was already charged for its first callback. Its user has typed a password, and is not refused now.
   if (pending?.isFirstReturn !== true) await limitProviderUse(parts, request);
   if (pending === undefined) {
     // The Back button leads a user who is signed in to the provider, and from there to here.
@@ -111,13 +111,14 @@ async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSe
     );
   }
   const caller = callerOf(claims, issuer, cells?.ofClaims(claims, issuer.name));
-  // Other tabs may have streams of the browser's previous session, and signing out must end these too.
+  // Other tabs may have streams of the browser's previous session, and signing out must end those streams too.
   const previous = await sessionOf(parts, request);
   const isSameUser = previous?.identity.subject === caller.subject && previous.identity.cell === caller.cell;
   const tenant = cells?.tenantOf(claims, issuer.name);
   const cookie = await parts.sessions.begin(caller, tenant, isSameUser ? previous.tokenId : undefined);
   if (previous !== undefined && !isSameUser) {
-    // Its cell may be down, which must not keep the users of another one out. The new cookie replaces it anyway.
+    // The cell of the previous session may be down, which must not keep a user of another cell from signing in. The new
+    // cookie replaces the old one anyway.
     await revoke(parts, previous).catch((error: unknown) =>
       logger.warn({ err: error }, 'could not revoke the previous session of a browser'),
     );
@@ -163,8 +164,8 @@ async function logoutAtProvider(parts: EndpointParts, request: EdgeRequest): Pro
   await limitProviderUse(parts, request);
   const { provider, config, hints } = parts;
   const home = new URL(config.publicUrl);
-  // With the hint, providers do not ask the user. Any site can link here, so it is sent only after the page has signed
-  // out.
+  // With `id_token_hint`, providers sign the user out without asking. Any site can link here, so the hint is sent only
+  // after the page has signed out.
   if ((await sessionOf(parts, request)) !== undefined) return (await provider.logoutUrl(home, undefined)) ?? home;
   const url = await provider.logoutUrl(home, await hints.read(request));
   hints.remove(request);
@@ -188,7 +189,7 @@ async function revoke(
   { revocations, config, clock }: EndpointParts,
   { tokenId, identity, expiresMs }: Session,
 ): Promise<void> {
-  // A later sign-in may have made a cookie with the same id.
+  // A later sign-in may have made a cookie with the same id and a later expiry, which the revocation must outlast.
   const lastExpiryMs = Math.max(expiresMs, clock.wallMs() + config.sessionSeconds * 1_000);
   await revocations.byCell.get(identity.cell)?.revokeSession(tokenId, identity.subject, lastExpiryMs);
 }

@@ -10,8 +10,8 @@ const hintSchema = z.object({ idToken: z.string() });
 const leavingSeconds = 5 * 60;
 
 /**
- * Keeps the ID token of a sign-in, which providers want as `id_token_hint` to end their own session. It has a sealed
- * cookie of its own, which browsers send only when they sign out.
+ * Keeps the ID token of a sign-in, which providers want as `id_token_hint` to end their own session. The token has a
+ * separate sealed cookie, which browsers send only when they sign out.
  */
 export class LogoutHints {
   readonly #cookies: Cookies;
@@ -22,7 +22,7 @@ export class LogoutHints {
     this.#keys = keys;
   }
 
-  /** Returns false if the token does not fit into a cookie; that of an earlier user is then removed. */
+  /** Returns false if the token does not fit into a cookie; the cookie of an earlier user is then removed. */
   async keep({ context }: EdgeRequest, idToken: string, seconds: number): Promise<boolean> {
     const sealed = await seal({ idToken }, this.#keys);
     const fits = this.#cookies.lengthOf(cookieName, sealed) <= maxCookieLength;

@@ -25,7 +25,10 @@ const loginSeconds = 30 * 60;
  * 16 KiB.
  */
 const maxEarlierLength = 4_096;
-/** Limit for the sign-ins that are known to have returned, at about 100 bytes each: 55 a second in each process. */
+/**
+ * Limit for the sign-ins that are known to have returned, at about 100 bytes each. It is enough for 55 sign-ins per
+ * second and process.
+ */
 const maxReturned = 100_000;
 const namePattern = /^login-[\w-]+$/;
 
@@ -46,7 +49,7 @@ export class PendingLogins {
     this.#clock = clock;
   }
 
-  /** Gives the browser a cookie for `login`, and removes the oldest ones beyond the limit. */
+  /** Gives the browser a cookie for `login`, and removes the oldest cookies beyond the limit. */
   async add({ headers, context }: EdgeRequest, login: PendingLogin): Promise<void> {
     let length = 0;
     for (const [name, value] of [...this.#cookies.read(headers.cookie)].reverse()) {

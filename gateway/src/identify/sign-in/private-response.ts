@@ -6,7 +6,7 @@ const overriding = /^(?:.+-cache-control|surrogate-control|x-accel-expires)$/;
 /**
  * Returns the headers of a response to a request that a cookie may have admitted, as alternating names and values.
  * Caches in front of the gateway know that `Authorization` makes a response private, but not that a cookie does. `Vary`
- * keeps the browser from showing it to its next user.
+ * keeps the browser from showing the response to its next user.
  */
 export function asPrivate(headers: readonly string[]): string[] {
   const kept: string[] = [];

@@ -11,7 +11,7 @@ export function seal(content: object, keys: IdentityKeys): Promise<string> {
     .encrypt(keys.signing);
 }
 
-/** Returns the content and the one of `keys` that opens `text`; undefined if none does, or `schema` does not fit. */
+/** Returns the content and the member of `keys` that opens `text`; undefined if none does, or `schema` does not fit. */
 export async function unseal<Schema extends z.ZodType>(
   text: string,
   schema: Schema,

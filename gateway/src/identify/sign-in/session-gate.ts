@@ -19,7 +19,10 @@ export class SessionGate {
   readonly #sessions: Sessions;
   readonly #rates: AddressRates;
   readonly #origin: string;
-  /** Whether pages of an origin may act as the user: the gateway's own, and those that CORS allows to send cookies. */
+  /**
+   * Whether pages of an origin may act as the user: the gateway's own, and the origins that CORS allows to send
+   * cookies.
+   */
   readonly trusts: (origin: string) => boolean;
 
   constructor(sessions: Sessions, rates: AddressRates, publicUrl: string, cors: CorsConfig | undefined) {
@@ -71,7 +74,7 @@ export class SessionGate {
         `A session counts only with the header Grapevine-Session: ${anyUser}.`,
       );
     }
-    // Browsers omit it only from reads of the page's own origin.
+    // Browsers omit `Origin` only from reads of the page's own origin.
     if (origin === undefined ? isWebSocket : !this.trusts(origin)) {
       throw new GrapevineError('FORBIDDEN', `A session cannot be used from the origin ${origin ?? '(none)'}.`);
     }
@@ -84,13 +87,16 @@ function isNavigation({ context, method, headers }: EdgeRequest): boolean {
   return context.verdict?.pages === true && method === 'GET' && headers['sec-fetch-mode'] === 'navigate';
 }
 
-/** Links, forms and images cannot send a tag. On routes with `pages`, the browser vouches for them. */
+/**
+ * Links, forms and images cannot send a tag. On routes with `pages`, the browser's `Sec-Fetch-*` headers take the place
+ * of the tag.
+ */
 function tagOfPage(request: EdgeRequest): string | undefined {
   const isOwnPage = request.context.verdict?.pages === true && request.headers['sec-fetch-site'] === 'same-origin';
   return isOwnPage || isNavigation(request) ? anyUser : undefined;
 }
 
-/** Throws `SIGNED_OUT` if the page that has sent `tag` means another user than that of the session. */
+/** Throws `SIGNED_OUT` if the page that has sent `tag` expects a different user than the session has. */
 export function requireOwnSession(tag: string, session: Session): void {
   if (tag === anyUser || tag === session.tag) return;
   throw signedOut(

@@ -56,8 +56,8 @@ export class Sessions {
   }
 
   /**
-   * Returns the header that begins a session, under `tokenId` if it continues another. Throws `REVOKED` for a banned
-   * principal, and `SIGN_IN_FAILED` if the cookie is too large even without claims.
+   * Returns the header that begins a session, under `tokenId` if it continues an earlier session. Throws `REVOKED` for
+   * a banned principal, and `SIGN_IN_FAILED` if the cookie is too large even without claims.
    */
   async begin(
     caller: Caller,

@@ -15,7 +15,7 @@ import type { StreamWatch, Verifiers } from '../stream-watch.ts';
 /** Precedes a token (RFC 6750 section 2.1). Schemes are case-insensitive (RFC 9110 section 11.1). */
 const bearerPattern = /^bearer +/i;
 const apiKeyPattern = /^apikey +(\S+)$/i;
-/** Browsers add these by themselves once a proxy in front of the gateway has asked for them. */
+/** Browsers add these schemes by themselves once a proxy in front of the gateway has asked for them. */
 const proxyLoginPattern = /^(basic|digest|negotiate|ntlm) /i;
 const apiKeyHeader = 'x-api-key';
 
@@ -23,8 +23,8 @@ const apiKeyHeader = 'x-api-key';
  * Authenticates the caller by a bearer token or an API key in the headers, or by the token that a WebSocket offers as a
  * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
  * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without
- * these credentials, a session cookie counts if `gate` admits it. `rates` limits signature checks and rejections.
- * The upstreams `acting` may send the identity of their caller as a bearer token.
+ * these credentials, a session cookie is used if `gate` admits it. `rates` limits signature checks and rejections. The
+ * upstreams in `acting` may send the identity of their caller as a bearer token.
  */
 export function authenticate(
   { tokens, apiKeys, returned, streams }: Verifiers & { readonly streams: StreamWatch },
@@ -34,7 +34,8 @@ export function authenticate(
 ): Step {
   const verifyReturned = async (jwt: string, context: RequestContext): Promise<Proof> => {
     const { route } = context;
-    // Another service would get a new identity, and two could then renew theirs for ever.
+    // Another service would get a newly signed identity. Two services could then renew theirs for ever, by calling each
+    // other.
     if (route === undefined || route.isExtra || !builtInBffs.includes(route.upstream ?? '')) {
       throw rejectedIdentity('it is valid only on the built-in routes');
     }

@@ -2,8 +2,8 @@ import type { IssuerConfig } from '@grapevine/shared/config/gateway/issuers-sche
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 
 /**
- * The principals and token ids of a named issuer begin with `NAME:`. Those of the main issuer and of API keys have no
- * prefix, and their principals may not begin with one.
+ * The principals and token ids of a named issuer begin with `NAME:`. The main issuer and API keys have no prefix, and
+ * their principals may not begin with the prefix of a named issuer.
  */
 export interface Issuer extends IssuerConfig {
   /** Undefined for the main issuer. */

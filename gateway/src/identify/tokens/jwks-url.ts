@@ -13,7 +13,7 @@ export interface FetchedKeys {
 }
 
 export interface JwksUrlOptions {
-  /** URL of the key set, or with `discover` that of its issuer. */
+  /** URL of the key set, or with `discover` the URL of its issuer. */
   readonly url: string;
   readonly discover?: boolean;
   /** Whether keys without an id are skipped; true when absent. */
@@ -31,7 +31,9 @@ export interface JwksUrlOptions {
  * invented one.
  */
 const cooldownMs = 10_000;
-/** The same while no fetch has succeeded yet, and all of the issuer's tokens wait for one. */
+/**
+ * The same limit while no fetch has succeeded yet. It is shorter, because all of the issuer's tokens wait for the keys.
+ */
 const firstCooldownMs = 1_000;
 
 /**

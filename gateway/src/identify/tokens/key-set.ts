@@ -52,7 +52,7 @@ const publicKeys = [
   z.strictObject({ alg: z.enum(['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512']), ...rsa }),
 ] as const;
 
-/** Strict, so that a private key (member `d`) is rejected: this file needs only public ones. */
+/** Strict, so that a private key (member `d`) is rejected: this file needs only public keys. */
 const jwkSchema = z.discriminatedUnion('alg', [
   ...publicKeys,
   z.strictObject({ alg: z.literal('HS256'), k: secret(32), ...oct }),
@@ -108,7 +108,7 @@ export async function parseKeySet(text: string, source: string): Promise<KeySet>
  * Parses a JWK set that another party publishes. As RFC 7517 section 5 requires, it skips keys that we cannot use:
  * other types, encryption keys, keys without an id, and shared secrets, which are never published. `onLeftOut` gets the
  * reason for each. A key without `alg` is pinned to the default algorithm of its type. Throws `CONFIG_INVALID` if no
- * usable key remains. Unless `requireKeyId` is true, a key without an id gets its position as one.
+ * usable key remains. Unless `requireKeyId` is true, a key without an id gets its position as its id.
  */
 export async function parseForeignKeySet(
   text: string,

@@ -48,7 +48,7 @@ export async function openTokenKeys(
   const named = Object.entries(auth.issuers).map(
     async ([name, issuer]) => [name, await open(issuer, `issuers.${name}.`)] as const,
   );
-  // If one fails, the others must be in `opened` before it is disposed.
+  // If one source fails, the other sources must be in `opened` before it is disposed.
   await Promise.allSettled([main, ...named]);
   return { tokenKeys: await main, issuerKeys: new Map(await Promise.all(named)), sources };
 }

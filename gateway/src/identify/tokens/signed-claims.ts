@@ -71,7 +71,10 @@ async function verifySignature(
   return verifyWithAny(token, [key], options);
 }
 
-/** Only a failed check shows that the token may have a new key of its issuer. */
+/**
+ * Tries the known keys, and looks for new keys if none fits. Without `kid`, only a failed check shows that the issuer
+ * may have a new key.
+ */
 async function verifyWithoutKeyId(
   token: string,
   keys: TokenKeys,

@@ -17,7 +17,7 @@ export interface TokenKeys {
   lookForNew?(): Promise<void>;
 }
 
-/** Those of a gateway that accepts no tokens of its main issuer. */
+/** The keys of a gateway that accepts no tokens of its main issuer. */
 export const noTokenKeys: TokenKeys = { version: 0, find: () => undefined, all: () => [] };
 
 /** Combines two sources. If both have a key with the same id, the one in `first` is used. */

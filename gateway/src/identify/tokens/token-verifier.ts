@@ -21,13 +21,13 @@ export interface VerifiedToken extends Proof {
 }
 
 /**
- * Longest token that is accepted. Ours have about 400 characters; those that list a user's groups have several
+ * Longest token that is accepted. Ours have about 400 characters; tokens that list a user's groups have several
  * thousand. This leaves 4 KiB of the 16 KiB for all headers of a request.
  */
 const maxTokenLength = 12_288;
 /** Longer tokens are cached under their hash, so that the cache does not keep them as well as their claims. */
 const maxCacheKeyLength = 1_024;
-/** The cache keeps the claims of a token, so a long one counts as several entries. */
+/** The cache keeps the claims of a token, so a long token counts as several entries. */
 const charactersPerEntry = 2_048;
 
 /**
@@ -79,7 +79,7 @@ export class TokenVerifier {
   }
 
   /**
-   * False after any change of the keys, because the one that was used may be gone. Fetching a new key is such a change
+   * False after any change of the keys, because the key that was used may be gone. Fetching a new key is such a change
    * too.
    */
   isStillValid({ revocable, expiresMs, keys, keysVersion }: VerifiedToken): boolean {
@@ -105,14 +105,15 @@ export class TokenVerifier {
     const identity = callerOf(claims, issuer, cell);
     const { exp = Number.NaN, iat } = claims;
     if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
-    // No revocation could cover a later time, such as an `iat` that was written in milliseconds.
+    // A time in the future is ignored, because no revocation could cover it. An example is an `iat` that was written in
+    // milliseconds.
     const issuedAtMs = iat === undefined || iat * 1_000 > latestMs ? undefined : iat * 1_000;
     const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs, cell };
     rejectRevoked(this.#credentials.revocations, revocable);
     return { identity, revocable, expiresMs: (exp + clockSkewSeconds) * 1_000, keys, keysVersion };
   }
 
-  /** Tokens of unknown issuers go to the main one, whose checks reject them. */
+  /** Tokens of unknown issuers go to the main issuer, whose checks reject them. */
   #issuerOf(token: string): Issuer {
     return this.#issuers.get(claimedIssuer(token) ?? '') ?? this.#mainIssuer;
   }

@@ -9,7 +9,7 @@ import { asksForStream } from './shed-load.ts';
 type Options = GatewayConfig['rateLimit']['endUsers'];
 
 /**
- * Limits the open requests and streams of each end user in this process, so that one cannot take the places that
+ * Limits the open requests and streams of each end user in this process, so that one user cannot take the slots that
  * `gateway.load` has for all. `configure` applies other limits to what is open now and later.
  */
 export function endUserQuotas(

@@ -12,14 +12,14 @@ import { announcedBytes } from '../body-size.ts';
 import type { KeyedRateLimiter } from '../rate-limiter.ts';
 
 /**
- * Bytes from an end user to a BFF that count as one more request. Forwarding and reading so many takes about as long,
- * even if the BFF then refuses them.
+ * Bytes from an end user to a BFF that are charged as one more request. Forwarding and reading that many bytes takes
+ * about as long as a request, even if the BFF then refuses them.
  */
 const bytesPerRequest = 16 * 1024;
 
 /**
  * Runs after authentication. It limits each principal, wherever it calls from, or each API key that has its own rate.
- * The cost that the upstream reports is charged to the same limit, as one request for each `costPerRequest`.
+ * The cost that the upstream reports is charged to the same limit, as one request per `costPerRequest`.
  */
 export function limitPrincipal(
   principal: KeyedRateLimiter,
@@ -31,7 +31,8 @@ export function limitPrincipal(
     apiKey?.rate === undefined ? principal : apiKeys.limiterOf(apiKey.rate);
   const keyOf = ({ identity, apiKey, cell }: RequestContext): string =>
     keyIn(cell, (apiKey?.rate === undefined ? identity?.subject : apiKey.id) ?? '');
-  // One function for all requests: with one for each, garbage collection took a third of the time of a cache hit.
+  // One function for all requests: with one closure per request, garbage collection took a third of the time of a cache
+  // hit.
   const chargeCost = async (context: RequestContext, cost: number): Promise<void> => {
     const more = Math.ceil(cost / costPerRequest) - 1;
     if (more <= 0) return;
@@ -68,7 +69,10 @@ export function limitPrincipal(
   };
 }
 
-/** Returns `step`, which must be synchronous, such that the requests that it refuses pass `limit` first. */
+/**
+ * Wraps `step`, which must be synchronous, so that each request that it refuses is charged to `limit` before the
+ * refusal is sent.
+ */
 export function chargeRefusals(step: Step, limit: Step): Step {
   return (request, response, next) => {
     try {
@@ -82,8 +86,8 @@ export function chargeRefusals(step: Step, limit: Step): Step {
 }
 
 /**
- * Routes with their own rate limit each principal, or each address on public routes. Returns undefined if there are
- * none.
+ * Applies the `rate` of routes, per principal, or per address on public routes. Returns undefined if no route has a
+ * rate.
  */
 export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step | undefined {
   if (limiters.size === 0) return undefined;
@@ -105,7 +109,8 @@ export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step
 
 /**
  * Runs last, so that requests which another limit refuses cost the other callers at the address nothing. The address of
- * a service that acts for its callers is not counted: their requests to it were counted at their own.
+ * a service that acts for its callers is not counted: their requests to that service were already counted at their own
+ * addresses.
  */
 export function limitAddress(rates: AddressRates): Step {
   return ({ context }, _response, next) => {

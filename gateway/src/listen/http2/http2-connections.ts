@@ -11,8 +11,8 @@ import { Http2Request, Http2Response } from './http2-exchange.ts';
 import { sendShutdownNotice } from './shutdown-notice.ts';
 
 /**
- * Node's limits for one connection. A client that exceeds the first two is told so by a reset of the request; the
- * others end the connection.
+ * Node's limits for one connection. A client that exceeds one of the first two limits gets a reset of the request; the
+ * other limits end the connection.
  */
 const limits = {
   settings: {
@@ -21,7 +21,7 @@ const limits = {
      * subscriptions on one. Each takes about 10 KB.
      */
     maxConcurrentStreams: 1_000,
-    /** Headers of one request. Above those that the gateway accepts, so that clients get an error that says why. */
+    /** Headers of one request. More than the gateway accepts, so that clients get an error that says why. */
     maxHeaderListSize: 48 * 1024,
   },
   /** Header lines of one request. Browsers send each cookie as a line of its own. */
@@ -40,8 +40,9 @@ const limits = {
 /** The largest value that Node takes for its limits. */
 const unlimited = 2 ** 32 - 1;
 /**
- * A trusted proxy sends the requests of many clients over one connection. What one of them can use up is lifted there,
- * or it could cut off all others. The limit of concurrent requests stays, because proxies then open another connection.
+ * A trusted proxy sends the requests of many clients over one connection. The limits that one client could use up are
+ * lifted there, or that client could cut off all other clients. The limit of concurrent requests stays, because proxies
+ * then open another connection.
  */
 const proxyLimits = {
   ...limits,
@@ -93,11 +94,14 @@ class Connection {
   readonly socket: Socket;
   readonly uploads = new Set<OpenUpload>();
   openStreams = 0;
-  /** Recent ones; the allowed rate is subtracted in every check. */
+  /** Recent PING and SETTINGS frames. Every check subtracts the allowed rate. */
   controlFrames = 0;
   /** Checks since its last request ended. */
   idleChecks = 0;
-  /** Checks with an open call since the client last sent anything, and what it had sent then. */
+  /**
+   * The number of checks with an open call since the client last sent anything. `bytesRead` is what the client had sent
+   * by then.
+   */
   silentChecks = 0;
   bytesRead = 0;
 
@@ -237,8 +241,8 @@ export class Http2Connections {
 
   /**
    * The client of a call may send messages for any time, so only a PING shows that it has stalled, for example behind a
-   * proxy that keeps the connection open. A stream of jobs would otherwise use up their attempts. `timeoutChecks`: the
-   * timeout as a number of checks.
+   * proxy that keeps the connection open. A stream of jobs would otherwise use up the attempts of its jobs.
+   * `timeoutChecks`: the timeout as a number of checks.
    */
   #checkCalls(session: ServerHttp2Session, connection: Connection, timeoutChecks: number): void {
     if (session.closed || session.destroyed || !connection.uploads.values().some(isCall)) return;

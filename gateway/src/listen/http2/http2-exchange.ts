@@ -145,7 +145,8 @@ export class Http2Response implements EdgeResponse {
       if (body === undefined || stream.endAfterHeaders || stream.readableEnded) {
         stream.end(body);
       } else {
-        // Node's own client leaks the rest of an upload whose response ends first, until its connection is unusable.
+        // The response ends only after the upload. Otherwise Node's HTTP/2 client would leak the rest of each upload,
+        // until its connection is unusable.
         stream.write(body);
         afterUpload(stream, () => stream.end());
       }

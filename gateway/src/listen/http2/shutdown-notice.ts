@@ -13,8 +13,8 @@ interface SocketWithHandle {
 }
 
 /**
- * Asks the client of an HTTP/2 connection to send further requests elsewhere. Returns false if that is not possible at
- * this moment: with TLS, or while the client is behind with reading.
+ * Asks the client of an HTTP/2 connection to send new requests elsewhere. Returns false if that is not possible at this
+ * moment: with TLS, or while the client is behind with reading.
  *
  * The session owns the socket, and Node aborts the process when a write completes there that the session did not start.
  * So the frame goes directly to the system, and only while the session has no unwritten bytes, which is between two of
@@ -24,7 +24,7 @@ export function sendShutdownNotice(socket: Socket): boolean {
   const { fd, writeQueueSize } = (socket as SocketWithHandle)._handle ?? {};
   if (socket instanceof TLSSocket || fd === undefined || writeQueueSize !== 0) return false;
   try {
-    // No frame can follow a part of one.
+    // No other frame can follow a frame that was written only in part.
     if (writeSync(fd, notice) < notice.length) socket.destroy();
     return true;
   } catch {

@@ -19,10 +19,10 @@ export function dropAbandonedWrites(freezes: FreezeWatch): Step {
 async function isStillThere({ context, socket, httpVersion }: EdgeRequest, response: EdgeResponse): Promise<boolean> {
   const isOpen = (): boolean => !context.finished && !response.closed && !socket.destroyed;
   await readCloses();
-  // HTTP/2 has no half-close, and HTTP/1.0 no interim responses (RFC 9110 section 15.2).
+  // HTTP/2 has no half-close, and HTTP/1.0 has no interim responses (RFC 9110 section 15.2).
   if (httpVersion !== '1.1' || !socket.readableEnded) return isOpen();
-  // A client that has closed only its side looks the same as one that has gone. The host of that one resets the
-  // connection at the first interim response, and so the second one fails.
+  // A client that has closed only its side looks the same as a client that has gone. To tell them apart, send two
+  // interim responses: if the client has gone, its host resets the connection at the first, and the second fails.
   for (const pause of [() => wait(resetMs), readCloses]) {
     if (!isOpen()) return false;
     response.writeInformation(100, []);

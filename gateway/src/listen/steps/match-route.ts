@@ -14,7 +14,7 @@ export function matchRoute(table: RouteTable): Step {
   return (request, response, next) => {
     const { context } = request;
     const match = table.find(request);
-    // The route for OPTIONS can be another than that for the method in question.
+    // The route for OPTIONS can be different from the route for the method in question.
     context.isPreflight &&= 'route' in match && match.leavesCorsToUpstream;
     if (request.method === 'OPTIONS' && !context.isPreflight && !reachesUpstream(match, request)) {
       const methods = table.methodsFor(request);

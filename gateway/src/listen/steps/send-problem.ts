@@ -20,7 +20,7 @@ export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRe
     const { context } = request;
     context.errorCode = error.code;
     if (error instanceof GuardRefusal) context.guardNames = [error.check.route.name];
-    // A stop ends every long poll in this way. A second line for each refusal would add to an overload.
+    // A stop ends every long poll with `UNAVAILABLE`. A second log line for each refusal would add to an overload.
     const isExpected = (context.isStopping && error.code === 'UNAVAILABLE') || error.code === 'OVERLOADED';
     if (error.status >= 500 && !isExpected) {
       const level = error.code === 'INTERNAL' ? 'error' : 'warn';
@@ -60,7 +60,8 @@ function sendBody(
 }
 
 /**
- * Clients of gRPC expect the status 200, and read the reason from trailers. Without a body, these are part of the head.
+ * Clients of gRPC expect the status 200, and read the reason from trailers. Without a body, the trailers are part of
+ * the head.
  */
 function sendGrpcError(error: GrapevineError, context: RequestContext, response: EdgeResponse): void {
   const trailers = grpcTrailers(error, context);
@@ -70,8 +71,7 @@ function sendGrpcError(error: GrapevineError, context: RequestContext, response:
   }
   const { retryAfterSeconds } = error;
   const retry = retryAfterSeconds === undefined ? [] : ['retry-after', String(retryAfterSeconds)];
-  // With the length, proxies that translate from HTTP/1.1 know that no body follows, and the head remains the place of
-  // the trailers.
+  // With the length, proxies that translate from HTTP/1.1 know that no body follows, and keep the trailers in the head.
   const head = ['content-type', 'application/grpc', 'content-length', '0', ...retry, ...trailers];
   response.writeHead(200, [...context.responseHeaders, ...head]);
   response.end();

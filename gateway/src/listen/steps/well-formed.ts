@@ -5,7 +5,7 @@ import { maxHeaderBytes } from '../protocol-errors.ts';
 
 /** Maximum number of header lines in a request. Browsers send about 20. Node silently drops lines above 2,000. */
 const maxHeaderLines = 100;
-/** If these were repeated, the gateway and a service behind it could each use another one. */
+/** If these headers were repeated, the gateway and a service behind it could each use a different line. */
 const onlyOnce = ['host', 'authorization'];
 
 /**
@@ -31,7 +31,7 @@ export function wellFormed(): Step {
 function checkHost({ headers: { host }, httpVersion }: EdgeRequest): void {
   if (host === undefined ? httpVersion === '1.0' : isValidHost(host)) return;
   const found = 'The Host header is missing or is not a host name with an optional port.';
-  // Clients of gRPC send a target with several addresses as it is.
+  // A client of gRPC whose target lists several addresses sends the whole list as `Host`.
   const isList = /,|%2C/i.test(host ?? '');
   const remedy = 'It names several hosts; in a gRPC client, set the option grpc.default_authority to one.';
   throw new GrapevineError('BAD_REQUEST', isList ? `${found} ${remedy}` : found);
@@ -65,7 +65,7 @@ function checkHeaderLines(request: EdgeRequest): void {
       `Found ${rawHeaders.length / 2} header lines; expected at most ${maxHeaderLines}.`,
     );
   }
-  // Those of HTTP/1.1 were counted by the parser.
+  // For HTTP/1.1, the parser has already limited the size of the headers.
   if (request.httpVersion === '2.0' && bytesOf(rawHeaders) > maxHeaderBytes) {
     throw new GrapevineError('HEADERS_TOO_LARGE', `The headers are larger than ${maxHeaderBytes} bytes.`);
   }

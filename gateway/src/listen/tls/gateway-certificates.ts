@@ -17,18 +17,18 @@ export interface EdgeCertificates {
   readonly byName: { contextFor(name: string): SecureContext | undefined } | undefined;
 }
 
-/** The domains of `tls.acme` that lack a valid certificate. */
+/** The domains of `tls.acme` that have no valid certificate. */
 export interface MissingCertificates {
   readonly domains: readonly string[];
   /** Whether the gateway has a certificate for any other name. */
   readonly hasOther: boolean;
 }
 
-/** All certificates that the gateway shows. Changed files are reloaded; invalid ones are ignored. */
+/** All certificates that the gateway shows. Changed files are reloaded; invalid files are ignored. */
 export interface GatewayCertificates {
   /** For connections from clients; undefined if they use HTTP. */
   readonly edge: EdgeCertificates | undefined;
-  /** For upstreams with https URLs; undefined if those are checked against the system's authorities. */
+  /** For upstreams with https URLs; undefined if their certificates are checked against the system's authorities. */
   readonly upstreams: MutualTls | undefined;
   /** Checks the files now. */
   reload(): Promise<unknown>;
@@ -36,7 +36,7 @@ export interface GatewayCertificates {
   configure(next: GatewayConfig): void;
   /** Undefined if every domain has a valid certificate. */
   missingAt(nowMs: number): MissingCertificates | undefined;
-  /** The configured ones, by the options that name them. */
+  /** The configured certificates, by the options that name them. */
   readonly shown: Record<string, ShownCertificates>;
 }
 

@@ -7,7 +7,7 @@ import { chooseByWeight, lowest, type Rank, smallestWeight } from './ranked-choi
 export interface Candidate {
   readonly health: InstanceHealth;
   readonly host: { readonly away: boolean; readonly doubtful: boolean };
-  /** The open requests that one more would compete with. */
+  /** The open requests that a new request would compete with. */
   loadFor(request: JudgedRequest): number;
 }
 
@@ -17,18 +17,27 @@ export interface ChoicePorts<Instance> {
   readonly random: Random;
 }
 
-/** How many times fewer requests an instance gets just before its ejection. */
+/** An instance that is about to be ejected gets this many times fewer requests. */
 const suspicionPenalty = 27;
-/** Limits of what suspicion and slowness take away. The remaining requests show when an instance has recovered. */
+/**
+ * Limits for how much suspicion and slowness can reduce an instance's share. Its remaining requests show when it has
+ * recovered.
+ */
 const maxSuspicion = 2;
 const maxSlowness = 16;
-/** An instance that is warming up needs requests to become quick. So many open ones make no difference. */
+/**
+ * An instance that is warming up needs requests to become quick. So during a warm-up, a difference of up to this many
+ * open requests between two instances is ignored.
+ */
 const coldLoad = 3;
 /** The suspicion from which the instance with the largest weight gets fewer requests. */
 const yieldsAt = 2 / 3;
-/** A standby is meant to get next to nothing. */
+/** The factor for the weight of a standby, which is meant to get almost no requests. */
 const standbySize = 1e-9;
-/** An instance with less than this part of the largest weight does not stand in for one that is warming up. */
+/**
+ * The share of an instance that is warming up is reduced only if a warmer instance has at least this part of the
+ * largest weight, and so can take the requests.
+ */
 const standInShare = 1 / 4;
 
 export function noPeers(isSticky: boolean, slowStartMs: number): Peers {
@@ -37,7 +46,7 @@ export function noPeers(isSticky: boolean, slowStartMs: number): Peers {
   return { all: [], isPredictable: false, sizes: new Map(), failedCallers, servedKinds, slowStartMs };
 }
 
-/** Tells the peers which instances they are, and how their requests are meant to be shared. */
+/** Records in `peers` which instances there are, and how requests are meant to be shared among them. */
 export function setPeers<Instance extends Candidate>(
   instances: readonly Instance[],
   { peers, rankOf }: ChoicePorts<Instance>,
@@ -50,7 +59,10 @@ export function setPeers<Instance extends Candidate>(
   peers.isPredictable = peers.servedKinds !== undefined || first.size < instances.length;
 }
 
-/** Returns the instances that have passed a check and are not isolated, or all if none of these is in use. */
+/**
+ * Returns the instances that have passed a check and are not isolated. Returns all instances if none is ready and in
+ * use.
+ */
 export function admitted<Instance extends Candidate>(instances: readonly Instance[]): readonly Instance[] {
   if (!instances.some(({ health }) => health.isReady)) return instances;
   return instances.filter(({ health }) => health.checks.readiness === 'ready');
@@ -66,11 +78,13 @@ export function chooseInstance<Instance extends Candidate>(
   if (instances.length <= 1) return instances[0];
   const best = lowest(instances, tierOf);
   const sizeOf = ({ health }: Instance): number => peers.sizes.get(health) ?? 1;
-  // Its host is being tested, which also happens for every quiet long poll. That sends nothing to a canary or standby.
+  // Avoids an instance whose host is being tested, but only in favour of an instance that is at least as large. Every
+  // quiet long poll causes such a test, which must not move requests to a canary or a standby.
   const preferred = best.filter(
     (one) => !one.host.doubtful || best.every((other) => other.host.doubtful || sizeOf(other) < sizeOf(one)),
   );
-  // Before the priority: only another instance can show whether the caller's requests fail everywhere.
+  // Avoids the instances at which this caller has just failed. This comes before the priority, because only another
+  // instance can show whether the caller's requests fail everywhere.
   const untried = lowest(preferred, (one) => {
     if (!peers.failedCallers.hasFailed(request.caller, one.health, nowMs)) return 0;
     return Number(preferred.every((other) => sizeOf(other) === sizeOf(one)) || one.health.keepsFailingAt(nowMs));
@@ -83,13 +97,14 @@ export function chooseInstance<Instance extends Candidate>(
     const ramp = health.warmUp.rampAt(peers.slowStartMs, nowMs);
     const canStandIn = (other: Instance): boolean =>
       rankOf(other).weight >= largest * standInShare && other.health.warmUp.rampAt(peers.slowStartMs, nowMs) > ramp;
-    // A canary's share is small enough to begin with.
+    // The ramp is a share of the largest weight, so it leaves the small share of a canary unchanged.
     const ramped = ramp < 1 && candidates.some(canStandIn) ? Math.min(weight, largest * ramp) : weight;
-    // The others get too few requests to show whether they are better, unless the largest yields before its limit.
+    // The instance with the largest weight gives up requests before it reaches the limit of suspicion. Otherwise the
+    // smaller instances would get too few requests to show whether they are better.
     return suspicion >= (weight === largest ? yieldsAt : 1) ? ramped / penaltyFor(suspicion) : ramped;
   });
   if (byWeight !== undefined) return byWeight;
-  // Two different ones: the second lies 1 to n - 1 places before the first, in a circle.
+  // Two different instances: the second lies 1 to n - 1 positions before the first, in a circle.
   const at = random.below(candidates.length);
   const first = candidates[at];
   const second = candidates.at(at - 1 - random.below(candidates.length - 1));
@@ -98,14 +113,14 @@ export function chooseInstance<Instance extends Candidate>(
   return random.float() * (1 + costRatio(first, second, request, peers, nowMs)) < 1 ? first : second;
 }
 
-/** Returns when an instance is used: only if there is none with a lower number. */
+/** Returns the tier of an instance. An instance is used only if no instance has a lower tier. */
 export function tierOf({ health, host }: Candidate): number {
   if (health.refuses) return 5;
   if (host.away) return 4;
   const isPaused = health.breaker.state !== 'closed' && !health.awaitsTrial;
   // An ejection counts even if all instances fail their checks.
   if (isPaused && (!health.checks.arePassing || health.checks.readiness !== 'ready')) return 3;
-  // One that has served before is a better last resort than one that is still starting.
+  // An instance that has served before is a better last resort than an instance that is still starting.
   if (health.checks.readiness !== 'ready') return 2;
   return isPaused || !health.checks.arePassing ? 1 : 0;
 }
@@ -115,7 +130,8 @@ function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, peers: Pe
   const { route } = request;
   const rampA = a.health.warmUp.rampAt(peers.slowStartMs, nowMs);
   const rampB = b.health.warmUp.rampAt(peers.slowStartMs, nowMs);
-  // A small share has few open requests, which must not attract more.
+  // An instance that is warming up has few open requests because its share is small. Dividing by the ramp keeps that
+  // from attracting more requests.
   const loadA = a.loadFor(request) / rampA;
   const loadB = b.loadFor(request) / rampB;
   const ignored =

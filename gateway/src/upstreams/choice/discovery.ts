@@ -78,7 +78,7 @@ async function discover(config: Discovered, logger: Logger, environment: Environ
 }
 
 /**
- * Instances from a registry. A list that contains a forbidden address is ignored as a whole, and the previous one
+ * Instances from a registry. A list that contains a forbidden address is ignored as a whole, and the previous list
  * stays.
  */
 class DiscoveredInstances implements InstanceSource {

@@ -29,7 +29,7 @@ export interface OpenUpstreams {
   readonly signIdentity: SignIdentity;
   /** Names of the upstreams that are not BFFs. */
   readonly ownServices: readonly string[];
-  /** Names of those that have `actsForCaller`. */
+  /** Names of the upstreams that have `actsForCaller`. */
   readonly actingServices: ReadonlySet<string>;
   readonly clusters: FollowedClusters;
 }

@@ -1,6 +1,6 @@
 /**
- * Instances are ranked as by SRV records (RFC 2782): those with the lowest priority that work get the requests, by
- * weight.
+ * Instances are ranked as by SRV records (RFC 2782): the working instances with the lowest priority get the requests,
+ * by weight.
  */
 import type { Random } from '@grapevine/shared/ports/random.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Sticky balancing. The choice depends only on the request and the instances' URLs, so all gateways and workers make
- * the same one.
+ * the same choice.
  */
 
 import { hash } from 'node:crypto';

@@ -16,7 +16,9 @@ export interface FleetOptions extends InstanceOptions {
 
 /** The gateway's own identity for the BFFs of one cluster. */
 export interface GatewayIdentity {
-  /** Differs between the files of keys, so that an instance is not checked with those of an earlier configuration. */
+  /**
+   * Differs between the files of keys, so that an instance is not checked with the keys of an earlier configuration.
+   */
   readonly id: string;
   readonly sign: () => string;
 }
@@ -24,7 +26,9 @@ export interface GatewayIdentity {
 export interface FleetPorts extends GroupPorts {
   readonly tls: MutualTls | undefined;
   readonly logger: Logger;
-  /** Returns the instances that get new requests. Those of earlier configurations stay open for their streams. */
+  /**
+   * Returns the instances that get new requests. The instances of earlier configurations stay open for their streams.
+   */
   readonly currentInstances: (upstream: string) => readonly UpstreamInstance[];
 }
 
@@ -57,8 +61,8 @@ export class UpstreamFleet {
   }
 
   /**
-   * Returns a reference to the instance of `upstream` at `url`. After the last reference was released, it gets no more
-   * requests and closes when the open ones have finished.
+   * Returns a reference to the instance of `upstream` at `url`. After the last reference was released, the instance
+   * gets no more requests, and closes when its open requests have finished.
    */
   acquire(upstream: string, url: string, options: FleetOptions): Reference<UpstreamInstance> {
     const reference = this.#members.acquire(JSON.stringify([upstream, url, options]), () =>
@@ -107,7 +111,7 @@ export class UpstreamFleet {
     return { upstream, instance, check, load };
   }
 
-  /** Whether an instance is new to an upstream that has had requests. At the gateway's start, none is. */
+  /** Whether an instance joins an upstream that has already had requests. At the gateway's start, no instance does. */
   #joins(name: string, url: string): boolean {
     const known = [...this.#members.values()].flatMap(({ upstream, instance }) => (upstream === name ? instance : []));
     return known.some(({ hasHadRequests }) => hasHadRequests) && known.every((instance) => instance.url !== url);

@@ -31,7 +31,7 @@ export interface GroupPorts {
   readonly random: Random;
 }
 
-/** Counts of further attempts after the first. */
+/** Counts of the attempts after the first. */
 export interface RetryCounts {
   retries: number;
   hedges: number;
@@ -41,7 +41,7 @@ export interface RetryCounts {
 
 export const noRetries = (): RetryCounts => ({ retries: 0, hedges: 0, withheld: 0 });
 
-/** The instances of one upstream. Selects an instance for each request, and another one for each retry. */
+/** The instances of one upstream. Selects an instance for each request, and another instance for each retry. */
 export class UpstreamGroup {
   readonly name: string;
   readonly sticky: Sticky | undefined;
@@ -84,12 +84,16 @@ export class UpstreamGroup {
    */
   async send(exchange: Exchange): Promise<UpstreamResponse> {
     this.#budget.deposit();
-    // An unreachable instance may have been replaced, and all others with it.
+    // An unreachable instance may have been replaced, and so may all other instances.
     if (this.instances.some(({ host }) => host.away)) void this.#options.refresh?.();
-    /** An instance's own error, such as `NO_QUORUM`, tells the client more than that another one is unreachable. */
+    /**
+     * An instance's own error, such as `NO_QUORUM`, tells the client more than the error that another instance is
+     * unreachable.
+     */
     let earlier: UpstreamResponse | undefined;
     for (;;) {
-      // A refusal is final: it adds no attempt, so retries would repeat it until their budget is empty.
+      // If `#pick` throws, that error is final. It adds no attempt, so retries would repeat it until their budget is
+      // empty.
       const instance = this.#pick(exchange);
       let retryTarget: RetryTarget;
       try {
@@ -201,7 +205,7 @@ export class UpstreamGroup {
   }
 
   /**
-   * Returns the instances for a further attempt. They include broken ones, because these may have recovered and the
+   * Returns the instances for another attempt. They include broken instances, because those may have recovered and the
    * client would otherwise get an error. A sticky request has only its own instance.
    */
   #untried(exchange: Exchange): readonly UpstreamInstance[] {
@@ -223,7 +227,7 @@ function overloaded(): GrapevineError {
   return refusal('OVERLOADED', 'Too many requests are open at the service behind the gateway.');
 }
 
-/** Returns the first response that is not a server error, or else that of the hedge, if that was sent. */
+/** Returns the first response that is not a server error, or else the response to the hedge, if a hedge was sent. */
 function firstSuccess(first: Promise<UpstreamResponse>, hedge: Promise<UpstreamResponse>): Promise<UpstreamResponse> {
   const successes = [first, hedge].map(async (response) => {
     if ((await response).status >= 500) throw new Error('a server error');

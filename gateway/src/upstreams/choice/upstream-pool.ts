@@ -10,7 +10,7 @@ export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' 
   /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
   readonly http2Upstreams: readonly string[];
   readonly tlsUpstreams: readonly string[];
-  /** Those that count as BFFs only by default, and whose routes do not look like those of one. */
+  /** The upstreams that are treated as BFFs only by default, and whose routes do not look like the routes of a BFF. */
   readonly doubtfulBffs: readonly string[];
 }
 
@@ -63,7 +63,7 @@ export class UpstreamPool implements Disposable {
     );
   }
 
-  /** Follows the source. Removed ones get no new requests and finish the open ones. */
+  /** Follows the source. Removed instances get no new requests, and finish their open requests. */
   #trackSource(source: InstanceSource, group: UpstreamGroup, options: FleetOptions, fleet: UpstreamFleet): void {
     let acquired = new DisposableStack();
     const update = (): void => {

@@ -23,12 +23,15 @@ const maxBufferedBytes = 64 * 1024;
 const stalledTicks = IdleTimeouts.timeoutTicks(1_000);
 
 /**
- * How many times as long as for its upstream a response waits for its client. The kernel reports progress only when a
+ * A response waits this many times as long for its client as for its upstream. The kernel reports progress only when a
  * third of its buffer is free, which can be 1.4 MB. With the default timeout, a client must read 5 kB a second.
  */
 const clientPatience = 10;
 
-/** Longest time between the head of a call and trailers that count as its outcome. A subscription may stay silent. */
+/**
+ * Longest time between the head of a call and trailers that are treated as the call's outcome. A subscription may stay
+ * silent.
+ */
 const trailersMs = 250;
 
 /** The instance that gets the request. It does not count the attempts of its health checks. */
@@ -135,7 +138,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   interim(status: number, headers: ReceivedHeaders): void {
     this.#recordReceived();
-    // Only the progress of an upload postpones the deadline.
+    // Only the progress of an upload postpones the deadline; an interim response alone does not.
     if (!(this.#request.body instanceof StreamedBody)) {
       this.timeoutTicks = Math.min(this.timeoutTicks, this.#deadlineTick - this.lastActiveTick);
     }
@@ -156,11 +159,12 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#status = status;
     this.#headers = headers;
     this.#flow = flow;
-    // It has no body, whatever length it states, so there may be no reader that would let it end.
+    // A 304 has no body, whatever length it states, so there may be no reader that would let it end.
     if (status === 304) return;
     const length = headers['content-length'];
     if (length === undefined) {
-      // A stream of events or messages may be idle for any time, and its head must not wait for the first one.
+      // A stream of events or messages may be idle for any time, and its head must not wait for the first event or
+      // message.
       if (isEventStream(headers) || hasRpcMessages(headers)) {
         this.#owner.idleTimeouts.delete(this);
         this.#countAsStream();

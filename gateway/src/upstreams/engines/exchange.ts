@@ -76,7 +76,8 @@ export class Exchange {
 
   /**
    * Returns the request for an attempt that starts now, with a header that tells the instance how much time is left.
-   * The identity is signed now, because that of an earlier attempt may have expired. Valid until the following attempt.
+   * The identity is signed now, because the identity of an earlier attempt may have expired. Valid until the following
+   * attempt.
    */
   requestAt(nowMs: number): HttpRequestOptions {
     const { signIdentity } = this.options;
@@ -113,7 +114,10 @@ export class Exchange {
   }
 }
 
-/** With the schemes of Windows, a server may take all later requests on the connection for those of the same user. */
+/**
+ * With the authentication schemes of Windows, a server may treat all later requests on the connection as coming from
+ * the same user.
+ */
 function authenticatesConnection(headers: readonly string[]): boolean {
   const index = headerIndex(headers, 'authorization');
   return index !== -1 && /^(?:ntlm|negotiate|kerberos)\b/i.test(headers[index + 1] ?? '');

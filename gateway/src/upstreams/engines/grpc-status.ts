@@ -25,12 +25,15 @@ const httpStatuses: Readonly<Record<string, number>> = {
   16: 401,
 };
 
-/** Returns the HTTP status that says how a call went: that of its response is always 200. */
+/** Returns the HTTP status that says how a call went: the status of its response is always 200. */
 export function httpStatusOf(grpcStatus: string): number {
   return httpStatuses[grpcStatus] ?? 500;
 }
 
-/** Returns the status of a response for the instance's health; that of gRPC is considered if it has arrived already. */
+/**
+ * Returns the status of a response for the instance's health; the status of gRPC is considered if it has arrived
+ * already.
+ */
 export function outcomeOf({ status, headers, trailers }: UpstreamResponse): number {
   const grpcStatus = grpcStatusOf(headers, trailers);
   return grpcStatus === undefined ? status : httpStatusOf(grpcStatus);

@@ -18,18 +18,18 @@ import { headersByName } from '../../http/headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
 /**
- * Maximum number of concurrent requests on one connection, if the upstream allows as many. Further ones open another
+ * Maximum number of concurrent requests on one connection, if the upstream allows as many. More requests open another
  * connection, because all requests on a connection wait while one lost packet is sent again.
  */
 const maxStreams = 100;
 /**
  * A connection is replaced after this id of a stream. Ids end at 2^31 (RFC 9113 section 5.1.1), and Node would then
- * keep the connection open and fail all further requests on it.
+ * keep the connection open and fail all later requests on it.
  */
 const lastStreamId = 2 ** 30;
 /**
- * It is also replaced after this many cancelled requests. Servers take the gateway for one client, and those built on
- * nghttp2 close its connection after 1,000, with the streams of all other callers.
+ * A connection is also replaced after this many cancelled requests. Servers take the gateway for one client, and
+ * servers built on nghttp2 close its connection after 1,000, with the streams of all other callers.
  */
 const maxCancelled = 500;
 /** A new connection after a pause costs a few milliseconds; an idle one costs both sides memory. */
@@ -44,7 +44,7 @@ const connectionWindowBytes = 4 * 1024 * 1024;
 export interface Http2UpstreamOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
-  /** Certificates for an https URL, if not those of the system. */
+  /** Certificates for an https URL, instead of the system's certificates. */
   readonly tls: MutualTls | undefined;
 }
 
@@ -192,7 +192,7 @@ class Http2Exchange implements OutgoingRequest {
       if (body !== undefined) stream.end(body);
       return;
     }
-    // An upstream may stop an upload after its response (RFC 9113 section 8.1). A further write would destroy what is
+    // An upstream may stop an upload after its response (RFC 9113 section 8.1). Another write would destroy what is
     // still unread.
     stream.once('aborted', () => body.unpipe(stream));
     // Without a connection, the body stays unread for another attempt.

@@ -13,8 +13,8 @@ const methodsWithBody = ['POST', 'PUT', 'PATCH'];
 
 /**
  * The engine `proxy`: sends requests with http-proxy-middleware. The library ends a request and its response together
- * with the upstream's, so each attempt has its own pair. With the client's, nothing could be retried, hedged or shared
- * by the cache.
+ * with the upstream's, so each attempt has its own pair. With the client's pair, nothing could be retried, hedged or
+ * shared by the cache.
  */
 export class ProxyUpstream implements Upstream {
   readonly #host: string;
@@ -173,8 +173,8 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   }
 
   /**
-   * Whether the upstream might still send or read something that the next request on the connection would take for its
-   * own.
+   * Whether the upstream might still send or read something that the next request on the connection would mistake for
+   * its own data.
    */
   #mayLeaveBytes(response: IncomingMessage): boolean {
     const { method = '' } = this;

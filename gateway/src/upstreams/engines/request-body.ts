@@ -74,7 +74,7 @@ export class StreamedBody extends Readable {
     // The client chooses the content type, so that alone must not lift the limit.
     const isCall = rpcProtocolOf(request.headers) !== undefined && request.context.route?.engine === 'http2';
     this.#messages = isCall ? new FrameBoundary(rpcMessages) : undefined;
-    // It can fail before it has a reader.
+    // The body can fail before it has a reader.
     this.on('error', () => {});
     for (const chunk of chunks) this.#onChunk(chunk);
     request.body.on('data', this.#onChunk);
@@ -92,7 +92,7 @@ export class StreamedBody extends Readable {
     return !this.#request.complete && !this.#request.body.isPaused();
   }
 
-  /** Whether all of it is still there for another attempt. */
+  /** Whether the whole body is still there for another attempt. */
   get isUnused(): boolean {
     return !this.readableDidRead && !this.readableEnded && !this.destroyed;
   }

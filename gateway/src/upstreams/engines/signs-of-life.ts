@@ -2,14 +2,14 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 
 /**
- * Whether an instance still sends anything. A busy process may miss health checks too, but only a frozen one is silent
- * everywhere.
+ * Whether an instance still sends anything. A busy process may miss health checks too, but only a frozen process is
+ * silent everywhere.
  */
 export class SignsOfLife {
-  /** Whether its requests should end instead of waiting. The next byte from the instance resets it. */
+  /** Whether the instance's requests should end instead of waiting. The next byte from the instance resets this. */
   isFrozen = false;
   #hasHeard = false;
-  /** Ends a stream, which has no timeout. */
+  /** The functions that end the open streams, which have no timeout. */
   readonly #streams = new Set<() => void>();
   /**
    * WebSockets, with the bytes that each had received at the last look. Their data is not reported, because that would

@@ -6,7 +6,7 @@ import { LinkedSocket } from './links/linked-socket.ts';
 export interface UpstreamResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The whole body, a stream of it, or a WebSocket: its own connection, or its place on a link. */
+  /** The whole body, a stream of it, or a WebSocket: its own connection, or a socket on a link. */
   readonly body: Buffer | ResponseStream | Duplex | LinkedSocket;
   /** Headers after a whole body. A stream passes them to its reader. */
   readonly trailers?: IncomingHttpHeaders | undefined;

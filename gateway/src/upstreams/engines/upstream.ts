@@ -8,7 +8,7 @@ export type Engine = 'dispatch' | 'proxy' | 'http2';
 
 /**
  * Sends requests to one process of a service. All engines implement this port, and the tests of forwarding, failures
- * and caching run with both that use HTTP/1.1.
+ * and caching run with both engines that use HTTP/1.1.
  */
 export interface Upstream {
   /**

@@ -37,7 +37,7 @@ export function acceptClient(
   server.on('headers', (lines) => {
     for (let at = 0; at < headers.length; at += 2) lines.push(`${headers[at]}: ${headers[at + 1]}`);
   });
-  // `ws` would respond without the gateway's headers. It reports this before `handleUpgrade` returns.
+  // `ws` would respond without the gateway's headers. It reports the error before `handleUpgrade` returns.
   server.on('wsClientError', ({ message }) => {
     request.context.setResponseHeader('sec-websocket-version', '13, 8');
     throw new GrapevineError('BAD_REQUEST', `${message}.`);
@@ -50,7 +50,7 @@ export function acceptClient(
     // The connection was paused after `connection_init`.
     if (request.context.isAccepted) request.socket.resume();
     socket.attach(webSocket, request.socket, request.context);
-    // For the access log and the metrics. `ws` has written the response, and this one is never sent.
+    // For the access log and the metrics. `ws` has written the response, and this head is never sent.
     response.writeHead(101, []);
     request.context.beginStream(endOf(socket));
   });
@@ -58,7 +58,7 @@ export function acceptClient(
 
 /**
  * `ws` takes over a connection only by responding to its handshake, but a client that the gateway has accepted already
- * has that response. This drops the second one, and relies on `ws` sending it with a single `write`.
+ * has that response. This drops the second response, and relies on `ws` sending it with a single `write`.
  */
 function skipNextWrite(connection: Socket): void {
   const { write } = connection;

@@ -43,7 +43,9 @@ export class ClientStream implements ResponseReader {
     this.#response.destroy();
   }
 
-  /** Ends an event stream early. Clients discard an incomplete event; a comment inside it would complete it. */
+  /**
+   * Ends an event stream early. Clients discard an incomplete event; a comment inside such an event would complete it.
+   */
   endEvents(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;

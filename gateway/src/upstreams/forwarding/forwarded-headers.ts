@@ -57,7 +57,7 @@ const notForwarded = new Set([
   identityHeader,
   sessionHeader,
   timeLeftHeader,
-  // An own route may lead to the `/healthz` of a BFF, which reports on its secret files without asking for a token.
+  // A custom route may lead to the `/healthz` of a BFF, which reports on its secret files without asking for a token.
   filesHeader,
   // Some frameworks use these instead of the request's own address, by which the gateway chose route, scope and
   // cache key.
@@ -120,9 +120,9 @@ export function forwardedHeaders(headers: IncomingHttpHeaders, context: RequestC
 }
 
 /**
- * Returns the client's headers for any service, as alternating names and values. It leaves out those of the connection,
- * those that `Connection` names, and all spellings of those that are `dropped` or state an identity or an address. The
- * gateway adds where the request came from.
+ * Returns the client's headers for any service, as alternating names and values. It leaves out hop-by-hop headers,
+ * headers that `Connection` names, and all spellings of headers that are `dropped` or that state an identity or an
+ * address. The gateway adds where the request came from.
  */
 export function relayedHeaders(
   headers: IncomingHttpHeaders,
@@ -137,7 +137,7 @@ export function relayedHeaders(
       append(relayed, name, name === 'cookie' ? withoutOwnCookies(headers.cookie) : headers[name]);
     }
   }
-  // A route that keeps these two gets them, whatever `Connection` and other routes say.
+  // A route that keeps these two headers gets them, whatever `Connection` and other routes say.
   if (kept.includes('host')) append(relayed, 'host', headers.host);
   if (kept.includes('authorization')) append(relayed, 'authorization', headers.authorization);
   append(relayed, traceparentHeader, headers[traceparentHeader]);
@@ -181,14 +181,14 @@ export function returnedHeaders(
     if (isMissing && !isDropped) append(returned, name, value);
   }
   if (rules !== undefined) returned.push(...rules.set);
-  // Last, because Node decodes a `Content-Disposition` that follows it as UTF-8.
+  // Last, because Node decodes a `Content-Disposition` that follows `Content-Length` as UTF-8.
   append(returned, 'content-length', length);
   return returned;
 }
 
 /**
- * Returns the headers of an interim response, or the trailers, for the client. The route's rules remove the same ones
- * as from the final head, but add none.
+ * Returns the headers of an interim response, or the trailers, for the client. The route's rules remove the same
+ * headers as from the final head, but add none.
  */
 export function returnedExtraHeaders(headers: IncomingHttpHeaders, { verdict }: RequestContext): string[] {
   const rules = verdict?.responseHeaders;
@@ -196,8 +196,8 @@ export function returnedExtraHeaders(headers: IncomingHttpHeaders, { verdict }: 
 }
 
 /**
- * Returns the port in the URL of a request. The gateway's own port is another one behind a load balancer or in a
- * container, and services build their links from this header.
+ * Returns the port in the URL of a request. Behind a load balancer or in a container, that is not the port on which the
+ * gateway listens, and services build their links from this header.
  */
 function publicPort(host: string | undefined, { scheme }: RequestContext): string {
   const colon = host?.lastIndexOf(':') ?? -1;

@@ -102,7 +102,8 @@ export class Forwarder {
       onInterim,
     });
     const response = group.send(exchange).then((received) => {
-      // First, because it finds the instance by the very object that it has sent.
+      // The cookie is added first, because the exchange finds the instance by the very response object that the
+      // instance has sent.
       const one =
         group.sticky === 'cookie' ? withInstanceCookie(received, exchange, group.name, context.scheme) : received;
       return withPublicLocation(one, request, route, this.#routes, exchange.tried);
@@ -117,7 +118,8 @@ export class Forwarder {
     const group = this.#upstreams.group(upstream);
     const exchange = new Exchange({
       engine: 'dispatch',
-      // Instances are compared by route, and these requests are alike on all. No route has a space in its name.
+      // Instances are compared by route, and requests for forward auth are alike on all routes, so they share this
+      // name. No route has a space in its name.
       route: 'forward auth',
       caller: identity?.subject ?? rateKeyOf(context.address),
       method: 'GET',

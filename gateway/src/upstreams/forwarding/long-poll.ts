@@ -3,13 +3,14 @@ import { challenge } from '../../identify/challenge.ts';
 import type { EdgeRequest, EdgeResponse } from '../../request/request-context.ts';
 
 /**
- * Time for a response that is on its way, in milliseconds. The jobs in a lost one would wait until their leases end.
+ * Time for a response that is on its way, in milliseconds. The jobs in a lost response would wait until their leases
+ * end.
  */
 const graceMs = 1_000;
 
 /**
  * Returns the `pending` response to a long poll. Like a stream, the poll ends early if its credential becomes invalid
- * or the gateway stops. The caller must cancel its request to the upstream when the client's has finished.
+ * or the gateway stops. The caller must cancel its request to the upstream when the client's request has finished.
  */
 export async function awaitLongPoll<Result>(
   { context }: EdgeRequest,

@@ -23,7 +23,7 @@ export function withPublicLocation(
   if (url === undefined) return response;
   const target = url.pathname + url.search;
   const path = publicTarget(route, routes, target, request, response);
-  // The gateway cannot serve it, but the client may be able to reach the service itself.
+  // The gateway cannot serve that location, but the client may be able to reach the service itself.
   if (path === undefined) return response;
   // Browsers would take the start of `//name/` for a host.
   const corrected = path.startsWith('//') ? `/.${path}` : path;
@@ -40,15 +40,16 @@ function publicTarget(
 ): string | undefined {
   const { rewrite } = route;
   if (rewrite?.hasPrefix(target) === true) {
-    // A service may have added the prefix, or have paths of that name. We can tell only when it has created a member
-    // of the collection that it was asked for.
+    // If the location begins with the route's public prefix, the service may have added the prefix, or may have paths
+    // of that name itself. We can tell only if the location is a new member of the collection that the request named.
     const asked = rewrite.apply(url);
     const isOwnPath = status === 201 && rewrite.hasPrefix(asked) && isMemberOf(asked, target);
     if (!isOwnPath) return target;
   }
   const source = rewrite === undefined ? target : rewrite.sourceOf(target);
   if (source !== undefined && route.matchesTarget(source)) return source;
-  // If no route to this upstream serves it, the service may have named a path of another service behind the gateway.
+  // If no route to this upstream serves the target, the service may have named a path of another service behind the
+  // gateway.
   return routes.sourceOf(route.upstream, target, headers) ?? source;
 }
 

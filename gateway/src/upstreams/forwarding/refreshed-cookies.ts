@@ -5,7 +5,7 @@ import type { EdgeRequest, RequestContext } from '../../request/request-context.
 
 /**
  * Adds the cookies of a service's response to whatever response the client will get, also to an error: the service may
- * no longer accept the old ones. They replace those with the same names from earlier responses.
+ * no longer accept the old cookies. New cookies replace cookies with the same names from earlier responses.
  */
 export function returnCookies(received: IncomingHttpHeaders, context: RequestContext): void {
   const lines = withoutOwnSetCookies(received['set-cookie']);

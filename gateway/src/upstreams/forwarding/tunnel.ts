@@ -18,7 +18,7 @@ export class Tunnel {
     client.pipe(upstream, { end: false });
     upstream.on('data', (chunk: Buffer) => this.#forward(chunk));
     client.on('drain', () => upstream.resume());
-    // Its end is noticed only if the upstream is read, although the client takes nothing more.
+    // The end of the upstream's connection is noticed only if it is read, even though the client takes no more data.
     client.once('close', () => upstream.resume());
     endTogether(client, upstream);
     endTogether(upstream, client);
@@ -47,7 +47,10 @@ export class Tunnel {
   }
 }
 
-/** A WebSocket is never half open: `other` ends with `side`. After a clean end, it may still read the last messages. */
+/**
+ * A WebSocket is never half open: `other` ends with `side`. After a clean end, `other` may still read the last
+ * messages.
+ */
 function endTogether(side: Duplex, other: Duplex): void {
   const onEnd = (): void => lingeringClose(other.unpipe(side), undefined, true);
   // A client may have gone during the handshake.

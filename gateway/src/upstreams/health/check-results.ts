@@ -5,8 +5,8 @@ export class CheckResults {
   /** Only several results in a row change this. True without any checks. */
   arePassing = true;
   /**
-   * Whether the instance's process has passed a check, or has only failed them. `ready` if it need not pass one. A BFF
-   * that is `isolated` has passed, but is avoided like one that has not.
+   * Whether the instance's process has passed a check, or has only failed them. `ready` also if it need not pass a
+   * check. A BFF that is `isolated` has passed, but is avoided like an instance that has not.
    */
   readiness: 'unknown' | 'unready' | 'isolated' | 'ready' = 'ready';
   /** How many of the latest results in a row contradict `arePassing`. */

@@ -1,12 +1,12 @@
 import { forgetMs } from '@grapevine/shared/resilience/track-record.ts';
 
-/** Callers in memory, some hundred kilobytes. If more are failing, the failures are not those of one caller. */
+/** Callers in memory, some hundred kilobytes. If more are failing, the failures are not caused by one caller. */
 const maxCallers = 1_024;
 
 /**
- * The instances of an upstream at which each caller has recently failed, with no success since. Its next request goes
- * to another one, and its failures count once at each. So a caller whose requests always fail says nothing about any
- * instance.
+ * The instances of an upstream at which each caller has recently failed, with no success since. The caller's next
+ * request goes to another instance, and its failures count only once per instance. So a caller whose requests always
+ * fail says nothing about any instance.
  */
 export class FailedCallers<Instance extends object> {
   /** The times of the failures. Weak, because discovery replaces instances without end. */

@@ -43,8 +43,8 @@ export interface HealthCheckPorts {
   /** Returns what the ready instances of the same upstream have reported. */
   readonly connectivityOfPeers: () => readonly Connectivity[];
   /**
-   * Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services
-   * get none.
+   * Returns a signed identity of the gateway itself. A BFF that rejects this identity would reject every caller. Other
+   * services get none.
    */
   readonly signIdentity: (() => string) | undefined;
 }
@@ -63,15 +63,15 @@ const minorityChecks = { perInterval: 5, untilStreamsLeave: 10 };
 const rareChecksMs = 600_000;
 
 /**
- * Consecutive checks without a single byte from an instance after which it counts as hung. With the default times, less
- * than a job's lease.
+ * Consecutive checks without a single byte from an instance after which it is treated as hung. With the default times,
+ * that takes less than a job's lease.
  */
 const hungAfter = 3;
 
 /** Shortest time between two checks that stalled requests cause. */
 const earlyCheckTicks = IdleTimeouts.timeoutTicks(1_000);
 
-/** `rejected`: a status of 4xx, as from a service that lacks the path. */
+/** `rejected`: a status of 4xx, as from a service that does not have the path. */
 type ProbeResult = 'passed' | 'rejected' | 'failed' | 'timeout';
 const showsBroken = (result: ProbeResult): boolean => result === 'failed' || result === 'timeout';
 
@@ -145,17 +145,18 @@ export class HealthCheck {
     const { health } = this.#instance;
     // The last instance keeps its requests while they succeed.
     const shouldLeave = showsBroken(result) && this.#ports.hasSubstitute();
-    // An instance that is only busy may keep the clients that it had before this process began to check it.
+    // A timeout does not make the instance `unready`: it may only be busy, and may keep the clients that it had before
+    // this process began to check it.
     if (health.checks.readiness === 'unknown' && result !== 'passed' && result !== 'timeout')
       health.checks.readiness = 'unready';
     const isQuick = health.checks.readiness !== 'ready' && result === 'failed' && this.#quickChecks < quickChecks.most;
-    // Quick checks must not make it unhealthy any sooner.
+    // Quick checks must not make the instance unhealthy any sooner.
     if (!isQuick || this.#quickChecks++ % quickChecks.perInterval === 0)
       health.checked(result === 'passed', shouldLeave);
     if (health.checks.readiness === 'ready') this.#quickChecks = 0;
     const isInMinority = result === 'passed' && this.#judgeReach();
     this.#instance.logState();
-    // An instance that is only busy misses checks too, and its clients would make the others as busy.
+    // An instance that is only busy misses checks too, and its clients would make the other instances just as busy.
     if (result === 'failed' && !health.checks.arePassing && shouldLeave) this.#instance.streams.dismiss();
     this.#silentChecks = this.#hasNews() || result !== 'timeout' ? 0 : this.#silentChecks + 1;
     if (result === 'timeout') this.#leaveIfFrozen();
@@ -167,7 +168,10 @@ export class HealthCheck {
     else this.#schedule(isUndecided && this.#mayHurry() ? 0 : 1);
   }
 
-  /** Takes a BFF that has passed its check out of use if it is isolated. Returns whether it lacks a majority. */
+  /**
+   * Takes a BFF that has passed its check out of use if it is isolated. Returns whether it reaches no majority of the
+   * nodes.
+   */
   #judgeReach(): boolean {
     const { connectivity, health, streams } = this.#instance;
     if (connectivity === undefined || this.#areRare) return false;
@@ -259,9 +263,9 @@ export class HealthCheck {
   }
 
   /**
-   * Streams have no timeout, and that of requests is long, so their clients would stay with a frozen instance. A live
-   * one may miss checks too, but responds to a PING. Without a substitute, requests have nothing better to do than to
-   * wait.
+   * Streams have no timeout, and the timeout of requests is long, so their clients would stay with a frozen instance. A
+   * live instance may miss checks too, but responds to a PING. Without a substitute, requests have nothing better to do
+   * than to wait.
    */
   #leaveIfFrozen(): void {
     const { http2, life, health } = this.#instance;
@@ -281,8 +285,8 @@ function releaseIn(response: UpstreamResponse): Release {
 }
 
 /**
- * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not fit the
- * gateway's, or those of its nodes.
+ * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not match those of
+ * the gateway or of its nodes.
  */
 function distrustIn(response: UpstreamResponse): string | undefined {
   const problem = errorFromProblem(jsonIn(response));

@@ -30,7 +30,7 @@ export interface Peers {
   /** How many requests each instance is meant to get, in any unit. */
   sizes: ReadonlyMap<InstanceHealth, number>;
   readonly failedCallers: FailedCallers<InstanceHealth>;
-  /** Only a sticky upstream has them. */
+  /** Undefined unless the upstream is sticky. */
   readonly servedKinds: ServedKinds | undefined;
   readonly slowStartMs: number;
 }
@@ -56,24 +56,28 @@ export interface Call {
 }
 
 /**
- * A call that waits for a second, and 20 times as long as the route takes at the quickest instance, counts like a
- * failure. Those that began within `stallMs` may have waited for the same short stall, and count once.
+ * A call is late, and counts like a failure, once it has waited at least `ms`, and `times` as long as the route takes
+ * at the quickest instance. Late calls that began within `stallMs` of each other may have waited for the same short
+ * stall, and count once.
  */
 const late = { ms: 1_000, times: 20, stallMs: 500 };
 /** A sticky or new instance may respond slowly, but a call that is still open after this time is taken to hang. */
 const hangsMs = 10_000;
-/** Requests that go to others before a further trial. Otherwise trials would be a large part of little traffic. */
+/**
+ * Requests that go to other instances between two trials. Otherwise, with little traffic, a large share of the requests
+ * would be trials.
+ */
 const requestsPerTrial = 30;
 /** Longest ejection unless `baseMs` is longer, so that a recovered instance has its traffic back within a minute. */
 const maxEjectionMs = 30_000;
 /**
- * How many callers must fail at an instance before it is ejected. One who can predict the instance could fail there on
- * purpose, and can appear as two callers: with a token and without.
+ * How many callers must fail at an instance before it is ejected. A caller who can predict the instance could fail
+ * there on purpose, and can appear as two callers: with a token and without.
  */
 const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
 /**
  * After `failures` in a row, callers who have failed at an instance avoid it for `ms`, whatever its stated weight. Each
- * further failure makes that time `growth` times as long.
+ * additional failure makes that time `growth` times as long.
  */
 const failingRow = { failures: 4, ms: 500, growth: 8 };
 /** After so many failures in a row, the clients of a sticky instance have nothing to lose by a move. */
@@ -90,14 +94,19 @@ export class InstanceHealth implements Disposable {
   readonly checks = new CheckResults();
   readonly warmUp = new WarmUp();
   ejections = 0;
-  /** Called when it has failed a trial after an ejection, which makes a mistake unlikely. */
+  /**
+   * Called when the instance has failed a trial after an ejection, which makes it unlikely that the ejection was a
+   * mistake.
+   */
   onEjectedAgain = (): void => {};
   /** Ejections since its record was last clean. */
   #ejectionsInARow = 0;
   readonly #options: HealthOptions;
   readonly #host: { readonly away: boolean };
   #record = newRecord();
-  /** A record for each route: routes differ in their waits, and the failures of a rare one vanish in `#record`. */
+  /**
+   * A record for each route: routes differ in their waits, and the failures of a rare route would vanish in `#record`.
+   */
   readonly #routes = new Map<string, TrackRecord>();
   /** Why the breaker has last opened. */
   #cause: 'ejected' | 'broken' = 'broken';
@@ -132,7 +141,7 @@ export class InstanceHealth implements Disposable {
     return this.#record.suspicionAt(nowMs) > 0 ? 'suspect' : 'sound';
   }
 
-  /** Whether nothing is known that keeps requests away from it. */
+  /** Whether nothing is known that keeps requests away from the instance. */
   get isInUse(): boolean {
     return (
       this.checks.arePassing &&
@@ -142,14 +151,14 @@ export class InstanceHealth implements Disposable {
     );
   }
 
-  /** Whether it is in use, and has passed a check. */
+  /** Whether the instance is in use, and has passed a check. */
   get isReady(): boolean {
     return this.checks.readiness === 'ready' && this.isInUse;
   }
 
   /**
-   * Whether it is in use, or only fails its checks like `other`. At a service that lacks the path of the check, all
-   * instances fail it.
+   * Whether the instance is in use, or only fails its checks as `other` does. If a service does not have the path of
+   * the check, all its instances fail the check.
    */
   canReplace(other: InstanceHealth): boolean {
     if (this.checks.readiness !== 'ready' && other.isReady) return false;
@@ -161,7 +170,7 @@ export class InstanceHealth implements Disposable {
     return this.breaker.state === 'half-open' && this.#trial === undefined && this.#requestsUntilTrial <= 0;
   }
 
-  /** Whether a request should rather fail than go here. Failed requests alone never cause that. */
+  /** Whether a request should fail instead of going to this instance. Failed requests alone never make this true. */
   get refuses(): boolean {
     return this.#cause === 'broken' && this.breaker.state !== 'closed' && !this.awaitsTrial;
   }
@@ -182,7 +191,7 @@ export class InstanceHealth implements Disposable {
     return this.#routes.getOrInsertComputed(route, newRecord);
   }
 
-  /** Returns how near it is to an ejection for this route: 0 if it is sound, and 1 at the limit. */
+  /** Returns how near the instance is to an ejection for this route: 0 if it is sound, and 1 at the limit. */
   suspicionOf(route: string, nowMs: number): number {
     const suspicion = Math.max(this.#record.suspicionAt(nowMs), this.recordOf(route).suspicionAt(nowMs));
     return suspicion / this.#options.ejection.failures;
@@ -198,8 +207,8 @@ export class InstanceHealth implements Disposable {
   }
 
   /**
-   * The call has no response yet. A slow response is no reason to eject an instance that needs requests to become
-   * quick, or whose users would lose their sessions.
+   * Records that the call has no response yet. A slow response is no reason to eject an instance that is warming up,
+   * which needs requests to become quick, or a sticky instance, whose users would lose their sessions.
    */
   waiting(call: Call, nowMs: number): void {
     const isExcused = this.warmUp.isUnderWay || call.peers.servedKinds !== undefined;
@@ -239,12 +248,12 @@ export class InstanceHealth implements Disposable {
   failed(call: Call, nowMs: number): boolean {
     if (this.#trial === call) this.#trial = undefined;
     const wasOnTrial = this.breaker.state === 'half-open' && this.#cause === 'broken';
-    // A failed trial reopens the breaker of a broken instance. For an ejected one, the comparison decides that.
+    // A failed trial reopens the breaker of a broken instance. For an ejected instance, the comparison decides that.
     if (wasOnTrial || this.breaker.state === 'closed') this.breaker.record('failed');
     if (!call.isLate) this.#compare(call, nowMs);
     if (wasOnTrial) return true;
     const { volume, failureRatio } = this.#options.breaker;
-    // Each check needs new failures, so that a caller cannot cause one with every request.
+    // Each check needs new failures, so that a caller cannot cause a check with every request.
     if (++this.#failuresSinceCheck < volume * failureRatio) return false;
     const { requests, failures } = this.breaker.window;
     if (requests < volume || failures < requests * failureRatio) return false;
@@ -264,7 +273,7 @@ export class InstanceHealth implements Disposable {
     this.checks.readiness = 'unready';
   }
 
-  /** Takes the result of a regular check. Only several in a row change the state, and may open the breaker. */
+  /** Takes the result of a regular check. Only several results in a row change the state, and may open the breaker. */
   checked(hasPassed: boolean, opensBreaker: boolean): void {
     const hasChanged = this.checks.add(hasPassed, this.#options.healthCheck);
     if (hasChanged) this.confirm(opensBreaker);
@@ -289,8 +298,9 @@ export class InstanceHealth implements Disposable {
     if (nowMs - this.#shedMs < late.ms) return false;
     const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
     const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
-    // All instances are measured against the quickest, even if that is this one. If each were measured only against the
-    // others, a request that is slow everywhere would count only at the instance that has lately had more of its kind.
+    // All instances are measured against the quickest, even if this instance is the quickest. If each were measured
+    // only against the other instances, a request that is slow everywhere would count only at the instance that has
+    // lately had more requests of that kind.
     return elsewhereMs !== Infinity && waitedMs > late.times * Math.min(elsewhereMs, usualMs(this));
   }
 
@@ -312,7 +322,9 @@ export class InstanceHealth implements Disposable {
     this.recordOf(call.request.route).waited(waitedMs);
   }
 
-  /** Counts a failed or late call against the other instances, and ejects this one if it is much worse. */
+  /**
+   * Records a failed or late call, compares this instance with the other instances, and ejects it if it is much worse.
+   */
   #compare(call: Call, nowMs: number): void {
     const { route, caller } = call.request;
     const { failedCallers, servedKinds, sizes } = call.peers;
@@ -330,7 +342,8 @@ export class InstanceHealth implements Disposable {
     this.recordOf(route).failed(ofRoute, nowMs, ratios);
     this.#record.failed(whole, nowMs, ratios);
     if (!this.#record.isMuchWorse(whole, this.#limitFor(call), nowMs, ratios)) return;
-    // A caller who also fails at other instances ejects none. Otherwise each trial that it got would renew an ejection.
+    // A caller who also fails at other instances ejects no instance. Otherwise each trial request from that caller
+    // would renew an ejection.
     if (others.some((other) => failedCallers.hasFailed(caller, other, nowMs))) return;
     failedCallers.forget(this);
     this.ejections++;
@@ -341,9 +354,9 @@ export class InstanceHealth implements Disposable {
   }
 
   /**
-   * At the outcome of its trial, an ejected instance returns just below the limit: `callersToEject` failures eject it
-   * again, unless the others fail too. Successes bring its traffic back gradually. Returns whether the call was such a
-   * trial.
+   * After its trial, an ejected instance returns with a suspicion just below the limit. `callersToEject` failures then
+   * eject it again, unless the other instances fail too. Successes bring its traffic back gradually. Returns whether
+   * the call was the trial of an ejected instance.
    */
   #beginProbation(call: Call, nowMs: number): boolean {
     if (this.breaker.state !== 'half-open' || this.#cause !== 'ejected') return false;

@@ -17,7 +17,7 @@ export class OpenStreams extends Set<AttemptedRequest> {
   }
 }
 
-/** A route for long polls can serve WebSockets and streams too, as that of socket.io does. */
+/** A route for long polls can serve WebSockets and streams too, as a route for socket.io does. */
 function isWaitingPoll({ isLongPoll, client }: AttemptedRequest): boolean {
   return isLongPoll && client?.responseStartedMs === undefined;
 }

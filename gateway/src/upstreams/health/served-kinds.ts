@@ -1,4 +1,4 @@
-/** Kinds in memory. Callers can invent paths without end, and the usual ones are soon learned again. */
+/** Kinds in memory. Callers can invent paths without end, and the usual kinds are soon learned again. */
 const maxKinds = 1_024;
 const maxPathLength = 128;
 
@@ -6,10 +6,13 @@ type Request = Readonly<Record<'route' | 'method' | 'path', string>>;
 
 /**
  * The kinds of requests that an upstream has served in time. Sticky instances have different users with different
- * requests, so a failure only shows that an instance is worse if another one serves a like request.
+ * requests, so a failure only shows that an instance is worse if another instance serves a similar request.
  */
 export class ServedKinds {
-  /** The successes of each kind. Each instance has seen its own, and all before its last failure. */
+  /**
+   * Per kind, the number of successes at all instances. `seen` is how many of them are no news to an instance: its own
+   * successes, and all successes before its last failure.
+   */
   readonly #kinds = new Map<string, { served: number; readonly seen: WeakMap<object, number> }>();
 
   served(request: Request, instance: object): void {
@@ -19,7 +22,10 @@ export class ServedKinds {
     kind.seen.set(instance, (kind.seen.get(instance) ?? 0) + 1);
   }
 
-  /** Returns whether another instance has served a like request since this one last failed it, or else ever. */
+  /**
+   * Records a failure. Returns `elsewhere` if another instance has served a similar request since this instance last
+   * failed one. Otherwise returns `earlier` if a similar request was ever served, or `never`.
+   */
   failed(request: Request, instance: object): 'elsewhere' | 'earlier' | 'never' {
     const kind = this.#kinds.get(kindOf(request));
     if (kind === undefined) return 'never';

@@ -52,7 +52,7 @@ export interface InstancePorts {
   readonly clock: Clock;
   /** Ends attempts that are idle for too long. */
   readonly idleTimeouts: IdleTimeouts;
-  /** Certificates for instances with an https URL, if not those of the system. */
+  /** Certificates for instances with an https URL, instead of the system's certificates. */
   readonly tls: MutualTls | undefined;
   /** Returns the gateway's own identity. Only for BFFs. */
   readonly signIdentity?: (() => string) | undefined;
@@ -62,7 +62,10 @@ export interface InstancePorts {
   readonly logger: Logger;
 }
 
-/** Where errors are common, single requests turn an instance suspect and sound. The log follows that only so often. */
+/**
+ * Where errors are common, single requests switch an instance between suspect and sound. Such changes are logged at
+ * most once in this time.
+ */
 const suspectLogMs = 10_000;
 
 /**
@@ -76,7 +79,7 @@ const bffIdleMs = 4_000;
 /** What is open at one process, under all configurations together. */
 export interface InstanceLoad {
   open: number;
-  /** How many of these are streams. */
+  /** How many of the open requests are streams. */
   streams: number;
 }
 
@@ -102,7 +105,7 @@ export interface InstanceStatus {
   readonly window: Breaker['window'];
 }
 
-/** One process of an upstream, with its connections and load. It tells its health what happens. */
+/** One process of an upstream, with its connections and load. It reports what happens to its `InstanceHealth`. */
 export class UpstreamInstance implements AttemptOwner {
   readonly url: string;
   /** Its name in cookies. */
@@ -112,7 +115,7 @@ export class UpstreamInstance implements AttemptOwner {
   readonly life = new SignsOfLife();
   readonly health: InstanceHealth;
   readonly streams = new OpenStreams();
-  /** Its health check replaces these three functions. */
+  /** The instance's `HealthCheck` replaces these three functions. */
   onBack = (): void => {};
   onStalled = (): void => {};
   isBroken = async (): Promise<boolean> => false;
@@ -179,7 +182,7 @@ export class UpstreamInstance implements AttemptOwner {
     return this.health.stateAt(this.#clock.monotonicMs(), this.#ports.hasReadyPeer);
   }
 
-  /** Writes a line if its state has changed. Call it after telling its health anything. */
+  /** Logs a line if the instance's state has changed. Call it after every report to `health`. */
   logState(): void {
     const state = this.#state;
     const { state: before, atMs } = this.#logged;
@@ -197,13 +200,15 @@ export class UpstreamInstance implements AttemptOwner {
     return this.#load.open - this.#load.streams < this.#options.maxInFlight;
   }
 
-  /** Whether it has places left, but only for callers with fewer open requests. */
+  /** Whether the instance has free slots, but only for callers with fewer open requests. */
   isReservedAgainst(client: RequestContext): boolean {
     const taken = this.#load.open - this.#load.streams;
     return this.hasCapacity && client.load?.reserved.areKeptFrom(client, taken, this.#options.maxInFlight) === true;
   }
 
-  /** Breaks off a stalled download here, if one has to yield to this request. Returns whether there is room now. */
+  /**
+   * Breaks off a stalled download here, if a download has to yield to this request. Returns whether a slot is free now.
+   */
   makeRoomFor({ address, load }: RequestContext): boolean {
     const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>
       !countsAsStream && tried.some(({ url }) => url === this.url);
@@ -211,7 +216,10 @@ export class UpstreamInstance implements AttemptOwner {
     return load?.slowTransfers.makeRoom(address, places) === true;
   }
 
-  /** Streams are spread by their number. Other requests ignore them: a thousand would hide a few that hang. */
+  /**
+   * Streams are spread by their number. Other requests ignore streams: a thousand streams would hide a few requests
+   * that hang.
+   */
   loadFor({ upgrade, isTimed }: JudgedRequest): number {
     return upgrade || !isTimed ? this.#load.open : this.#load.open - this.#load.streams;
   }
@@ -247,8 +255,9 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /**
-   * Asks for a WebSocket on a link, if the instance takes links. A link has no errors of its own: where it does not
-   * help, the request is forwarded like any other, and that shows whether the instance refuses it or is unreachable.
+   * Asks for a WebSocket on a link, if the instance takes links. A link reports no errors itself: if it cannot provide
+   * the socket, the request is forwarded like any other, and that shows whether the instance refuses it or is
+   * unreachable.
    */
   #link(request: HttpRequestOptions, attempt: Attempt, engine: Upstream): OutgoingRequest | undefined {
     return this.links?.open(request, {
@@ -296,7 +305,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   /**
    * Closes the instance when its last request and stream have finished, after a call of `onUnused`. The caller must not
-   * send any more to it.
+   * send any more requests to it.
    */
   retire(onUnused: () => void): void {
     this.#onUnused = onUnused;
@@ -356,8 +365,8 @@ export class UpstreamInstance implements AttemptOwner {
 
 /**
  * Whether the client may have caused a server error: with a method that does not exist, or by leaving too little time.
- * Such an outcome says nothing about an instance. No list of them is complete: it is the comparison of instances that
- * keeps a caller from closing one.
+ * Such an outcome says nothing about an instance. This list of causes cannot be complete. What keeps a caller from
+ * taking an instance out of use is the comparison between instances.
  */
 function isStatusCausedByClient(status: number, request: AttemptedRequest, nowMs: number): boolean {
   if (status === 501) return true;

@@ -18,9 +18,9 @@ const minRsaBits = 2_048;
 export interface Account extends Pick<AcmeConfig, 'directory' | 'email'> {
   /** PKCS #8, as PEM. */
   readonly privateKey: string;
-  /** Identifies that key (RFC 7638). */
+  /** Identifies the account's key (RFC 7638). */
   readonly thumbprint: string;
-  /** Says why that key cannot order certificates. The stored ones are served nevertheless. */
+  /** Says why the private key cannot order certificates. Stored certificates are served nevertheless. */
   readonly keyProblem: string | undefined;
   readonly external: { readonly keyId: string; readonly key: Uint8Array } | undefined;
 }
@@ -29,7 +29,7 @@ export function accountKeyFileOf({ accountKeyFile, folder }: AcmeConfig): string
   return accountKeyFile ?? join(folder, 'account.key');
 }
 
-/** Reads the keys of the account. Creates one if the configuration names none, and the folder has none. */
+/** Reads the keys of the account. Creates a key if the configuration names none, and the directory has none. */
 export async function openAccount(config: AcmeConfig): Promise<Account> {
   const { directory, email, accountKeyFile, externalAccount: external } = config;
   const path = accountKeyFileOf(config);
@@ -52,7 +52,10 @@ export function watchAccountKey(path: string, logger: Logger): Promise<Stoppable
   return WatchedFiles.open({ what: 'account key', paths: [path], parse, decode: decodePem, logger: silent });
 }
 
-/** Certificates get keys of the same kind, and the library can request them only for these two. */
+/**
+ * Certificates get keys of the same kind as the account's key, and the library can request certificates for only two
+ * kinds.
+ */
 function problemOfKey(key: KeyObject, path: string): string | undefined {
   const { namedCurve, modulusLength = 0 } = key.asymmetricKeyDetails ?? {};
   if (namedCurve === 'prime256v1' || (key.asymmetricKeyType === 'rsa' && modulusLength >= minRsaBits)) return undefined;

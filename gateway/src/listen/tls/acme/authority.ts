@@ -6,7 +6,7 @@ import { release } from '@grapevine/shared/process/release.ts';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 
-/** The longest limits of Let's Encrypt count a week. A longer wait is a mistake. */
+/** The longest limits of Let's Encrypt span a week. A longer wait is a mistake. */
 const longestWaitMs = 7 * 86_400_000;
 /** Authorities respond within seconds. */
 const responseMs = 30_000;
@@ -37,7 +37,7 @@ export interface Reply {
   readonly waitMs: number | undefined;
 }
 
-/** Any other response. */
+/** A response of the authority that is not successful. */
 export class Refusal extends Error {
   readonly status: number;
   readonly waitMs: number | undefined;

@@ -14,14 +14,17 @@ const hourMs = 3_600_000;
 const checkEveryMs = 60_000;
 /** By the way in which an attempt has ended. */
 const retries = {
-  /** Without an order, it has used up no limit of the authority. */
+  /** The attempt placed no order, so it has used up no limit of the authority. */
   unplaced: { firstMs: 5_000, maxMs: hourMs },
   /** Another gateway has got the certificate. Each such round serves one gateway. */
   overtaken: { firstMs: 4_000, maxMs: hourMs },
   /** Let's Encrypt allows five failed challenges an hour for each name and account. This makes at most three. */
   failed: { firstMs: 20 * 60_000, maxMs: 6 * hourMs },
 };
-/** The pause after a new certificate. At its longest, it stays below the five a week that Let's Encrypt issues. */
+/**
+ * The pause after a new certificate. At its longest, it keeps the gateway below the five certificates per week that
+ * Let's Encrypt issues.
+ */
 const afterSuccess = { firstMs: hourMs, maxMs: 48 * hourMs };
 /** No pause of our own is longer than this share of a lifetime, so that eight attempts fit into its last third. */
 const longestPauseShare = 1 / 24;
@@ -43,7 +46,9 @@ interface Renewal {
   askAtMs: number;
 }
 
-/** Orders the certificate of one domain whenever it is due, and stores it. After a failure, the old one stays. */
+/**
+ * Orders the certificate of one domain whenever it is due, and stores it. After a failure, the old certificate stays.
+ */
 export class AutomaticCertificate implements Disposable {
   readonly #domain: string;
   readonly #account: Account;
@@ -52,7 +57,7 @@ export class AutomaticCertificate implements Disposable {
   readonly #stop = new AbortController();
   /** Counts the attempts since a certificate became due. */
   #attempts = noAttempts();
-  /** Counts the certificates that were obtained since one was last found not to be due. */
+  /** Counts the certificates that were obtained in a row, without any of them being found not yet due. */
   #obtainedInRow = 0;
   #renewal: Renewal | undefined;
   #isRead = false;
@@ -168,7 +173,10 @@ export class AutomaticCertificate implements Disposable {
     }
   }
 
-  /** Our own pause is added to the one that the authority has asked for, so that gateways do not return together. */
+  /**
+   * The gateway's random pause is added to the pause that the authority has asked for, so that gateways do not retry
+   * together.
+   */
   #retryLater(outcome: keyof typeof retries, askedMs = 0): { readonly retryInMinutes: number } {
     const { clock, random } = this.#ports;
     const backoff = { ...retries[outcome], maxMs: this.#withinLifetime(retries[outcome].maxMs) };
@@ -177,7 +185,10 @@ export class AutomaticCertificate implements Disposable {
     return { retryInMinutes: Number((pauseMs / 60_000).toFixed(2)) };
   }
 
-  /** An early attempt is only refused again, but a late one leaves clients without HTTPS. */
+  /**
+   * Shortens a pause to half of the time until the certificate expires. An early attempt is only refused again, but a
+   * late attempt leaves clients without HTTPS.
+   */
   #beforeExpiry(pauseMs: number): number {
     if (this.#renewal === undefined || this.state === 'missing') return pauseMs;
     return Math.min(pauseMs, (this.#renewal.certificate.validToDate.getTime() - this.#ports.clock.wallMs()) / 2);

@@ -19,7 +19,7 @@ export function certificateFileOf({ folder, directory }: AcmeConfig): string {
   return join(folder, `${new URL(directory).hostname}.domains.pem`);
 }
 
-/** Begins that file with the certificate that 0.6.0 has stored, if there is one. */
+/** Starts the file of certificates with the certificate that 0.6.0 has stored, if there is one. */
 export async function inheritCertificate(config: AcmeConfig): Promise<void> {
   const earlier = join(config.folder, `${new URL(config.directory).hostname}.pem`);
   const path = certificateFileOf(config);
@@ -27,8 +27,8 @@ export async function inheritCertificate(config: AcmeConfig): Promise<void> {
 }
 
 /**
- * Returns the certificates in the text of that file, except those that are damaged. Those of `known` are not checked
- * again, because a hundred checks would hold up requests.
+ * Returns the certificates in the text of the file, except corrupt ones. Certificates in `known` are not checked again,
+ * because a hundred checks would hold up requests.
  */
 export function certificatesIn(text: string, known: readonly StoredCertificate[] = []): StoredCertificate[] {
   return text.split(/(?=-----BEGIN [A-Z ]*PRIVATE KEY-----)/).flatMap((pem) => {
@@ -76,11 +76,11 @@ function bytesOf(stored: readonly StoredCertificate[]): number {
 }
 
 /**
- * Reads and writes that file for the process that orders certificates. The processes that show them watch it, so it
- * never gets more than the `maxFileBytes` that they read.
+ * Reads and writes the file of certificates for the process that orders them. The processes that serve certificates
+ * watch the file, so it never grows beyond the `maxFileBytes` that they read.
  */
 export class CertificateStore {
-  /** The domains in use. Their certificates are never dropped for lack of room. */
+  /** The domains in use. Their certificates are never dropped for lack of space. */
   domains: readonly string[];
   readonly #path: string;
   #parsed = { text: '', stored: certificatesIn('') };
@@ -115,8 +115,8 @@ export class CertificateStore {
   }
 
   /**
-   * Drops the certificates that have been replaced or have expired. Those of other domains stay while there is room,
-   * because a domain may come back, or belong to another gateway with the same folder.
+   * Drops the certificates that have been replaced or have expired. The certificates of unused domains stay while they
+   * fit, because a domain may come back, or belong to another gateway with the same directory.
    */
   add(newest: StoredCertificate): Promise<void> {
     const write = this.#lastWrite.then(async () => {

@@ -9,7 +9,10 @@ import { CertificateStore, certificateFileOf, inheritCertificate } from './certi
 /** New domains begin one after the other, because authorities limit the requests per second. */
 const staggerMs = 1_000;
 
-/** The domains for which a gateway keeps certificates. Each is on its own, so none can hold up another. */
+/**
+ * The domains for which a gateway keeps certificates. Each domain is ordered separately, so no domain can hold up
+ * another.
+ */
 export interface CertifiedDomains extends Disposable {
   /** Identifies the account in the responses to challenges. */
   readonly thumbprint: string;

@@ -68,7 +68,7 @@ export class Order {
     if (url === undefined) throw new Error('the authority has ended the order without a certificate');
     const { text: chain } = await this.#session.post(url);
     const issued = firstOfChain(chain, this.#domain);
-    // Only the key in the certificate tells whose request came first.
+    // Only the key in the certificate tells which gateway's request came first.
     if (!issued.checkPrivateKey(createPrivateKey(privateKey))) return undefined;
     return storedCertificate(`${privateKey}\n${chain}`);
   }
@@ -89,7 +89,7 @@ export class Order {
     });
   }
 
-  /** Asks for the certificate of a new key, which is of the same kind as the account's. Returns that key. */
+  /** Asks for the certificate of a new key, which is of the same kind as the account's key. Returns the new key. */
   async #finalize(url: string): Promise<string> {
     const { algorithm } = this.#session.keyPair.privateKey;
     const keyPair = (await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair;

@@ -13,7 +13,9 @@ const infoSchema = z.object({
 
 /**
  * Node does not decode the extension "authority key identifier" (RFC 5280 section 4.2.1.1). This matches its DER as
- * hex: the OID, the heads of an octet string and a sequence, and the tag and length of the identifier.
+ * hex: the OID, the heads of an octet string and a sequence, and the tag and length of the identifier. That spares the
+ * gateway an ASN.1 library. A wrong match would be harmless: the authority would reject the id, and the gateway would
+ * renew on its own schedule.
  */
 const keyIdentifier = /^(?:..)*0603551d2304(?:81|82..)?..30(?:81|82..)?..80(..)(.*)/;
 

@@ -9,8 +9,8 @@ export interface RenewalWindow {
 }
 
 /**
- * Shares of a certificate's lifetime. Authorities recommend a renewal by the time that a third is left. One may suggest
- * a later time, but a renewal needs time for retries before it is overdue.
+ * Shares of a certificate's lifetime. Authorities recommend a renewal by the time that a third is left. An authority
+ * may suggest a later time, but a renewal needs time for retries before it is overdue.
  */
 const shares = { start: 0.6, end: 2 / 3, latest: 3 / 4, overdue: 5 / 6 };
 
@@ -25,7 +25,7 @@ export function dueMs(certificate: Validity, suggested: RenewalWindow | undefine
   return Math.min(startMs + jitter * (endMs - startMs), timeAt(certificate, shares.latest));
 }
 
-/** A certificate that has expired counts as missing. */
+/** A certificate that has expired is treated as missing. */
 export function stateAt(certificate: Validity | undefined, nowMs: number): 'valid' | 'overdue' | 'missing' {
   if (certificate === undefined || nowMs > certificate.validToDate.getTime()) return 'missing';
   return nowMs > timeAt(certificate, shares.overdue) ? 'overdue' : 'valid';

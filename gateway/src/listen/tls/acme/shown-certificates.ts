@@ -49,7 +49,7 @@ export class ShownAutomaticCertificates implements ShownCertificates {
 
   showFor(domains: readonly string[]): void {
     this.#domains = domains;
-    // If the file has lost a certificate, the one in memory serves until it has been ordered again.
+    // If the file has lost a certificate, the certificate in memory serves until it has been ordered again.
     this.#byDomain = byDomain([...this.#files.value.stored, ...this.#byDomain.values()], domains);
     this.#contexts.clear();
     for (const listener of this.#listeners) listener();

@@ -7,7 +7,7 @@ import type { UpstreamPool } from '../upstream-pool.ts';
 
 /**
  * Runs after authentication. A request goes to the cell of its credentials; if its host name or the header
- * `Grapevine-Cell` names a cell, it must be that one. Returns undefined without cells.
+ * `Grapevine-Cell` names a cell, that must be the same cell. Returns undefined without cells.
  */
 export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Step | undefined {
   const [first] = cells;
@@ -19,7 +19,7 @@ export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Ste
     if (cell !== undefined) return cell;
     throw new GrapevineError('UNKNOWN_CELL', `This gateway has no cell ${JSON.stringify(name.slice(0, 64))}.`);
   };
-  /** Public pages are the same in all cells, and must not depend on one. */
+  /** Public pages are the same in all cells, and must not depend on a particular cell. */
   const anyServing = (upstream = ''): Cell =>
     cells.find((cell) => {
       const name = cell.upstreams.get(upstream);
@@ -32,7 +32,7 @@ export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Ste
     const { context, headers } = request;
     const { identity, route } = context;
     const ofHost = byHost(hostNameOf(headers.host));
-    // Set first, because a refusal counts for the rate of the principal in its own cell.
+    // Set first, because a refusal is charged to the rate of the principal in its own cell.
     if (identity !== undefined) context.cell = named(identity.cell ?? '');
     const expected = headers[cellHeader] === undefined ? undefined : named(String(headers[cellHeader]));
     const cell = context.cell ?? ofHost ?? expected ?? anyServing(route?.upstream);
@@ -47,7 +47,7 @@ export function chooseCell(cells: readonly Cell[], upstreams: UpstreamPool): Ste
   };
 }
 
-/** Exact names come before patterns, and longer patterns before shorter ones. */
+/** Exact names come before patterns, and longer patterns before shorter patterns. */
 function cellsByHost(cells: readonly Cell[]): (host: string | undefined) => Cell | undefined {
   const entries = cells.flatMap((cell) => cell.hosts.map((host) => [host, cell] as const));
   const exact = new Map(entries);

@@ -12,7 +12,7 @@ import type { LinkedSocket, SocketRequest } from './linked-socket.ts';
 
 /**
  * Sockets on one link. A message crosses each link once, so fewer links are cheaper. But if an instance's address is
- * that of a load balancer, only further links reach its other BFFs.
+ * the address of a load balancer, only additional links reach the other BFFs behind it.
  */
 const socketsPerLink = 1_000;
 /** Longest time for the handshake of a link, in milliseconds. Requests that wait for it have their own timeouts. */
@@ -29,7 +29,7 @@ export interface LinkPorts {
   readonly signIdentity: () => string;
 }
 
-/** The links to one BFF. They are opened when clients need them, and all but one close when they are empty. */
+/** The links to one BFF. They are opened when clients need them, and all but one link close when they are empty. */
 export class InstanceLinks implements LinkOwner {
   readonly clock: Clock;
   /** The largest message of a client. Undefined unless the BFF has said that it takes links. */
@@ -50,8 +50,8 @@ export class InstanceLinks implements LinkOwner {
   }
 
   /**
-   * Asks the BFF for a socket. Returns undefined if it takes no links, or if the request has a body: the rest of that
-   * would be read as frames too.
+   * Asks the BFF for a socket. Returns undefined if it takes no links, or if the request has a body: the rest of the
+   * body would be read as frames too.
    */
   open(
     { path, headers: lines, body }: HttpRequestOptions,
@@ -90,7 +90,7 @@ export class InstanceLinks implements LinkOwner {
       headers: { [identityHeader]: signIdentity() },
       handshakeTimeout: handshakeMs,
       perMessageDeflate: false,
-      // A message has those of many sockets, which their windows limit.
+      // A message on a link bundles the messages of many sockets. Their windows limit its size.
       maxPayload: 0,
     });
     const link = new Link(webSocket, this);

@@ -24,7 +24,7 @@ export interface LinkOwner {
 export class Link implements SocketCarrier {
   readonly heartbeat = new Heartbeat();
   readonly clock: Clock;
-  /** Whether it may be dead: a request has given up although the BFF sent nothing since. */
+  /** Whether the link may be dead: a request has given up, and the BFF has sent nothing since that request began. */
   isSuspect = false;
   readonly #webSocket: WebSocket;
   readonly #owner: LinkOwner;

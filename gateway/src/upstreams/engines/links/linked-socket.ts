@@ -37,7 +37,10 @@ interface Client {
 
 /** Milliseconds for a client to confirm the gateway's own close frame. Shutdowns and revocations must be quick. */
 const endMs = 2_000;
-/** A byte of a message counts as several of a body: it is parsed on the link, and by the BFF before any quota. */
+/**
+ * A byte of a message is charged like this many bytes of a body, because it is parsed on the link, and by the BFF
+ * before any quota.
+ */
 const messageWeight = 4;
 const lastFragment = { binary: false, fin: true };
 const earlierFragment = { binary: false, fin: false };
@@ -54,9 +57,11 @@ export class LinkedSocket implements OutgoingRequest {
   #client: Client | undefined;
   /** The fragments of the messages that arrived before the client was attached: at most a window. */
   #early: (readonly Buffer[])[] | undefined;
-  /** Set once it has ended: what that means for the client, which may be attached later. */
+  /** Set once the socket has ended: the function that tells the client, which may be attached only later. */
   #ending: ((client: Client) => void) | undefined;
-  /** What the BFF has not confirmed yet, and what this side has not. */
+  /**
+   * The size of the messages that the BFF has not confirmed yet, and of the messages that this side has not confirmed.
+   */
   #sentSize = 0;
   #receivedSize = 0;
   #isCorked = false;
@@ -118,7 +123,7 @@ export class LinkedSocket implements OutgoingRequest {
     this.#finish(ignore);
   }
 
-  /** The gateway sends the client away. What it sends from now on does not reach the BFF. */
+  /** The gateway sends the client away. What the client sends from now on does not reach the BFF. */
   end(code: number, reason = ''): void {
     this.#tellBff();
     this.close(code, reason);
@@ -141,7 +146,7 @@ export class LinkedSocket implements OutgoingRequest {
     });
   }
 
-  /** The BFF has refused or dropped it, or the link has closed. */
+  /** The BFF has refused or dropped the socket, or the link has closed. */
   lose(): void {
     const request = this.#request;
     this.#request = undefined;
@@ -179,7 +184,7 @@ export class LinkedSocket implements OutgoingRequest {
     if (this.#sentSize < windowSize) this.#client?.webSocket.resume();
   }
 
-  /** A message is paid for before the link and the BFF have to parse it. */
+  /** A message is charged before the link and the BFF have to parse it. */
   #receive(data: Buffer, context: RequestContext): void {
     if (context.chargeBytes === undefined) {
       this.#forward(String(data));
@@ -225,5 +230,5 @@ function write(webSocket: WebSocket, fragments: readonly Buffer[]): void {
   for (const fragment of fragments) webSocket.send(fragment, --left === 0 ? lastFragment : earlierFragment);
 }
 
-/** A connection closes by itself after an error; after invalid frames, with the right code. */
+/** A connection closes by itself after an error; after invalid frames, it closes with the right code. */
 function ignore(): void {}

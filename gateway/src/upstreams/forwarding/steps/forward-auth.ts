@@ -15,17 +15,19 @@ import { relayedHeaders } from '../forwarded-headers.ts';
 import type { Forwarder } from '../forwarder.ts';
 import { currentCookies, returnCookies } from '../refreshed-cookies.ts';
 
-/** The service gets these whatever the route keeps, because the credential that it checks can be in any of them. */
+/**
+ * The service gets these headers whatever the route keeps, because the credential that it checks can be in any of them.
+ */
 const credentialHeaders = ['authorization', 'x-api-key', underscoreNames] as const;
 
-/** Services that were written for Traefik or Caddy read `X-Forwarded-*`, and those for nginx `X-Original-*`. */
+/** Services that were written for Traefik or Caddy read `X-Forwarded-*`, and services for nginx read `X-Original-*`. */
 const methodHeaders = ['x-forwarded-method', 'x-original-method'];
 const urlHeaders = ['x-forwarded-uri', 'x-original-uri', 'x-original-url'];
 
 /** What a service is asked about a request. */
 interface Question {
   readonly service: ForwardAuthConfig;
-  /** The request's own method, or that of its override. */
+  /** The request's own method, or the method of its override. */
   readonly method: string;
   /** The only one of the `urlHeaders` that has the query. Default: all have it. */
   readonly queryHeader?: string;
@@ -120,8 +122,9 @@ function canShorten({ queryHeader }: Question, { url }: EdgeRequest, { status }:
 }
 
 /**
- * The gateway does not know which header a service reads, so each has the query in one of these questions. Otherwise a
- * client could hide its query from the service by making it long.
+ * Returns one question per header of `urlHeaders`, in which only that header has the query. All are asked, because the
+ * gateway does not know which header the service reads. Otherwise a client could hide its query from the service by
+ * making it long.
  */
 function shorterQuestions(question: Question): Question[] {
   return urlHeaders.map((queryHeader) => ({ ...question, queryHeader }));

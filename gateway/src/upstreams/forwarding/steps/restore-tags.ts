@@ -8,7 +8,7 @@ import { withUpstreamTags } from '../encoded-tags.ts';
 const conditions = ['if-match', 'if-none-match', 'if'];
 
 /**
- * Replaces the tags of compressed responses in a request's conditions by those that the upstream and the cache know.
+ * Replaces the tags of compressed responses in a request's conditions by the tags that the upstream and the cache know.
  * Removes a range that might continue a compressed response. Returns undefined if no route compresses.
  */
 export function restoreTags({ routes }: RouteTable): Step | undefined {
@@ -44,7 +44,8 @@ function matchingEncodings(request: EdgeRequest): readonly Encoding[] {
   const { method, headers, context } = request;
   // A write is about the version of a resource, in whichever encoding and by whichever route the client has read it.
   if (method !== 'GET' && method !== 'HEAD') return encodings;
-  // A read is about the bytes that it would get. Those of a range are plain, and must not continue compressed ones.
+  // A read is about the bytes that it would get. The bytes of a range are uncompressed, and must not continue
+  // compressed bytes.
   if (headers.range !== undefined || context.route?.config.compress !== true) return [];
   const encoding = wantedEncoding(request);
   return encoding === undefined ? [] : [encoding];
