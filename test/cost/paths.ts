@@ -2,7 +2,7 @@
 import { EventEmitter, once } from 'node:events';
 import { connect } from '../../bin/package/client-for-node.ts';
 import { type ChatClient, LibraryClient, PhoneClient } from '../bench/chat-mix/chat-clients.ts';
-import { cursorsOf, pageSize, publishBatch, rooms } from '../bench/pages/history.ts';
+import { call, cursorsOf, pageSize, publishBatch, rooms } from '../bench/pages/history.ts';
 import { firstScreenRequest } from '../bench/pages/requests.ts';
 import { endUserToken } from '../bench/proxies/bearers.ts';
 import type { DefaultCluster } from '../bench/publish-path/default-cluster.ts';
@@ -30,6 +30,8 @@ const liveTopic = 'chat/live';
 const users = 5;
 const subscribers = 20;
 const batchSize = 50;
+/** So many that the records of one batch are rarely neighbours in an index. */
+const scatteredTopics = 5_000;
 /** With the 20 rooms, that is enough for all uncached reads of both APIs to get different pages. */
 const pagesPerRoom = 4;
 
@@ -109,6 +111,26 @@ function lonePublish(api: Api): Path {
   };
 }
 
+/** The worst case for the indexes and their parity, as in an import: each message has a key, and another topic. */
+const scatteredPublish: Path = {
+  name: `publish of ${batchSize} with keys to scattered topics`,
+  roles: ['node'],
+  async prepare(cluster) {
+    const batches = scatteredTopics / batchSize;
+    const publish = (number: number): Promise<unknown> => {
+      const items = Array.from({ length: batchSize }, (_, i) => ({
+        topic: `customers/${i * batches + (number % batches)}`,
+        key: `order-${Math.floor(number / batches)}`,
+        body: text,
+        idempotencyKey: crypto.randomUUID(),
+      }));
+      return call(cluster, '/mobile/v1/outbox?acks=3', { items });
+    };
+    for (let number = 0; number < batches; number++) await publish(number);
+    return (number) => publish(batches + number);
+  },
+};
+
 export const paths: readonly Path[] = [
   {
     name: 'proxied call',
@@ -182,6 +204,7 @@ export const paths: readonly Path[] = [
       return () => Promise.all([once(jobs, 'run'), queue.add(text)]);
     },
   },
+  scatteredPublish,
   // Pages come last: for some seconds after one, its BFF follows the changes of topics, which adds to each publish.
   ...pagesOf('mobile', rooms.slice(0, 10)),
   ...pagesOf('web', rooms.slice(10)),
