@@ -1,4 +1,5 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { majorityOf } from '../../replication/core/members/majority.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import { Agenda } from './agenda.ts';
 import { AbandonedCalls } from './delivery/abandoned-calls.ts';
@@ -15,7 +16,7 @@ import { Confirmations } from './ownership/confirmations.ts';
 import { MajoritySync } from './ownership/majority-sync.ts';
 import { Ownership, type OwnershipOptions } from './ownership/ownership.ts';
 import { slotOf } from './ownership/slots.ts';
-import { endorsementIn, majorityOf, Voter } from './ownership/voter.ts';
+import { endorsementIn, Voter } from './ownership/voter.ts';
 import type { ConditionalPublish } from './plans/conditions.ts';
 import { OwnedPlans } from './plans/owned-plans.ts';
 import type { RoundPorts } from './plans/rounds.ts';

@@ -1,4 +1,4 @@
-import { majorityOf } from '../core/ownership/voter.ts';
+import { majorityOf } from '../../replication/core/members/majority.ts';
 
 /** How long requests to a voter fail before it counts as unreachable: as long as the agreement of a voter lasts. */
 const patienceMs = 2_000;

@@ -15,6 +15,7 @@ import { Gossip, type GossipOptions } from './gossip/gossip.ts';
 import type { Endorsement } from './gossip/peer-knowledge.ts';
 import type { ReceivedSegments } from './gossip/puller.ts';
 import { IncompatiblePeers } from './members/incompatible-peers.ts';
+import { isMajority } from './members/majority.ts';
 import type { Membership } from './members/membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
 import { SentHoles } from './sent-holes.ts';
@@ -79,7 +80,8 @@ export class Replica {
   readonly #acks = new AckTracker();
   readonly #cluster: Cluster = {
     holders: (place) => this.#holders(place),
-    isMajority: (nodes) => nodes > this.membership.recordsByOrigin().filter(({ state }) => state !== 'left').length / 2,
+    isMajority: (nodes) =>
+      isMajority(nodes, this.membership.recordsByOrigin().filter(({ state }) => state !== 'left').length),
     settledOrder: () => this.#gossip.settledOrder(),
   };
   readonly #sentHoles = new SentHoles();

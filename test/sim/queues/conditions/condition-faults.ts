@@ -1,7 +1,8 @@
 /** Faults that strike the owner between the steps of a round, and those of clocks, disks and forks. */
-import { majorityOf } from '@grapevine/cluster-node/queues/core/ownership/voter.ts';
+
 import { usualValidMs } from '@grapevine/cluster-node/queues/core/plans/plan.ts';
 import { planIn } from '@grapevine/cluster-node/queues/core/plans/plan-bytes.ts';
+import { majorityOf } from '@grapevine/cluster-node/replication/core/members/majority.ts';
 import { cutOff, restart } from '../queue-faults.ts';
 import type { QueueNode } from '../queue-node.ts';
 import type { QueueWorld } from '../queue-world.ts';

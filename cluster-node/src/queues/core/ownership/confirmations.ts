@@ -1,7 +1,7 @@
 import type { Endorsement } from '../../../replication/core/gossip/peer-knowledge.ts';
+import { majorityOf } from '../../../replication/core/members/majority.ts';
 import type { Now } from '../../../replication/core/ports.ts';
 import { bitOf } from './slots.ts';
-import { majorityOf } from './voter.ts';
 
 /**
  * The outcome of writing queue records for a slot, which is a set of groups with the same owner.

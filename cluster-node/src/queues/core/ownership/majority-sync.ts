@@ -1,6 +1,8 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { majorityOf } from '../../../replication/core/members/majority.ts';
+import { noteVector } from '../../../replication/core/members/owed-vectors.ts';
 import type { Place } from '../records/records.ts';
-import { majorityOf, noteVector, type VoteResponse } from './voter.ts';
+import type { VoteResponse } from './voter.ts';
 
 interface Round {
   /** Responses to this request and to later ones count. */

@@ -1,10 +1,12 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { majorityOf } from '../../../replication/core/members/majority.ts';
+import { noteVector } from '../../../replication/core/members/owed-vectors.ts';
 import { clockTolerance } from '../clock-tolerance.ts';
 import { type Claim, compareClaims } from '../records/records.ts';
 import type { ClaimBoard } from './claim-board.ts';
 import { preferredSlots } from './slots.ts';
-import { majorityOf, noteVector, type VoteRequest, type VoteResponse, type Voter } from './voter.ts';
+import type { VoteRequest, VoteResponse, Voter } from './voter.ts';
 import { VoterLag } from './voter-lag.ts';
 
 export interface OwnershipOptions {

@@ -1,5 +1,7 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Endorsement } from '../../../replication/core/gossip/peer-knowledge.ts';
+import { majorityOf } from '../../../replication/core/members/majority.ts';
+import { noteVector } from '../../../replication/core/members/owed-vectors.ts';
 import type { Claim } from '../records/records.ts';
 import type { ClaimBoard } from './claim-board.ts';
 import { bitOf } from './slots.ts';
@@ -28,11 +30,6 @@ export interface VoteResponse {
 /** Returns what the vote endorses of the log `origin`, whose node has asked. */
 export function endorsementIn({ agreed, vector }: VoteResponse, origin: string): Endorsement {
   return { size: vector.get(origin) ?? 0, slots: agreed.reduce((slots, slot) => slots | bitOf(slot), 0n) };
-}
-
-/** More than half of the voters, so that any two majorities have a voter in common. */
-export function majorityOf(voters: number): number {
-  return Math.floor(voters / 2) + 1;
 }
 
 /**
@@ -128,14 +125,4 @@ export class Voter {
     }
     this.#recognized.set(origin, this.recognizedSlots(origin) | bit);
   }
-}
-
-/**
- * Records the vector of a voter, which this node has to catch up with. The first vector stays, because each later one
- * would add more to fetch. It is replaced only if the voter has lost some of those entries, which then may exist
- * nowhere.
- */
-export function noteVector(vectors: Map<string, Vector>, voter: string, vector: Vector): void {
-  const first = vectors.get(voter);
-  if (first === undefined || !covers(vector, first)) vectors.set(voter, vector);
 }

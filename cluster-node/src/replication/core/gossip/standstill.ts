@@ -1,5 +1,6 @@
 import { isClosing } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { MemberDigest, OriginSize } from '../../wire/messages.ts';
+import { majorityOf } from '../members/majority.ts';
 
 /** Copying stands still after this many milliseconds without progress. Even a saturated node commits far more often. */
 const standstillMs = 5_000;
@@ -51,7 +52,7 @@ export class Standstill {
 
   /** Call this in each round, with the reachable members. Returns whether this node stands still. */
   review(peers: readonly Peer[], nowMs: number): boolean {
-    const majority = Math.floor((peers.length + 1) / 2) + 1;
+    const majority = majorityOf(peers.length + 1);
     this.#dropEndedLacks(nowMs);
     this.#reviewOwnLog(peers, majority, nowMs);
     const isOverdue = (sinceMs: number): boolean => nowMs - sinceMs >= standstillMs;

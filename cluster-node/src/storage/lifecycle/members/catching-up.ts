@@ -1,10 +1,10 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { openForks } from '../../../integrity/forks/fork-log.ts';
+import { isMajority } from '../../../replication/core/members/majority.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Views } from '../../views/views.ts';
 import type { FirstResponses } from './first-responses.ts';
-import { isMajority } from './verdicts.ts';
 
 export interface CatchingUpParts {
   readonly settings: { readonly voters: readonly string[] };

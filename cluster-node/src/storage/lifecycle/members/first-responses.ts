@@ -1,5 +1,5 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { noteVector } from '../../../queues/core/ownership/voter.ts';
+import { noteVector } from '../../../replication/core/members/owed-vectors.ts';
 import type { PeerStatus } from './roll-call.ts';
 
 /**

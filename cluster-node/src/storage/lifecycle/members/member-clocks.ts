@@ -1,9 +1,9 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { isMajority } from '../../../replication/core/members/majority.ts';
 import { AgreedClock, maxDifferenceMs } from './agreed-clock.ts';
 import { EarlyExpiry, type EarlyExpiryParts } from './early-expiry.ts';
 import { OwnClock } from './own-clock.ts';
 import type { PeerStatus } from './roll-call.ts';
-import { isMajority } from './verdicts.ts';
 
 export interface MemberClocksParts extends EarlyExpiryParts {
   /** The name of this node. */

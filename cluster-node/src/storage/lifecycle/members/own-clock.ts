@@ -1,6 +1,6 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { isMajority } from '../../../replication/core/members/majority.ts';
 import { maxDifferenceMs } from './agreed-clock.ts';
-import { isMajority } from './verdicts.ts';
 
 /**
  * Says whether the other members contradict this machine's clock. If as many clocks contradict it as agree, as with two

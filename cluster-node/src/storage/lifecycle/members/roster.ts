@@ -2,12 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { isMajority } from '../../../replication/core/members/majority.ts';
 import type { Membership } from '../../../replication/core/members/membership.ts';
 import { noteKey } from '../../erasure-notes/pruning-notes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { keysUnder } from '../../store/keys.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { isMajority } from './verdicts.ts';
 
 const prefix = noteKey('member ');
 

@@ -1,5 +1,6 @@
 import { named } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { isMajority } from '../../../replication/core/members/majority.ts';
 import type { Replica } from '../../../replication/core/replica.ts';
 import { confirmedSettings, noteConfirmedSettings } from '../../erasure-notes/confirmed-settings.ts';
 import { noteSharedRules, sharedRules } from '../../erasure-notes/shared-rules.ts';
@@ -9,7 +10,6 @@ import { RetentionRules } from '../retention/rules.ts';
 import { digestOf, digestsOf, type ErasingSettings, type SettingDigests } from './erasing-settings.ts';
 import type { PeerStatus } from './roll-call.ts';
 import { retentionOf, sharedRulesAmong } from './settings.ts';
-import { isMajority } from './verdicts.ts';
 
 export interface SharedSettingsParts {
   readonly settings: ErasingSettings;

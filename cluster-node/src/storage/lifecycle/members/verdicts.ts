@@ -4,6 +4,7 @@
  * voter of the work queues does not matter here.
  */
 
+import { isMajority } from '../../../replication/core/members/majority.ts';
 import {
   hasConfirmedHole,
   hasHole,
@@ -13,10 +14,6 @@ import {
   keepsMessage,
   type Vote,
 } from './vote.ts';
-
-export function isMajority(count: number, members: number): boolean {
-  return count > members / 2;
-}
 
 /**
  * Decides on a message that this node's rules keep, but whose erasure it may have missed. Only `give-up` erases it. It
