@@ -54,7 +54,7 @@ const rules: readonly {
     broken: {
       'cluster-node/src/replication/core/clock.ts': '// Date.now() is fine here\nconst now = Date.now();',
       'cluster-node/src/replication/core/timer.ts': 'setTimeout(f, 1);',
-      'cluster-node/src/replication/wire/keys.ts':
+      'cluster-node/src/network/wire/keys.ts':
         "import { hkdfSync } from 'node:crypto';\nimport { readFileSync } from 'node:fs';",
       'shared/src/merkle/tree.ts': "import { hash } from '../hash.ts';\nimport type { Socket } from 'node:net';",
       'shared/src/hash.ts': "import { hash } from 'node:crypto';",
@@ -141,23 +141,32 @@ const rules: readonly {
     name: 'the folders of the node form layers',
     check: checkFolderLayers,
     broken: {
-      'cluster-node/src/storage/store/a.ts': "import '../views/b.ts';\nimport '../../replication/wire/c.ts';",
-      'cluster-node/src/storage/views/b.ts': "import '../store/a.ts';\nimport '../d.ts';",
-      'cluster-node/src/replication/wire/c.ts': "import '../crypto/e.ts';\nimport '@grapevine/shared/config/f.ts';",
-      'cluster-node/src/storage/d.ts': "import './views/b.ts';",
-      'cluster-node/src/replication/crypto/e.ts': '',
-      'cluster-node/src/storage/new/g.ts': '',
+      'cluster-node/src/store/a.ts': "import '../views/b.ts';\nimport '../network/wire/c.ts';",
+      'cluster-node/src/views/b.ts': "import '../store/a.ts';\nimport '../replication/d.ts';",
+      'cluster-node/src/network/wire/c.ts': "import '../crypto/e.ts';\nimport '@grapevine/shared/config/f.ts';",
+      'cluster-node/src/replication/d.ts': '',
+      'cluster-node/src/network/crypto/e.ts': '',
+      'cluster-node/src/new/g.ts': '',
       'cluster-node/src/api/streams/h.ts': "import '../i.ts';\nimport '../../main.ts';",
       'cluster-node/src/api/i.ts': '',
       'cluster-node/src/main.ts': "import './api/i.ts';",
     },
     found: [
-      /store\/a\.ts:1: .* storage\/views;/,
-      /views\/b\.ts:2: .* storage;/,
-      /wire\/c\.ts:1: .* replication\/crypto;/,
-      /g\.ts: storage\/new is in no layer/,
+      /store\/a\.ts:1: .* views;/,
+      /views\/b\.ts:2: .* replication;/,
+      /g\.ts: new is in no layer/,
       /h\.ts:2: .* from \.;/,
     ],
+  },
+  {
+    name: 'the subfolders of a divided folder have layers of their own',
+    check: checkFolderLayers,
+    broken: {
+      'gateway/src/upstreams/engines/a.ts': "import '../health/b.ts';",
+      'gateway/src/upstreams/health/b.ts': "import '../engines/a.ts';",
+      'gateway/src/upstreams/new/c.ts': '',
+    },
+    found: [/a\.ts:1: .* upstreams\/health;/, /c\.ts: upstreams\/new is in no layer/],
   },
   {
     name: 'comments are as wide as code',

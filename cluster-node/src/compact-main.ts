@@ -4,7 +4,7 @@
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
-import { compactFolder } from './storage/compaction/compact-folder.ts';
+import { compactFolder } from './store/compaction/compact-folder.ts';
 
 forbidGeneratedCode(process);
 

@@ -9,11 +9,11 @@
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';
 import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
+import type { Archive } from './archive/archive.ts';
+import { openArchive } from './archive/open-archive.ts';
 import { fsck } from './integrity/fsck/fsck.ts';
 import { Problems } from './integrity/fsck/problems.ts';
 import { rebuildFolder } from './integrity/fsck/rebuild-folder.ts';
-import type { Archive } from './storage/archive/archive.ts';
-import { openArchive } from './storage/archive/open-archive.ts';
 
 forbidGeneratedCode(process);
 

@@ -7,9 +7,9 @@ import { archive as archiveSchema } from '@grapevine/shared/config/archive-schem
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
 import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import type { Progress } from '@grapevine/shared/progress/progress.ts';
-import { moveToS3 } from './storage/archive/move-to-s3.ts';
-import { openNatsArchive } from './storage/archive/open-archive.ts';
-import { S3Bucket } from './storage/archive/s3-bucket.ts';
+import { moveToS3 } from './archive/move-to-s3.ts';
+import { openNatsArchive } from './archive/open-archive.ts';
+import { S3Bucket } from './archive/s3-bucket.ts';
 
 forbidGeneratedCode(process);
 

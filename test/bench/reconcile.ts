@@ -1,7 +1,7 @@
-import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
-import { pullResponseBytes } from '@grapevine/cluster-node/replication/wire/limits.ts';
-import type { PullResponse } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { Opener } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
+import { pullResponseBytes } from '@grapevine/cluster-node/network/wire/limits.ts';
+import type { PullResponse } from '@grapevine/cluster-node/network/wire/messages.ts';
+import { Opener } from '@grapevine/cluster-node/network/wire/seal.ts';
 import { clusterKeys } from '../sim/cluster-keys.ts';
 import { usualSettings } from '../sim/plan/plan.ts';
 import type { SimNode } from '../sim/sim-node.ts';

@@ -1,9 +1,9 @@
 /** Readers that switch between nodes with different parts of the logs see every message exactly once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';

@@ -1,10 +1,10 @@
 /** Tests of `LogStore.maintain` for every storage engine. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import { sizeOf } from '@grapevine/cluster-node/storage/store/head-record.ts';
-import { seqKey } from '@grapevine/cluster-node/storage/store/keys.ts';
-import { eraseEntries } from '@grapevine/cluster-node/storage/views/erasure/erasure.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
+import { sizeOf } from '@grapevine/cluster-node/store/head-record.ts';
+import { seqKey } from '@grapevine/cluster-node/store/keys.ts';
+import { eraseEntries } from '@grapevine/cluster-node/views/erasure/erasure.ts';
 import { OriginLog } from '../fixtures/nodes/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 

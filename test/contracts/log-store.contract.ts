@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';

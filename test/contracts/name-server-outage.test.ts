@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { systemResolve } from '@grapevine/cluster-node/replication/transport/host-lookup.ts';
+import { systemResolve } from '@grapevine/cluster-node/network/transport/host-lookup.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import { connector } from '@grapevine/shared/http-client/connector.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
+import { StaticRegistry } from '@grapevine/cluster-node/network/registry/static-registry.ts';
 import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
 import { type PeerAddress, parsePeerAddress } from '@grapevine/shared/registry/peer-address.ts';

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import { Retention } from '@grapevine/cluster-node/storage/lifecycle/retention/retention.ts';
-import { RetentionRules } from '@grapevine/cluster-node/storage/lifecycle/retention/rules.ts';
-import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
+import { Retention } from '@grapevine/cluster-node/retention/retention.ts';
+import { RetentionRules } from '@grapevine/cluster-node/retention/rules.ts';
+import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/store/log-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';

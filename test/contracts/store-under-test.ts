@@ -1,5 +1,5 @@
-import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { LogStore } from '@grapevine/cluster-node/store/log-store.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 
 export interface StoreUnderTest {
   readonly log: LogStore;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { Transport } from '@grapevine/cluster-node/replication/transport/transport.ts';
-import type { Address } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { Transport } from '@grapevine/cluster-node/network/transport/transport.ts';
+import type { Address } from '@grapevine/cluster-node/network/wire/messages.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
 /** Opens a transport on the loopback address at `port`; 0 picks a free one. */

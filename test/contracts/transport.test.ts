@@ -1,5 +1,5 @@
-import { MemoryNetwork } from '@grapevine/cluster-node/replication/transport/memory-transport.fixture.ts';
-import { openUdpTransport } from '@grapevine/cluster-node/replication/transport/udp-transport.ts';
+import { MemoryNetwork } from '@grapevine/cluster-node/network/transport/memory-transport.fixture.ts';
+import { openUdpTransport } from '@grapevine/cluster-node/network/transport/udp-transport.ts';
 import { transportContract } from './transport.contract.ts';
 
 const host = '127.0.0.1';

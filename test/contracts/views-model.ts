@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { LocalEntry } from '@grapevine/cluster-node/log/archived-record.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import type { MessageFilter } from '@grapevine/cluster-node/storage/views/reading/message-filter.ts';
-import { type ReadableViews, readableViews } from '@grapevine/cluster-node/storage/views/reading/readable-views.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
-import type { Page, PageQuery } from '@grapevine/cluster-node/storage/views/topic-pages.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
+import type { MessageFilter } from '@grapevine/cluster-node/views/reading/message-filter.ts';
+import { type ReadableViews, readableViews } from '@grapevine/cluster-node/views/reading/readable-views.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
+import type { Page, PageQuery } from '@grapevine/cluster-node/views/topic-pages.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, TopicAccess } from '@grapevine/shared/identity/topic-access.ts';

@@ -1,7 +1,7 @@
 /** fast-check arbitraries for every message that a node may send. */
 
 import { encodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { splitSegment } from '@grapevine/cluster-node/replication/wire/fragments.ts';
+import { splitSegment } from '@grapevine/cluster-node/network/wire/fragments.ts';
 import {
   type Address,
   everyOrigin,
@@ -10,7 +10,7 @@ import {
   type OriginSize,
   type PartialSegment,
   type Piece,
-} from '@grapevine/cluster-node/replication/wire/messages.ts';
+} from '@grapevine/cluster-node/network/wire/messages.ts';
 import { encodeEntry } from '@grapevine/shared/log/entry.ts';
 import fc from '../fixtures/fast-check.ts';
 

@@ -1,12 +1,12 @@
 /** Creates hostile datagrams and checks how the receiving code handles them. The same seed gives the same sequence. */
 import assert from 'node:assert/strict';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { CleartextSealer } from '@grapevine/cluster-node/replication/wire/cleartext.ts';
-import { attestedMsIn, decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
-import { Reassembly } from '@grapevine/cluster-node/replication/wire/fragments.ts';
-import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
-import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { CleartextSealer } from '@grapevine/cluster-node/network/wire/cleartext.ts';
+import { attestedMsIn, decodeMessage, encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
+import { Reassembly } from '@grapevine/cluster-node/network/wire/fragments.ts';
+import { keyRingOf } from '@grapevine/cluster-node/network/wire/key-ring.fixture.ts';
+import type { NodeMessage } from '@grapevine/cluster-node/network/wire/messages.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../fixtures/fast-check.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { SealedTransport } from '@grapevine/cluster-node/replication/transport/sealed-transport.ts';
-import { openUdpTransport } from '@grapevine/cluster-node/replication/transport/udp-transport.ts';
-import { refusals } from '@grapevine/cluster-node/replication/wire/datagram.ts';
-import type { Nudge } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { SealedTransport } from '@grapevine/cluster-node/network/transport/sealed-transport.ts';
+import { openUdpTransport } from '@grapevine/cluster-node/network/transport/udp-transport.ts';
+import { refusals } from '@grapevine/cluster-node/network/wire/datagram.ts';
+import type { Nudge } from '@grapevine/cluster-node/network/wire/messages.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
 import { attackerOrigin, DatagramFuzzer, receiverOrigin, ring } from './datagram-fuzzer.ts';
 
 test('15,000 hostile datagrams: none opened without the key, none decoded in two ways, nothing thrown', () => {

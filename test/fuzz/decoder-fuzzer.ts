@@ -3,14 +3,14 @@
  */
 import assert from 'node:assert/strict';
 import { decodeSegment, encodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/replication/wire/segment-frames.ts';
+import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/network/wire/segment-frames.ts';
 import {
   blockBytes,
   paddedLength,
   recordHeaderBytes,
   recordsIn,
   sealRecord,
-} from '@grapevine/cluster-node/storage/store/journal/journal-format.ts';
+} from '@grapevine/cluster-node/store/journal/journal-format.ts';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { decodeWatermarks, encodeWatermarks, logKey } from '@grapevine/shared/contracts/positions/watermarks.ts';

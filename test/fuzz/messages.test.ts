@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
+import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import fc from '../fixtures/fast-check.ts';
 import { messages } from './arbitrary-messages.ts';

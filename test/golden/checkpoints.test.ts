@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { signCheckpoint } from '@grapevine/cluster-node/integrity/checkpoint.ts';
-import { signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
-import { nodeTreeHash as hash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { signerFromKey } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
+import { nodeTreeHash as hash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import { referenceRoot } from '@grapevine/shared/merkle/reference-tree.fixture.ts';
 import { consistencyProof, inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { CleartextOpener, CleartextSealer } from '@grapevine/cluster-node/replication/wire/cleartext.ts';
-import { attestedMsIn, decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
-import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
-import { everyOrigin, type NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
-import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/replication/wire/segment-frames.ts';
+import { CleartextOpener, CleartextSealer } from '@grapevine/cluster-node/network/wire/cleartext.ts';
+import { attestedMsIn, decodeMessage, encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
+import { keyRingOf } from '@grapevine/cluster-node/network/wire/key-ring.fixture.ts';
+import { everyOrigin, type NodeMessage } from '@grapevine/cluster-node/network/wire/messages.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
+import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/network/wire/segment-frames.ts';
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
 

@@ -9,14 +9,10 @@ import { test } from 'node:test';
 import { noteFork } from '@grapevine/cluster-node/integrity/forks/fork-log.ts';
 import { withoutBody } from '@grapevine/cluster-node/log/archived-record.ts';
 import { decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import {
-  resumeProgress,
-  writeAgeCursor,
-  writeCut,
-} from '@grapevine/cluster-node/storage/lifecycle/retention/progress.ts';
-import { encodeStoredSegment } from '@grapevine/cluster-node/storage/store/archived-segment.ts';
-import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/storage/store/journal/changes.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
+import { resumeProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/retention/progress.ts';
+import { encodeStoredSegment } from '@grapevine/cluster-node/store/archived-segment.ts';
+import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/store/journal/changes.ts';
 import {
   emptyFile,
   idBytes,
@@ -24,14 +20,14 @@ import {
   recordHeaderBytes,
   saltBytes,
   sealRecord,
-} from '@grapevine/cluster-node/storage/store/journal/journal-format.ts';
-import { positionChange } from '@grapevine/cluster-node/storage/store/journal/journal-position.ts';
-import { type Change, tables } from '@grapevine/cluster-node/storage/store/key-value.ts';
-import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import { putQuarantined } from '@grapevine/cluster-node/storage/store/quarantine.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
-import { allRecords } from '@grapevine/cluster-node/storage/views/state-records.ts';
+} from '@grapevine/cluster-node/store/journal/journal-format.ts';
+import { positionChange } from '@grapevine/cluster-node/store/journal/journal-position.ts';
+import { type Change, tables } from '@grapevine/cluster-node/store/key-value.ts';
+import { everything } from '@grapevine/cluster-node/store/keys.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
+import { putQuarantined } from '@grapevine/cluster-node/store/quarantine.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
+import { allRecords } from '@grapevine/cluster-node/views/state-records.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';

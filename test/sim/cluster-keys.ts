@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
-import type { KeyRing } from '@grapevine/cluster-node/replication/wire/key-ring.ts';
+import { keyRingOf } from '@grapevine/cluster-node/network/wire/key-ring.fixture.ts';
+import type { KeyRing } from '@grapevine/cluster-node/network/wire/key-ring.ts';
 
 /** The key ring with these keys of the simulated cluster. */
 export function clusterKeys(numbers: readonly number[]): KeyRing {

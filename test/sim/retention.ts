@@ -1,4 +1,4 @@
-import { RetentionRules } from '@grapevine/cluster-node/storage/lifecycle/retention/rules.ts';
+import { RetentionRules } from '@grapevine/cluster-node/retention/rules.ts';
 import type { RetentionRule } from '@grapevine/shared/config/node-schema.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import type { Settings } from './plan/plan.ts';

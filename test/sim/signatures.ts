@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { nodeHeadVerifier, signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
+import { nodeHeadVerifier, signerFromKey } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
 import { type HeadSigner, type HeadVerifier, headBytes, originIdOf } from '@grapevine/shared/log/head.ts';
 
 /** How heads are signed in a simulation. */

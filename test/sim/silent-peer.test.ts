@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { NodeMessage, OriginSize } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { NodeMessage, OriginSize } from '@grapevine/cluster-node/network/wire/messages.ts';
 import { usualSettings } from './plan/plan.ts';
 import type { SimNode } from './sim-node.ts';
 import { World } from './world.ts';

@@ -1,7 +1,7 @@
+import type { NodeMessage } from '@grapevine/cluster-node/network/wire/messages.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import type { Replica } from '@grapevine/cluster-node/replication/core/replica.ts';
-import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { isCopy } from '@grapevine/cluster-node/storage/data-folder/origin-database.ts';
+import { isCopy } from '@grapevine/cluster-node/store/data-folder/origin-database.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Watcher } from './check/watcher.ts';

@@ -1,5 +1,5 @@
-import type { DatagramListener, Transport } from '@grapevine/cluster-node/replication/transport/transport.ts';
-import type { Address } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { DatagramListener, Transport } from '@grapevine/cluster-node/network/transport/transport.ts';
+import type { Address } from '@grapevine/cluster-node/network/wire/messages.ts';
 
 /** A process's socket on the simulated network. */
 export class SimTransport implements Transport {

@@ -20,20 +20,16 @@ const shared: Layers = [
 
 const node: Layers = [
   ['log'],
-  ['background', 'relay', 'replication/crypto', 'replication/registry', 'replication/wire'],
-  ['replication/closed-logs', 'replication/transport'],
-  ['storage/store'],
-  ['migrations/formats', 'replication/core', 'storage/data-folder', 'storage/erasure-notes', 'storage/usage'],
-  ['queues/core', 'replication', 'storage/compaction', 'storage/views'],
-  ['storage/lifecycle/retention'],
-  ['storage/archive'],
+  ['background', 'network', 'relay'],
+  ['closed-logs'],
+  ['store'],
+  ['replication', 'views'],
+  ['retention'],
+  ['archive'],
   ['integrity', 'publishing'],
-  ['migrations'],
-  ['message-schemas', 'replication/peers', 'revocations', 'storage', 'storage/lifecycle/members'],
-  ['storage/lifecycle/comparison'],
-  ['storage/lifecycle/pruning'],
+  ['message-schemas', 'migrations', 'reconciliation', 'revocations'],
   ['node'],
-  ['queues/driver'],
+  ['queues'],
   ['api'],
   ['start'],
   ['.'],
@@ -61,13 +57,9 @@ const gateway: Layers = [
  * Each subfolder of a folder in `divided` has a layer of its own. The name of such a folder, like `.` for the root,
  * stands for the files directly in it.
  */
-const trees = [
-  { root: 'shared/src/', layers: shared, divided: [] as string[] },
-  {
-    root: 'cluster-node/src/',
-    layers: node,
-    divided: ['migrations', 'queues', 'replication', 'storage', 'storage/lifecycle'],
-  },
+const trees: readonly { root: string; layers: Layers; divided: readonly string[] }[] = [
+  { root: 'shared/src/', layers: shared, divided: [] },
+  { root: 'cluster-node/src/', layers: node, divided: [] },
   { root: 'gateway/src/', layers: gateway, divided: ['upstreams'] },
 ];
 

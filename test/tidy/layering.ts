@@ -55,7 +55,7 @@ const cores: readonly PortableFolder[] = [
   { folder: 'cluster-node/src/log/', modules: [] },
   { folder: 'cluster-node/src/replication/core/', modules: [] },
   { folder: 'cluster-node/src/queues/core/', modules: [] },
-  { folder: 'cluster-node/src/replication/wire/', modules: ['node:crypto'] },
+  { folder: 'cluster-node/src/network/wire/', modules: ['node:crypto'] },
   { folder: 'shared/src/encoding/', modules: [] },
   { folder: 'shared/src/merkle/', modules: [] },
   { folder: 'shared/src/log/', modules: [] },

@@ -9,18 +9,18 @@ export const nodeAdapters = [
   /^api\/listen-for-api\.ts$/,
   /^integrity\/fsck\//,
   /^migrations\/(find-signer|unsigned-commit)\.ts$/,
-  /^replication\/registry\/open-registry\.ts$/,
-  /^replication\/transport\/(advertised-host|default-datagram-bytes|host-lookup|sealing-keys|udp-transport)\.ts$/,
-  /^storage\/archive\/(call-archive|chunk-window|move-to-s3|open-archive|nats-\w+|s3-\w+)\.ts$/,
-  /^storage\/compaction\//,
-  /^storage\/data-folder\/(database-identity|disk-folder|folder-lock|use-mark)\.ts$/,
-  /^storage\/open-node-store\.ts$/,
-  /^storage\/store\/(journal\/(?!changes\.ts)|lmdb\/)/,
-  /^storage\/store\/disk\/(durable-file|file-system-space)\.ts$/,
+  /^network\/registry\/open-registry\.ts$/,
+  /^network\/transport\/(advertised-host|default-datagram-bytes|host-lookup|sealing-keys|udp-transport)\.ts$/,
+  /^archive\/(call-archive|chunk-window|move-to-s3|open-archive|nats-\w+|s3-\w+)\.ts$/,
+  /^store\/compaction\//,
+  /^store\/data-folder\/(database-identity|disk-folder|folder-lock|use-mark)\.ts$/,
+  /^node\/open-node-store\.ts$/,
+  /^store\/(journal\/(?!changes\.ts)|lmdb\/)/,
+  /^store\/disk\/(durable-file|file-system-space)\.ts$/,
 ];
 
 /** Its hashes have a secret seed, on which no result depends. */
-const seedsItself = `${root}storage/store/change-map.ts`;
+const seedsItself = `${root}store/change-map.ts`;
 
 /** `setImmediate` is allowed: it lets other work run, and takes no time. */
 const banned = [

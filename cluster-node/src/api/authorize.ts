@@ -5,7 +5,7 @@ import { certificateProblem } from '@grapevine/shared/http/tls-server.ts';
 import type { Identity, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { type ReadableViews, readableViews } from '../storage/views/reading/readable-views.ts';
+import { type ReadableViews, readableViews } from '../views/reading/readable-views.ts';
 
 /**
  * Returns the identity of a caller whose identity header passes `verifier` and that, over TLS, has a certificate of the

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
-import { DataDamage } from '../storage/store/damage.ts';
+import { DataDamage } from '../store/damage.ts';
 
 const damage = new DataDamage('Entry x/3: expected other bytes.', { origin: 'a'.repeat(32), seq: 3 });
 

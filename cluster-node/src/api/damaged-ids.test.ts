@@ -6,9 +6,9 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { keyOwner } from '../../../test/fixtures/key-owner.ts';
-import { damaged } from '../storage/store/damage.ts';
-import { everything, tileKey } from '../storage/store/keys.ts';
-import { resultPlaces } from '../storage/views/records/job-results.ts';
+import { damaged } from '../store/damage.ts';
+import { everything, tileKey } from '../store/keys.ts';
+import { resultPlaces } from '../views/records/job-results.ts';
 
 async function flipId({ database }, { origin, id }) {
   const key = tileKey(origin, 0, 0);

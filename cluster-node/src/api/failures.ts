@@ -2,7 +2,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorOf } from '@grapevine/shared/http/problem-handler.ts';
 import type { Logger } from 'pino';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { DataDamage } from '../storage/store/damage.ts';
+import { DataDamage } from '../store/damage.ts';
 
 /** The request that failed, for the log. */
 export interface FailedRequest {

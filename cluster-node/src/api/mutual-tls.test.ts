@@ -12,7 +12,7 @@ import { nodeSigner, peerAccess, vouched } from '@grapevine/test/fixtures/nodes/
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
-import { PeerClient } from '../replication/peers/peer-client.ts';
+import { PeerClient } from '../reconciliation/peers/peer-client.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

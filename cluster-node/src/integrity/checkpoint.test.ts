@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { signerFromKey } from '../replication/crypto/ed25519.ts';
+import { signerFromKey } from '../network/crypto/ed25519.ts';
 import { signCheckpoint, signNote } from './checkpoint.ts';
 
 /** The example key of golang.org/x/mod/sumdb/note, after the byte for its type. */

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { nodeTreeHash as hash } from '../network/crypto/node-tree-hash.ts';
 import { tipsOver } from '../replication/core/commits/origin.fixture.ts';
-import { nodeTreeHash as hash } from '../replication/crypto/node-tree-hash.ts';
-import { readStored, unlessDamaged } from '../storage/store/damage.ts';
-import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
+import { readStored, unlessDamaged } from '../store/damage.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { gapOf, joinGaps } from './gap.ts';
 import { decodeReceived } from './segment.ts';
 

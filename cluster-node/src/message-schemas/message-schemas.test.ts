@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { schemaRecord } from '../storage/views/records/schema-record.ts';
-import { TopicSchemas } from '../storage/views/records/topic-schemas.ts';
+import { schemaRecord } from '../views/records/schema-record.ts';
+import { TopicSchemas } from '../views/records/topic-schemas.ts';
 import { MessageSchemas } from './message-schemas.ts';
 
 test('after a fork was resolved, the adopted schema applies, even in the place of the dropped one', async () => {

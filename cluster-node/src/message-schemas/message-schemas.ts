@@ -11,8 +11,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
-import { schemaChangeIn, schemaRecord } from '../storage/views/records/schema-record.ts';
-import type { SchemaVersion, TopicSchemas } from '../storage/views/records/topic-schemas.ts';
+import { schemaChangeIn, schemaRecord } from '../views/records/schema-record.ts';
+import type { SchemaVersion, TopicSchemas } from '../views/records/topic-schemas.ts';
 import type { Validator } from './compile-schema.ts';
 import type { Mismatch } from './mismatch.ts';
 

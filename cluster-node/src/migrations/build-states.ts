@@ -4,16 +4,16 @@ import { isKeyed } from '@grapevine/shared/log/entry.ts';
 import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { Segment } from '../log/segment.ts';
-import { Batch } from '../storage/store/batch.ts';
-import { unlessDamaged } from '../storage/store/damage.ts';
-import { entriesIn, readHeads } from '../storage/store/head-record.ts';
-import type { Change, KeyValueReader, KeyValueStore } from '../storage/store/key-value.ts';
-import { seqKey, seqOfKey, seqsFrom, successor } from '../storage/store/keys.ts';
-import { completeViews, hasLaterViews, outdatedViews, requireSchema } from '../storage/store/schema.ts';
-import { decodeStoredSegment, entryIn } from '../storage/store/stored-log.ts';
-import { isHidden } from '../storage/views/duplicates.ts';
-import { allRecords } from '../storage/views/state-records.ts';
-import { addToState } from '../storage/views/topic-state.ts';
+import { Batch } from '../store/batch.ts';
+import { unlessDamaged } from '../store/damage.ts';
+import { entriesIn, readHeads } from '../store/head-record.ts';
+import type { Change, KeyValueReader, KeyValueStore } from '../store/key-value.ts';
+import { seqKey, seqOfKey, seqsFrom, successor } from '../store/keys.ts';
+import { completeViews, hasLaterViews, outdatedViews, requireSchema } from '../store/schema.ts';
+import { decodeStoredSegment, entryIn } from '../store/stored-log.ts';
+import { isHidden } from '../views/duplicates.ts';
+import { allRecords } from '../views/state-records.ts';
+import { addToState } from '../views/topic-state.ts';
 
 /** Records or entries in one transaction. Each takes some hundred bytes of memory. */
 const perTransaction = 4096;

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
-import { signerFromKey } from '../replication/crypto/ed25519.ts';
-import { keyFileBytes, keyIn } from '../storage/data-folder/origin-key.ts';
-import { unusable } from '../storage/store/disk/disk-trouble.ts';
+import { signerFromKey } from '../network/crypto/ed25519.ts';
+import { keyFileBytes, keyIn } from '../store/data-folder/origin-key.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
 
 /**
  * Returns the signer of an origin if its key is in any file of the data folder: the current one, a retired one, or one

@@ -22,11 +22,11 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { pino } from 'pino';
 import { fsck } from '../integrity/fsck/fsck.ts';
 import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
+import { openNodeStore } from '../node/open-node-store.ts';
 import { tipsOver } from '../replication/core/commits/origin.fixture.ts';
 import { signSegment } from '../replication/core/commits/sign-segment.ts';
-import { openNodeStore } from '../storage/open-node-store.ts';
-import { blockBytes, journalNames } from '../storage/store/journal/journal-format.ts';
-import { readUnsigned, unsignedPlace } from './formats/unsigned-record.ts';
+import { blockBytes, journalNames } from '../store/journal/journal-format.ts';
+import { readUnsigned, unsignedPlace } from '../store/old-formats/unsigned-record.ts';
 import { signLastCommit } from './unsigned-commit.ts';
 
 const earlier = [{ body: 'earlier' }];

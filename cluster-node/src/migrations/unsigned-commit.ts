@@ -10,17 +10,17 @@ import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Logger } from 'pino';
 import { messageLine, setAsideFolder } from '../integrity/forks/set-aside.ts';
+import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { LogTips } from '../replication/core/commits/log-tips.ts';
 import { signSegment } from '../replication/core/commits/sign-segment.ts';
-import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { DataDamage, unlessDamaged } from '../storage/store/damage.ts';
-import { unusable } from '../storage/store/disk/disk-trouble.ts';
-import { replaceDurably } from '../storage/store/disk/durable-file.ts';
-import { sizeOf } from '../storage/store/head-record.ts';
-import type { LogStore } from '../storage/store/log-store.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
+import { unusable } from '../store/disk/disk-trouble.ts';
+import { replaceDurably } from '../store/disk/durable-file.ts';
+import { sizeOf } from '../store/head-record.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { readUnsigned, unsignedPlace } from '../store/old-formats/unsigned-record.ts';
 import { findSigner } from './find-signer.ts';
-import { readUnsigned, unsignedPlace } from './formats/unsigned-record.ts';
 
 /**
  * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be

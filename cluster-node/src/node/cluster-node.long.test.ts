@@ -10,7 +10,7 @@ import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from '../api/messages/erase-handler.ts';
 import type { PublishOutcome } from '../publishing/publisher.ts';
-import { schemaRecord } from '../storage/views/records/schema-record.ts';
+import { schemaRecord } from '../views/records/schema-record.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 /** Time limit for waits, in milliseconds. */

@@ -1,7 +1,7 @@
 import { exposeCounter, samplesBy, scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from '@prometheus-io/client';
-import type { MessageCounts } from '../replication/transport/sealed-transport.ts';
-import type { UdpCounts } from '../replication/transport/udp-transport.ts';
+import type { MessageCounts } from '../network/transport/sealed-transport.ts';
+import type { UdpCounts } from '../network/transport/udp-transport.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 const memberStates = ['alive', 'suspect', 'dead', 'left'] as const;

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import { maxForwardMs } from '@grapevine/shared/log/hlc.ts';
-import type { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
-import type { Members } from '../storage/lifecycle/members/members.ts';
+import type { Comparison } from '../reconciliation/comparison/comparison.ts';
+import type { Members } from '../reconciliation/members/members.ts';
 import { type FitnessFacts, whyUnfit } from './fitness.ts';
 import type { ReplicaDriver, ReplicaDriverParts } from './replica-driver.ts';
 

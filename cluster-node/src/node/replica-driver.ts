@@ -1,20 +1,20 @@
 import { EventEmitter } from 'node:events';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
+import type { EarlyVerifier } from '../network/crypto/ahead-verifier.ts';
+import type { SealedTransport } from '../network/transport/sealed-transport.ts';
+import type { Address } from '../network/wire/messages.ts';
 import { Publisher, type PublisherParts } from '../publishing/publisher.ts';
+import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../reconciliation/peers/catch-up-stream.ts';
 import type { ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
 import type { CorePorts } from '../replication/core/ports.ts';
 import { Replica, type ReplicaOptions, supersededBy } from '../replication/core/replica.ts';
-import type { EarlyVerifier } from '../replication/crypto/ahead-verifier.ts';
 import { logNotice } from '../replication/membership-report.ts';
 import { clockSetBack } from '../replication/own-origin.ts';
-import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../replication/peers/catch-up-stream.ts';
-import type { SealedTransport } from '../replication/transport/sealed-transport.ts';
-import type { Address } from '../replication/wire/messages.ts';
-import type { DiskReserve } from '../storage/disk-reserve.ts';
-import type { CheckedSegment, LogStore } from '../storage/store/log-store.ts';
-import type { StoreHealth } from '../storage/store-health.ts';
+import type { DiskReserve } from '../store/disk/disk-reserve.ts';
+import type { CheckedSegment, LogStore } from '../store/log-store.ts';
 import { CommitWaiters } from './commit-waiters.ts';
+import type { StoreHealth } from './store-health.ts';
 
 interface NodeEvents {
   /** A commit has been flushed. The replica learns of it afterwards. */

@@ -1,13 +1,13 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
-import { unlessDamaged } from '../storage/store/damage.ts';
-import type { WriteKind } from '../storage/store/disk/reserve-shares.ts';
-import { endRecord } from '../storage/views/erasure/ended-repetitions.ts';
-import { spentKeyOf } from '../storage/views/erasure/erased-publishes.ts';
-import { type Versions, versionsRecord } from '../storage/views/erasure/erased-versions.ts';
-import { keyRecord } from '../storage/views/erasure/key-record.ts';
-import { erasureRecord } from '../storage/views/erasure/requested-erasures.ts';
-import type { Views } from '../storage/views/views.ts';
+import { unlessDamaged } from '../store/damage.ts';
+import type { WriteKind } from '../store/disk/reserve-shares.ts';
+import { endRecord } from '../views/erasure/ended-repetitions.ts';
+import { spentKeyOf } from '../views/erasure/erased-publishes.ts';
+import { type Versions, versionsRecord } from '../views/erasure/erased-versions.ts';
+import { keyRecord } from '../views/erasure/key-record.ts';
+import { erasureRecord } from '../views/erasure/requested-erasures.ts';
+import type { Views } from '../views/views.ts';
 import { type KnownEntry, knownEntry, type Publisher, type PublishOutcome, type WriteConcern } from './publisher.ts';
 
 const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };

@@ -11,9 +11,9 @@ import {
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import type { Bodies } from '../storage/archive/bodies.ts';
-import type { CompleteEntry } from '../storage/views/stored-entry.ts';
-import type { Views } from '../storage/views/views.ts';
+import type { Bodies } from '../archive/bodies.ts';
+import type { CompleteEntry } from '../views/stored-entry.ts';
+import type { Views } from '../views/views.ts';
 
 interface Stored {
   readonly views: Pick<Views, 'message'>;

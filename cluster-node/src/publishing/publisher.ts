@@ -10,9 +10,9 @@ import type { EntryDraft } from '../log/entry-draft.ts';
 import type { ClockWindow } from '../replication/core/commits/clock-window.ts';
 import type { PublishOrder } from '../replication/core/commits/writer.ts';
 import type { ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
-import type { WriteKind } from '../storage/store/disk/reserve-shares.ts';
-import type { StoredEntry } from '../storage/views/stored-entry.ts';
-import type { Views } from '../storage/views/views.ts';
+import type { WriteKind } from '../store/disk/reserve-shares.ts';
+import type { StoredEntry } from '../views/stored-entry.ts';
+import type { Views } from '../views/views.ts';
 import type { Admission, AdmittedDraft } from './admission.ts';
 import { mapMessages } from './map-messages.ts';
 

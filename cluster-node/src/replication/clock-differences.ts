@@ -4,7 +4,7 @@ import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from '@prometheus-io/client';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import type { CheckedSegment } from '../storage/store/log-store.ts';
+import type { CheckedSegment } from '../store/log-store.ts';
 import type { Replica } from './core/replica.ts';
 
 /**

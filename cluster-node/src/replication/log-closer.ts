@@ -1,8 +1,8 @@
 import type { Logger } from 'pino';
 import type { Task } from '../background/scheduler.ts';
+import type { ClosedLogs } from '../closed-logs/closed-logs.ts';
+import { type ClosingRecord, closingRecord, maxLogsPerClosing } from '../closed-logs/closing-record.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
-import type { ClosedLogs } from './closed-logs/closed-logs.ts';
-import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closed-logs/closing-record.ts';
 import type { Replica } from './core/replica.ts';
 
 /** Time between two searches for logs to close, in milliseconds. */

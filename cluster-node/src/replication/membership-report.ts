@@ -1,8 +1,8 @@
 import type { Member, MembersResponse } from '@grapevine/shared/contracts/node-api.ts';
 import type { Logger } from 'pino';
+import type { MemberDigest } from '../network/wire/messages.ts';
 import type { MembershipNotice } from './core/events.ts';
 import { type Replica, supersededBy } from './core/replica.ts';
-import type { MemberDigest } from './wire/messages.ts';
 
 /** The fields that a node knows only about itself. */
 export type OwnReport = Required<

@@ -8,8 +8,8 @@ import { maxAheadMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '../../../test/fixtures/recording-log.ts';
 import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
-import { diskFolder } from '../storage/data-folder/disk-folder.ts';
-import { openNodeStore } from '../storage/open-node-store.ts';
+import { openNodeStore } from '../node/open-node-store.ts';
+import { diskFolder } from '../store/data-folder/disk-folder.ts';
 import { openOwnOrigin, retireCopiedOrigin } from './own-origin.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-origin-'));

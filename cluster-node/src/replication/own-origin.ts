@@ -3,10 +3,10 @@ import type { HeadSigner, SignedHead } from '@grapevine/shared/log/head.ts';
 import { hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
-import type { DataFolder } from '../storage/data-folder/data-folder.ts';
-import { isCopy, originDatabaseFile, readOriginDatabase } from '../storage/data-folder/origin-database.ts';
-import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../storage/data-folder/origin-key.ts';
-import { signerFromKey } from './crypto/ed25519.ts';
+import { signerFromKey } from '../network/crypto/ed25519.ts';
+import type { DataFolder } from '../store/data-folder/data-folder.ts';
+import { isCopy, originDatabaseFile, readOriginDatabase } from '../store/data-folder/origin-database.ts';
+import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../store/data-folder/origin-key.ts';
 
 /**
  * A data folder that has abandoned this many origins, for any reason, abandons no more because of its clock. Each

@@ -1,7 +1,7 @@
 import { isObsolete } from '@grapevine/shared/contracts/edge/revocation.ts';
-import { type GracePeriod, hasOutlived } from '../storage/lifecycle/retention/grace-period.ts';
-import type { ExpiringRecords } from '../storage/lifecycle/retention/record-eraser.ts';
-import { revocationIn } from '../storage/views/records/revocation-record.ts';
+import { type GracePeriod, hasOutlived } from '../retention/grace-period.ts';
+import type { ExpiringRecords } from '../retention/record-eraser.ts';
+import { revocationIn } from '../views/records/revocation-record.ts';
 import { signOuts } from './sign-outs.ts';
 
 /**

@@ -4,8 +4,8 @@ import { revocationLimits, revokeRequestSchema } from '@grapevine/shared/contrac
 import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { LoggedRevocations } from '../storage/views/records/logged-revocations.ts';
-import { revocationRecord } from '../storage/views/records/revocation-record.ts';
+import { LoggedRevocations } from '../views/records/logged-revocations.ts';
+import { revocationRecord } from '../views/records/revocation-record.ts';
 import { Revocations } from './revocations.ts';
 
 const { signal } = new AbortController();

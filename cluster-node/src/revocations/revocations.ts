@@ -14,8 +14,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
-import type { LoggedRevocations, RevocationCounts } from '../storage/views/records/logged-revocations.ts';
-import { revocationRecord } from '../storage/views/records/revocation-record.ts';
+import type { LoggedRevocations, RevocationCounts } from '../views/records/logged-revocations.ts';
+import { revocationRecord } from '../views/records/revocation-record.ts';
 import { requestedRevocation } from './requested-revocation.ts';
 
 /** Revocations in one response to a gateway: 100 KB of usual ones, and less than 1 MB. */

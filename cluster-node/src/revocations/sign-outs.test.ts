@@ -4,11 +4,11 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { RecordEraser } from '../storage/lifecycle/retention/record-eraser.ts';
-import { IndexedLogStore } from '../storage/views/indexed-log-store.ts';
-import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
-import { revocationRecord } from '../storage/views/records/revocation-record.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
+import { RecordEraser } from '../retention/record-eraser.ts';
+import { IndexedLogStore } from '../views/indexed-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { revocationRecord } from '../views/records/revocation-record.ts';
 import { signOuts } from './sign-outs.ts';
 
 test('a start does not read sign-outs that have expired', async () => {

@@ -1,7 +1,7 @@
 import { isObsolete } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { ExpiringRecords } from '../storage/lifecycle/retention/record-eraser.ts';
-import { revocationIn } from '../storage/views/records/revocation-record.ts';
+import type { ExpiringRecords } from '../retention/record-eraser.ts';
+import { revocationIn } from '../views/records/revocation-record.ts';
 
 /**
  * The revocations of sessions, which users write whenever they sign out. Those of operators are erased only with

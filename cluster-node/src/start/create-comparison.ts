@@ -1,15 +1,15 @@
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Task } from '../background/scheduler.ts';
+import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
-import { observeComparison } from '../storage/lifecycle/comparison/comparison-metrics.ts';
-import { hasHoles } from '../storage/lifecycle/comparison/holes-in.ts';
-import { LeftoverFile } from '../storage/lifecycle/comparison/leftover-file.ts';
-import { RoundPace, usualPauseMs } from '../storage/lifecycle/comparison/round-pace.ts';
-import type { Members } from '../storage/lifecycle/members/members.ts';
-import { DataDamage } from '../storage/store/damage.ts';
+import { Comparison } from '../reconciliation/comparison/comparison.ts';
+import { observeComparison } from '../reconciliation/comparison/comparison-metrics.ts';
+import { hasHoles } from '../reconciliation/comparison/holes-in.ts';
+import { LeftoverFile } from '../reconciliation/comparison/leftover-file.ts';
+import { RoundPace, usualPauseMs } from '../reconciliation/comparison/round-pace.ts';
+import type { Members } from '../reconciliation/members/members.ts';
+import { DataDamage } from '../store/damage.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 

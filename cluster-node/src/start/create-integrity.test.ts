@@ -5,8 +5,8 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { MemoryLogStore } from '../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { createIntegrity } from './create-integrity.ts';
 
 test('a stop ends the requests to a peer that hangs, which then does not count as lacking a copy', async () => {

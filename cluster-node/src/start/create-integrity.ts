@@ -6,12 +6,12 @@ import { Repairs } from '../integrity/damage/repairs.ts';
 import { Scrubber } from '../integrity/damage/scrubber.ts';
 import { type AdoptParts, AdoptRun } from '../integrity/forks/adopt-run.ts';
 import { ForkWatch } from '../integrity/forks/fork-watch.ts';
+import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode, Integrity } from '../node/cluster-node.ts';
-import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { type PeerAccess, PeerClient } from '../replication/peers/peer-client.ts';
-import { peerSegments } from '../replication/peers/peer-segments.ts';
-import type { ParityCheck } from '../storage/store/parity/parity-database.ts';
+import { type PeerAccess, PeerClient } from '../reconciliation/peers/peer-client.ts';
+import { peerSegments } from '../reconciliation/peers/peer-segments.ts';
+import type { ParityCheck } from '../store/parity/parity-database.ts';
 import type { Startup } from './startup.ts';
 
 /**

@@ -1,13 +1,13 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Task } from '../background/scheduler.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { maxDifferenceMs } from '../reconciliation/members/agreed-clock.ts';
+import { erasingSettingsOf } from '../reconciliation/members/erasing-settings.ts';
+import { Members } from '../reconciliation/members/members.ts';
+import { PeerClient } from '../reconciliation/peers/peer-client.ts';
 import { httpUrl } from '../replication/membership-report.ts';
-import { PeerClient } from '../replication/peers/peer-client.ts';
-import { maxDifferenceMs } from '../storage/lifecycle/members/agreed-clock.ts';
-import { erasingSettingsOf } from '../storage/lifecycle/members/erasing-settings.ts';
-import { Members } from '../storage/lifecycle/members/members.ts';
 import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';

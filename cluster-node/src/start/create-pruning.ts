@@ -1,9 +1,9 @@
 import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Task } from '../background/scheduler.ts';
+import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { Pruning } from '../storage/lifecycle/pruning/pruning.ts';
+import { Pruning } from '../reconciliation/pruning/pruning.ts';
 import type { Kept } from './kept.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';

@@ -1,8 +1,8 @@
 import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Task } from '../background/scheduler.ts';
-import { DiskReserve, type MeasuredSpace } from '../storage/disk-reserve.ts';
-import type { NodeStore } from '../storage/node-store.ts';
-import type { StoreHealth } from '../storage/store-health.ts';
+import type { NodeStore } from '../node/node-store.ts';
+import type { StoreHealth } from '../node/store-health.ts';
+import { DiskReserve, type MeasuredSpace } from '../store/disk/disk-reserve.ts';
 import type { Startup } from './startup.ts';
 
 /** Measures the room for new messages whenever the database has been written. */

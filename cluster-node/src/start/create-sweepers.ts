@@ -1,13 +1,13 @@
 import type { Task } from '../background/scheduler.ts';
+import { endedKeys } from '../retention/ended-keys.ts';
+import { finishedErasures } from '../retention/finished-erasures.ts';
+import { oldCuts } from '../retention/old-cuts.ts';
+import { type ExpiringRecords, RecordEraser } from '../retention/record-eraser.ts';
+import { ResultSweeper } from '../retention/result-sweeper.ts';
+import type { RetentionRules } from '../retention/rules.ts';
+import { Sweeper, type SweeperParts } from '../retention/sweeper.ts';
 import { expiredRevocations } from '../revocations/expired-revocations.ts';
 import { signOuts } from '../revocations/sign-outs.ts';
-import { endedKeys } from '../storage/lifecycle/retention/ended-keys.ts';
-import { finishedErasures } from '../storage/lifecycle/retention/finished-erasures.ts';
-import { oldCuts } from '../storage/lifecycle/retention/old-cuts.ts';
-import { type ExpiringRecords, RecordEraser } from '../storage/lifecycle/retention/record-eraser.ts';
-import { ResultSweeper } from '../storage/lifecycle/retention/result-sweeper.ts';
-import type { RetentionRules } from '../storage/lifecycle/retention/rules.ts';
-import { Sweeper, type SweeperParts } from '../storage/lifecycle/retention/sweeper.ts';
 
 type AnySweeper = Task & Pick<Sweeper<unknown>, 'run'>;
 

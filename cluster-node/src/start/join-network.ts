@@ -1,9 +1,9 @@
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 import { IdentitySigner, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { exposeIdentityRefusals } from '@grapevine/shared/identity/identity-metrics.ts';
-import type { PeerAccess } from '../replication/peers/peer-client.ts';
-import { SealedTransport } from '../replication/transport/sealed-transport.ts';
-import { CleartextOpener, CleartextSealer } from '../replication/wire/cleartext.ts';
+import { SealedTransport } from '../network/transport/sealed-transport.ts';
+import { CleartextOpener, CleartextSealer } from '../network/wire/cleartext.ts';
+import type { PeerAccess } from '../reconciliation/peers/peer-client.ts';
 import type { Network } from './node-ports.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';

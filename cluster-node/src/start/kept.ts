@@ -1,10 +1,10 @@
+import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
-import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import type { Comparison } from '../storage/lifecycle/comparison/comparison.ts';
-import type { Members } from '../storage/lifecycle/members/members.ts';
-import type { Pruning } from '../storage/lifecycle/pruning/pruning.ts';
-import type { DataDamage } from '../storage/store/damage.ts';
+import type { Comparison } from '../reconciliation/comparison/comparison.ts';
+import type { Members } from '../reconciliation/members/members.ts';
+import type { Pruning } from '../reconciliation/pruning/pruning.ts';
+import type { DataDamage } from '../store/damage.ts';
 import type { NodeData } from './open-data.ts';
 
 /** The parts of a node that its background work uses. */

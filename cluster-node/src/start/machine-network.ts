@@ -7,11 +7,11 @@ import { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { isWildcard } from '@grapevine/shared/registry/one-machine.ts';
 import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import { listenForApi } from '../api/listen-for-api.ts';
-import { openRegistry } from '../replication/registry/open-registry.ts';
-import { advertisedHost } from '../replication/transport/advertised-host.ts';
-import { defaultDatagramBytes } from '../replication/transport/default-datagram-bytes.ts';
-import { sealWithKeys } from '../replication/transport/sealing-keys.ts';
-import { openUdpTransport } from '../replication/transport/udp-transport.ts';
+import { openRegistry } from '../network/registry/open-registry.ts';
+import { advertisedHost } from '../network/transport/advertised-host.ts';
+import { defaultDatagramBytes } from '../network/transport/default-datagram-bytes.ts';
+import { sealWithKeys } from '../network/transport/sealing-keys.ts';
+import { openUdpTransport } from '../network/transport/udp-transport.ts';
 import type { Network, NodePorts } from './node-ports.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */

@@ -1,6 +1,6 @@
 import type { Task } from '../background/scheduler.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { UsageMeter } from '../storage/usage/usage-meter.ts';
+import { UsageMeter } from '../store/usage/usage-meter.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 

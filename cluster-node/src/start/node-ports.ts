@@ -10,15 +10,15 @@ import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
-import type { EarlyVerifier } from '../replication/crypto/ahead-verifier.ts';
-import type { Transport } from '../replication/transport/transport.ts';
-import type { UdpCounts } from '../replication/transport/udp-transport.ts';
-import type { Opener, Sealer } from '../replication/wire/seal.ts';
-import type { Archive } from '../storage/archive/archive.ts';
-import type { DataFolder } from '../storage/data-folder/data-folder.ts';
-import type { NodeStore } from '../storage/node-store.ts';
-import type { LogStore } from '../storage/store/log-store.ts';
-import type { StoreObserver } from '../storage/store/store-observer.ts';
+import type { Archive } from '../archive/archive.ts';
+import type { EarlyVerifier } from '../network/crypto/ahead-verifier.ts';
+import type { Transport } from '../network/transport/transport.ts';
+import type { UdpCounts } from '../network/transport/udp-transport.ts';
+import type { Opener, Sealer } from '../network/wire/seal.ts';
+import type { NodeStore } from '../node/node-store.ts';
+import type { DataFolder } from '../store/data-folder/data-folder.ts';
+import type { LogStore } from '../store/log-store.ts';
+import type { StoreObserver } from '../store/store-observer.ts';
 
 /** The node calls each function once, in this order, and closes what they return. */
 export interface NodePorts {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { openNodeStore } from '@grapevine/cluster-node/storage/open-node-store.ts';
+import { openNodeStore } from '@grapevine/cluster-node/node/open-node-store.ts';
 import { OriginLog } from '../../fixtures/nodes/origin-log.ts';
 import { until } from '../../fixtures/until.ts';
 import { type HooksCluster, startHooksCluster } from '../react-hooks/hooks-cluster.ts';

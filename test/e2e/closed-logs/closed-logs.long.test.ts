@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { openNodeStore } from '@grapevine/cluster-node/storage/open-node-store.ts';
+import { openNodeStore } from '@grapevine/cluster-node/node/open-node-store.ts';
 import { z } from 'zod';
 import { OriginLog } from '../../fixtures/nodes/origin-log.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';

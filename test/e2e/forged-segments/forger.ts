@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { decodeSegment, encodeSegment, type Segment } from '@grapevine/cluster-node/log/segment.ts';
-import { signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
-import type { KeyRing } from '@grapevine/cluster-node/replication/wire/key-ring.ts';
+import { signerFromKey } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
+import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
+import type { KeyRing } from '@grapevine/cluster-node/network/wire/key-ring.ts';
 import {
   everyOrigin,
   type MemberDigest,
   type NodeMessage,
   type OriginSize,
   type PullRequest,
-} from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
-import { spokenVersions } from '@grapevine/cluster-node/replication/wire/version.ts';
+} from '@grapevine/cluster-node/network/wire/messages.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
+import { spokenVersions } from '@grapevine/cluster-node/network/wire/version.ts';
 import { decodeEntry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { type HeadSigner, headBytes, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';

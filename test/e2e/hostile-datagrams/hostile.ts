@@ -1,7 +1,7 @@
-import { encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
-import type { KeyRing } from '@grapevine/cluster-node/replication/wire/key-ring.ts';
-import type { Nudge } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import { Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
+import type { KeyRing } from '@grapevine/cluster-node/network/wire/key-ring.ts';
+import type { Nudge } from '@grapevine/cluster-node/network/wire/messages.ts';
+import { Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../../fixtures/fast-check.ts';
 import { messages } from '../../fuzz/arbitrary-messages.ts';

@@ -1,4 +1,4 @@
-import type { NodeMessage, Piece } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { NodeMessage, Piece } from '@grapevine/cluster-node/network/wire/messages.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { milliseconds, nodeIndex } from '../plan/plan.ts';
 import { actKind } from './act-kind.ts';

@@ -1,4 +1,4 @@
-import { isArchiveFailure } from '../../../cluster-node/src/storage/archive/archive-failure.ts';
+import { isArchiveFailure } from '../../../cluster-node/src/archive/archive-failure.ts';
 import { SafetyViolation } from '../check/violation.ts';
 import { trueWallMs } from '../node-clock.ts';
 import { repeatLostErasures } from './acts/requests.ts';

@@ -1,5 +1,5 @@
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { blockEntries } from '../../../cluster-node/src/storage/store/archive-blocks.ts';
+import { blockEntries } from '../../../cluster-node/src/store/archive-blocks.ts';
 import type { ActKind, Drawing } from '../acts/act-kind.ts';
 import { drawingOf, pick } from '../plan/drawing.ts';
 import { type Act, type Plan, type Settings, usualSettings } from '../plan/plan.ts';

@@ -1,6 +1,6 @@
 import type { LogPosition } from '../../../cluster-node/src/log/log-position.ts';
 import { isGap } from '../../../cluster-node/src/log/segment.ts';
-import { segmentAt } from '../../../cluster-node/src/storage/store/stored-log.ts';
+import { segmentAt } from '../../../cluster-node/src/store/stored-log.ts';
 import type { ScriptedNode } from '../scripted/scripted-node.ts';
 
 /** What a disk has of an entry. It is `absent` if the log ends before it. */

@@ -1,7 +1,7 @@
 import type { LogPosition } from '../../../cluster-node/src/log/log-position.ts';
 import { isAllErased } from '../../../cluster-node/src/log/segment.ts';
-import { blockEntries, blockStart } from '../../../cluster-node/src/storage/store/archive-blocks.ts';
-import { segmentAt } from '../../../cluster-node/src/storage/store/stored-log.ts';
+import { blockEntries, blockStart } from '../../../cluster-node/src/store/archive-blocks.ts';
+import { segmentAt } from '../../../cluster-node/src/store/stored-log.ts';
 import { type Broken, SafetyViolation } from '../check/violation.ts';
 import { trueWallMs } from '../node-clock.ts';
 import type { ScriptedNode } from '../scripted/scripted-node.ts';

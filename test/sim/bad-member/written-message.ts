@@ -1,6 +1,6 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LogPosition } from '../../../cluster-node/src/log/log-position.ts';
-import type { RetentionRules } from '../../../cluster-node/src/storage/lifecycle/retention/rules.ts';
+import type { RetentionRules } from '../../../cluster-node/src/retention/rules.ts';
 
 /** A message that some node has written, and what has happened to it since. */
 export interface WrittenMessage extends LogPosition {

@@ -1,7 +1,7 @@
 import { segmentFirstHlc } from '@grapevine/cluster-node/log/segment.ts';
+import type { NodeMessage } from '@grapevine/cluster-node/network/wire/messages.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
-import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import type { LogStore } from '@grapevine/cluster-node/store/log-store.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs, maxAheadMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { SimNode } from '../sim-node.ts';

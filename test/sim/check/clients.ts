@@ -1,7 +1,7 @@
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import type { PublishOutcome } from '@grapevine/cluster-node/publishing/publisher.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';

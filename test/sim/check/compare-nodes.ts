@@ -1,4 +1,4 @@
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import { compareHeads } from '@grapevine/shared/contracts/cluster/compare-heads.ts';
 import type { Comparison, OriginComparison } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';

@@ -1,9 +1,9 @@
 import { decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { segmentFirstSeq } from '../../../cluster-node/src/log/segment.ts';
-import { decodeStoredSegment } from '../../../cluster-node/src/storage/store/stored-log.ts';
+import { decodeStoredSegment } from '../../../cluster-node/src/store/stored-log.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 import type { SetFullCounts } from './set-full.ts';

@@ -1,9 +1,9 @@
 import type { LogPosition } from '@grapevine/cluster-node/log/log-position.ts';
 import { isGone } from '@grapevine/cluster-node/queues/driver/reading/gone-messages.ts';
-import type { KeyValueReader } from '@grapevine/cluster-node/storage/store/key-value.ts';
-import { compareMessages } from '@grapevine/cluster-node/storage/views/postings.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { KeyValueReader } from '@grapevine/cluster-node/store/key-value.ts';
+import { compareMessages } from '@grapevine/cluster-node/views/postings.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import { SafetyViolation } from './violation.ts';
 
 /** Makes a message a repeated job. */

@@ -1,5 +1,5 @@
-import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import { covers, isClosing, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { shownMessage } from './set-full.ts';
 import { SafetyViolation } from './violation.ts';

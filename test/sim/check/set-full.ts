@@ -1,4 +1,4 @@
-import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
 import { SafetyViolation } from './violation.ts';
 
 const decoder = new TextDecoder();

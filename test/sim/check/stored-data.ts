@@ -1,11 +1,11 @@
 /** Checks of what one node stores and shows. */
 import { checkData } from '@grapevine/cluster-node/integrity/fsck/fsck.ts';
 import { Problems } from '@grapevine/cluster-node/integrity/fsck/problems.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import type { KeyValueReader } from '@grapevine/cluster-node/storage/store/key-value.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { KeyValueReader } from '@grapevine/cluster-node/store/key-value.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import { fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';

@@ -1,15 +1,15 @@
 import { segmentFirstSeq, segmentHeadSize } from '@grapevine/cluster-node/log/segment.ts';
-import type {
-  MembershipNotice,
-  RejectionCause,
-  ReplicaEffect,
-} from '@grapevine/cluster-node/replication/core/events.ts';
 import {
   everyOrigin,
   type MemberDigest,
   type NodeMessage,
   type PullResponse,
-} from '@grapevine/cluster-node/replication/wire/messages.ts';
+} from '@grapevine/cluster-node/network/wire/messages.ts';
+import type {
+  MembershipNotice,
+  RejectionCause,
+  ReplicaEffect,
+} from '@grapevine/cluster-node/replication/core/events.ts';
 import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { SimNode } from '../sim-node.ts';

@@ -1,7 +1,7 @@
+import { ClosedLogs } from '@grapevine/cluster-node/closed-logs/closed-logs.ts';
 import type { Segment } from '@grapevine/cluster-node/log/segment.ts';
-import { ClosedLogs } from '@grapevine/cluster-node/replication/closed-logs/closed-logs.ts';
 import type { LogReader } from '@grapevine/cluster-node/replication/core/ports.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { DiskSchedule, NodeDisk } from './node-disk.ts';

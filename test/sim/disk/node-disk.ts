@@ -1,8 +1,8 @@
 import type { LogReader } from '@grapevine/cluster-node/replication/core/ports.ts';
-import type { KeyValueReader } from '@grapevine/cluster-node/storage/store/key-value.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+import type { KeyValueReader } from '@grapevine/cluster-node/store/key-value.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
+import type { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 
 /** Decides when a disk's writes end, and whether they fail. */

@@ -1,7 +1,7 @@
 import { buildMissingStates } from '@grapevine/cluster-node/migrations/build-states.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import type { LogReader } from '@grapevine/cluster-node/replication/core/ports.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import { readHeads } from '@grapevine/cluster-node/storage/store/head-record.ts';
+import { readHeads } from '@grapevine/cluster-node/store/head-record.ts';
 import type {
   Change,
   KeyRange,
@@ -9,12 +9,12 @@ import type {
   KeyValueReader,
   KeyValueStore,
   Table,
-} from '@grapevine/cluster-node/storage/store/key-value.ts';
-import { seqsFrom } from '@grapevine/cluster-node/storage/store/keys.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
-import { MemoryKeyValue } from '@grapevine/cluster-node/storage/store/memory-key-value.fixture.ts';
-import { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
-import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
+} from '@grapevine/cluster-node/store/key-value.ts';
+import { seqsFrom } from '@grapevine/cluster-node/store/keys.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
+import { MemoryKeyValue } from '@grapevine/cluster-node/store/memory-key-value.fixture.ts';
+import { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
+import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { DiskSchedule, NodeDisk } from './node-disk.ts';

@@ -8,93 +8,98 @@ function mutant(
   [find, replace]: readonly [string, string],
   caughtBy: Mutant['caughtBy'] = { simulation: 'bad member' },
 ): Mutant {
-  return { name, patches: [{ file: `cluster-node/src/storage/${file}`, find, replace }], caughtBy };
+  return { name, patches: [{ file: `cluster-node/src/${file}`, find, replace }], caughtBy };
 }
 
 /** One for each rule that keeps a single member's mistake from destroying anything. */
 export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'follows its own clock',
-    'lifecycle/members/agreed-clock.ts',
+    'reconciliation/members/agreed-clock.ts',
     ['Math.min(this.#own.wallMs(), Math.floor(this.monotonicMs() + offsetMs))', 'this.#own.wallMs()'],
     scenarios,
   ),
   mutant(
     'follows its own clock after a start',
-    'lifecycle/members/agreed-clock.ts',
+    'reconciliation/members/agreed-clock.ts',
     ['this.#mayActAlone() ? this.#own.wallMs() : 0', 'this.#own.wallMs()'],
     scenarios,
   ),
   mutant(
     'trusts what it has erased by an unconfirmed clock',
-    'lifecycle/members/early-expiry.ts',
+    'reconciliation/members/early-expiry.ts',
     ['await store.maintain(noteUnconfirmedClock)', 'void 0'],
     scenarios,
   ),
   mutant(
     'forgets the majority while it is cut off',
-    'lifecycle/members/roster.ts',
+    'reconciliation/members/roster.ts',
     ['!isMajority(membership.reachable().length + 1, this.#origins.size + 1)', 'false'],
     scenarios,
   ),
   mutant(
     'overlooks members that only others know',
-    'lifecycle/members/roll-call.ts',
+    'reconciliation/members/roll-call.ts',
     ['[...statuses, ...absent.map(unreachable)]', 'statuses'],
     scenarios,
   ),
   mutant(
     'takes a member that has missed erasures for a witness',
-    'lifecycle/members/vote.ts',
+    'reconciliation/members/vote.ts',
     ['isWitnessOnceCurrent(vote) && ', 'vote.hasSameRules && '],
     scenarios,
   ),
-  mutant('counts members that have to compare', 'lifecycle/members/verdicts.ts', [' && hasCompared', ''], scenarios),
+  mutant(
+    'counts members that have to compare',
+    'reconciliation/members/verdicts.ts',
+    [' && hasCompared', ''],
+    scenarios,
+  ),
   mutant('empties the archive by itself', 'archive/archiving/erasable-bodies.ts', [
     'await erasedEverywhere(origin, erased)',
     'new Set(erased)',
   ]),
-  mutant('leaves expired bodies in the archive', 'lifecycle/members/verdicts.ts', [
+  mutant('leaves expired bodies in the archive', 'reconciliation/members/verdicts.ts', [
     "votes.every((vote) => hasHole(vote) && vote.branch !== 'unproven')",
     'false',
   ]),
   mutant(
     'keeps the holes that it has copied',
-    'erasure-notes/missed-entries.ts',
+    'store/erasure-notes/missed-entries.ts',
     ['  noteHoles(batch, segment);', ''],
     scenarios,
   ),
-  mutant('keeps the holes that its earlier rules have made', 'lifecycle/retention/progress.ts', [
+  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
     'uncheckedHoles.addAll(batch);',
     '{}',
   ]),
   mutant(
     'prunes unchecked holes',
-    'lifecycle/pruning/pruning.ts',
+    'reconciliation/pruning/pruning.ts',
     ['unchecked === undefined || ', 'true || '],
     scenarios,
   ),
   mutant(
     'fetches from a member that has missed an erasure',
-    'lifecycle/comparison/hole-search.ts',
+    'reconciliation/comparison/hole-search.ts',
     ['.filter(isWitness)', ''],
     scenarios,
   ),
   mutant(
     'fetches other bytes than its tree has',
-    'lifecycle/comparison/fill-holes.ts',
+    'reconciliation/comparison/fill-holes.ts',
     ['!equalBytes(id, treeOf(batch, origin).node(0, seq))', 'false'],
     scenarios,
   ),
   mutant(
     'fetches what was erased on request',
-    'lifecycle/comparison/fill-holes.ts',
+    'reconciliation/comparison/fill-holes.ts',
     ['isErased || !isKept(parts, entry, id, copy)', 'false'],
     scenarios,
   ),
   mutant(
     'forgets what it has erased on request',
-    'erasure-notes/remains.ts',
+    'store/erasure-notes/remains.ts',
     ['  markRequested(batch, origin, seq);\n', ''],
     scenarios,
   ),

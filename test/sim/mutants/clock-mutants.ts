@@ -31,7 +31,7 @@ export const clockMutants: readonly Mutant[] = [
   mutant(
     'doubts its holes when the clock of its only peer goes back',
     [['wrongClock', 'pausedHost']],
-    'storage/lifecycle/members/early-expiry.ts',
+    'reconciliation/members/early-expiry.ts',
     'const goesBack =',
     `if (nowMs < this.#latestMs - maxDifferenceMs) {
       this.#latestMs = nowMs;

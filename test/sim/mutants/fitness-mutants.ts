@@ -12,7 +12,7 @@ const unread = (find: string, replace: string): Patch => patch('api/messages/unr
 /** The topic index and the states of keys. Other damage would often only keep the node from starting. */
 const uncheckedViews = (method: string, key: string): Patch =>
   patch(
-    'storage/store/parity/parity-database.ts',
+    'store/parity/parity-database.ts',
     `return this.#reader.${method}(`,
     `return (table === 'postings' || (table === 'meta' && ${key}[0] <= 3) ? this.#database : this.#reader).${method}(`,
   );
@@ -68,12 +68,12 @@ export const fitnessMutants: readonly Mutant[] = [
   mutant(
     'stops deciding for the backlog of a member that returns',
     [['narrowLink']],
-    patch('storage/lifecycle/members/catching-up.ts', 'isMajority(level.length, names.length)', 'false'),
+    patch('reconciliation/members/catching-up.ts', 'isMajority(level.length, names.length)', 'false'),
   ),
   mutant(
     'stores a late attempt of an erased message',
     [['messages', 'locks']],
-    never('storage/views/erasure/erasure.ts', 'spent !== undefined'),
+    never('views/erasure/erasure.ts', 'spent !== undefined'),
   ),
   mutant(
     'decides by a damaged record',

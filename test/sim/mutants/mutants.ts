@@ -13,9 +13,9 @@ import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 
 const core = 'cluster-node/src/replication/core';
-const wire = 'cluster-node/src/replication/wire';
-const views = 'cluster-node/src/storage/views';
-const closed = 'cluster-node/src/replication/closed-logs';
+const wire = 'cluster-node/src/network/wire';
+const views = 'cluster-node/src/views';
+const closed = 'cluster-node/src/closed-logs';
 
 export const mutants: readonly Mutant[] = [
   {
@@ -130,7 +130,7 @@ export const mutants: readonly Mutant[] = [
     name: 'continues its log in a copy of its data folder',
     patches: [
       {
-        file: 'cluster-node/src/storage/data-folder/origin-database.ts',
+        file: 'cluster-node/src/store/data-folder/origin-database.ts',
         find: 'return recorded !== undefined && recorded !== identity;',
         replace: 'return false;',
       },
@@ -305,12 +305,12 @@ export const mutants: readonly Mutant[] = [
     name: 'reuses a boot epoch',
     patches: [
       {
-        file: 'cluster-node/src/storage/data-folder/boot-epoch.ts',
+        file: 'cluster-node/src/store/data-folder/boot-epoch.ts',
         find: 'Math.max(clock.wallMs(), readLast(folder) + 1)',
         replace: 'Math.max(clock.wallMs(), readLast(folder))',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/storage/data-folder/boot-epoch.test.ts' },
+    caughtBy: { test: 'cluster-node/src/store/data-folder/boot-epoch.test.ts' },
   },
   {
     name: 'ignores the incarnation of a member record',
@@ -438,7 +438,7 @@ export const mutants: readonly Mutant[] = [
     name: 'shows the next message with the key of an erased one only later',
     patches: [
       {
-        file: 'cluster-node/src/storage/views/indexed-log-store.ts',
+        file: 'cluster-node/src/views/indexed-log-store.ts',
         find: 'if (!this.erasures.any) return [];',
         replace: 'if (this !== undefined) return [];',
       },
@@ -482,7 +482,7 @@ export const mutants: readonly Mutant[] = [
     name: 'does not show bodies that a repaired segment restores',
     patches: [
       {
-        file: 'cluster-node/src/storage/views/projection.ts',
+        file: 'cluster-node/src/views/projection.ts',
         find: '  showReturned(batch, returned);\n',
         replace: '',
       },

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts';
 
 const scenarios = 'test/sim/pruning/pruning.long.test.ts';
-const store = 'cluster-node/src/storage/lifecycle/pruning/pruner.long.test.ts';
+const store = 'cluster-node/src/reconciliation/pruning/pruner.long.test.ts';
 
 function mutant(name: string, file: string, find: string, replace: string, test = scenarios): Mutant {
   return { name, patches: [{ file: `cluster-node/src/${file}`, find, replace }], caughtBy: { test } };
@@ -13,41 +13,41 @@ export const pruningMutants: readonly Mutant[] = [
     name: 'prunes messages that are retained',
     patches: [
       {
-        file: 'cluster-node/src/storage/lifecycle/pruning/prune-block.ts',
+        file: 'cluster-node/src/reconciliation/pruning/prune-block.ts',
         find: ' || !isAllErased(segment)',
         replace: '',
       },
       // Without the node's own check, so that the simulator has to notice.
       {
-        file: 'cluster-node/src/storage/store/replace-segments.ts',
+        file: 'cluster-node/src/store/replace-segments.ts',
         find: 'before.every(isAllErased)',
         replace: 'true',
       },
     ],
     caughtBy: { test: scenarios },
   },
-  mutant('prunes before the period is over', 'storage/lifecycle/pruning/pruner.ts', 'block.sinceMs > dueMs || ', ''),
+  mutant('prunes before the period is over', 'reconciliation/pruning/pruner.ts', 'block.sinceMs > dueMs || ', ''),
   mutant(
     'prunes what a member lacks',
-    'storage/lifecycle/pruning/prune-block.ts',
+    'reconciliation/pruning/prune-block.ts',
     '!common.includes({ origin, seq: segment.head.size - 1 })',
     'false',
   ),
   mutant(
     'prunes beside an earlier release',
-    'storage/lifecycle/pruning/pruning.ts',
+    'reconciliation/pruning/pruning.ts',
     "      if (response !== 'same-rules')",
     "if (response === 'earlier-release') return []; if (response !== 'same-rules')",
   ),
   mutant(
     'takes other rules for its own',
-    'storage/lifecycle/members/roll-call.ts',
+    'reconciliation/members/roll-call.ts',
     'state.rules === settings.rulesDigest',
     'true',
   ),
   mutant(
     'forgets absent members when it restarts',
-    'storage/lifecycle/members/roster.ts',
+    'reconciliation/members/roster.ts',
     'stored(parts.store.flushed);\n    this.#unheard',
     'new Map(); this.#unheard',
   ),
@@ -59,27 +59,27 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'prunes the end of a log that a member can continue',
-    'storage/lifecycle/comparison/overtaken-log.ts',
+    'reconciliation/comparison/overtaken-log.ts',
     ', poll.prunedFrom ?? size',
     '',
   ),
   mutant(
     'gives up the end of an overtaken log without a majority',
-    'storage/lifecycle/comparison/overtaken-log.ts',
+    'reconciliation/comparison/overtaken-log.ts',
     'lasting > 0 && ',
     'false && ',
   ),
-  mutant('destroys leftovers', 'storage/lifecycle/comparison/leftovers.ts', 'await setAside(messages, kind)', ''),
-  mutant('shows what a pruned record has erased', 'storage/views/append-segment.ts', 'noteMissed(batch, segment);', ''),
+  mutant('destroys leftovers', 'reconciliation/comparison/leftovers.ts', 'await setAside(messages, kind)', ''),
+  mutant('shows what a pruned record has erased', 'views/append-segment.ts', 'noteMissed(batch, segment);', ''),
   mutant(
     'reconciles only after gaps',
-    'storage/views/append-segment.ts',
+    'views/append-segment.ts',
     'noteMissed(batch, segment);',
     'if (isGap(segment)) noteMissed(batch, segment);',
   ),
   mutant(
     'believes a single witness',
-    'storage/lifecycle/members/verdicts.ts',
+    'reconciliation/members/verdicts.ts',
     'isMajorityOfAll(votes, countsForGivingUp)',
     'votes.some(countsForGivingUp)',
     'test/sim/pruning/reconciliation.long.test.ts',
@@ -93,7 +93,7 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'keeps writing to a log that ends inside a gap',
-    'storage/lifecycle/comparison/comparison.ts',
+    'reconciliation/comparison/comparison.ts',
     'if (isWriting)',
     'if (false)',
   ),
@@ -105,37 +105,37 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'lets earlier releases open data with gaps',
-    'storage/store/schema.ts',
+    'store/schema.ts',
     'versionWithGaps = 2',
     'versionWithGaps = 1',
     store,
   ),
   mutant(
     'keeps the ids of pruned entries in the index',
-    'storage/lifecycle/pruning/pruner.ts',
+    'reconciliation/pruning/pruner.ts',
     '(await store.maintain(dropDeadRecords))',
     'false',
     store,
   ),
   mutant(
     'prunes the segment that names an object of the archive',
-    'storage/lifecycle/pruning/prune-block.ts',
+    'reconciliation/pruning/prune-block.ts',
     'usesArchive(batch) ?',
     'false ?',
     store,
   ),
   mutant(
     'prunes what the archive still has to erase',
-    'storage/lifecycle/pruning/prune-block.ts',
+    'reconciliation/pruning/prune-block.ts',
     'hasNotes(batch, { origin, seq: start })',
     'false',
     store,
   ),
   mutant(
     'leaves copies of texts when it deletes segments',
-    'storage/store/lmdb/lmdb-key-value.ts',
+    'store/lmdb/lmdb-key-value.ts',
     'deleted.length === 0 ?',
     'true ?',
-    'cluster-node/src/storage/store/lmdb/pack-pages.test.ts',
+    'cluster-node/src/store/lmdb/pack-pages.test.ts',
   ),
 ];

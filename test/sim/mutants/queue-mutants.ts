@@ -199,12 +199,12 @@ export const queueMutants: readonly Mutant[] = [
     name: 'leaves the result of an erased job on the disk',
     patches: [
       {
-        file: 'cluster-node/src/storage/lifecycle/retention/eraser.ts',
+        file: 'cluster-node/src/retention/eraser.ts',
         find: 'for (const result of resultPlaces(batch, id)) add(result, isNew);',
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/storage/lifecycle/retention/erased-results.test.ts' },
+    caughtBy: { test: 'cluster-node/src/retention/erased-results.test.ts' },
   },
   {
     name: 'runs a replaced job again once its replacement is erased',

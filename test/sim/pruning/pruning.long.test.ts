@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gapOf } from '@grapevine/cluster-node/log/gap.ts';
-import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { nodeHeadVerifier } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requireSound } from '../check/stored-data.ts';
 import { topicsByRule as topics } from '../retention.ts';

@@ -1,5 +1,5 @@
+import { nodeHeadVerifier } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
-import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
 import { everythingShown, requireProofs, requireSound } from '../check/stored-data.ts';
 import { SafetyViolation } from '../check/violation.ts';
 import type { Settings } from '../plan/plan.ts';

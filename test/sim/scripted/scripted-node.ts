@@ -1,13 +1,13 @@
 import { Scheduler } from '@grapevine/cluster-node/background/scheduler.ts';
 import { segmentFirstSeq } from '@grapevine/cluster-node/log/segment.ts';
+import type { NodeMessage } from '@grapevine/cluster-node/network/wire/messages.ts';
 import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
+import type { Members } from '@grapevine/cluster-node/reconciliation/members/members.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import { LogCloser } from '@grapevine/cluster-node/replication/log-closer.ts';
-import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
-import type { Members } from '@grapevine/cluster-node/storage/lifecycle/members/members.ts';
-import type { KeyValueReader } from '@grapevine/cluster-node/storage/store/key-value.ts';
-import { seqKey, seqsFrom } from '@grapevine/cluster-node/storage/store/keys.ts';
-import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
+import type { KeyValueReader } from '@grapevine/cluster-node/store/key-value.ts';
+import { seqKey, seqsFrom } from '@grapevine/cluster-node/store/keys.ts';
+import type { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
 import type { Settings } from '../plan/plan.ts';
 import { type RuleSettings, rulesOf, unheard } from '../retention.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { preferredOwner, slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
-import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
+import { everything } from '@grapevine/cluster-node/store/keys.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { timeBreakersBy } from '../../fixtures/library-timers.ts';

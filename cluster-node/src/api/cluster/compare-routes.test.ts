@@ -9,7 +9,7 @@ import { codeOf } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { record } from '../../replication/core/members/member.fixture.ts';
-import { maxOrigins } from '../../storage/store/indexes/ordinals.ts';
+import { maxOrigins } from '../../store/indexes/ordinals.ts';
 
 async function startPair(): Promise<{ a: TestNode; b: TestNode; stop: () => Promise<void> }> {
   const a = await TestNode.start({ name: 'node-a' });

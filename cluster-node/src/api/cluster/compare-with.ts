@@ -8,7 +8,7 @@ import { type Clock, timeoutSignal } from '@grapevine/shared/ports/clock.ts';
 import { findForkAt } from '../../integrity/forks/find-fork-at.ts';
 import { headFromJson } from '../../integrity/forks/signed-head.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
+import { type PeerAccess, PeerClient } from '../../reconciliation/peers/peer-client.ts';
 import { requireLog } from './require-log.ts';
 
 export interface CompareOptions {

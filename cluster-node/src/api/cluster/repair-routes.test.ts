@@ -5,7 +5,7 @@ import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { codeOf, vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
-import { seqKey } from '../../storage/store/keys.ts';
+import { seqKey } from '../../store/keys.ts';
 
 test('repairs what a store has lost, and reports it', async () => {
   await using node = await TestNode.start();

@@ -12,10 +12,10 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { decodeSegment, type Segment } from '../../log/segment.ts';
-import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
-import { PeerClient, type SegmentsRequest } from '../../replication/peers/peer-client.ts';
-import { encodeFrames } from '../../replication/wire/segment-frames.ts';
-import { damaged } from '../../storage/store/damage.ts';
+import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
+import { encodeFrames } from '../../network/wire/segment-frames.ts';
+import { PeerClient, type SegmentsRequest } from '../../reconciliation/peers/peer-client.ts';
+import { damaged } from '../../store/damage.ts';
 import { SegmentStreams } from './segment-streams.ts';
 
 const draft = (body: string) => ({ topic: 't', body });

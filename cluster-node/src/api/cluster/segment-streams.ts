@@ -5,9 +5,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { segmentHeadSize } from '../../log/segment.ts';
+import { encodeFrames } from '../../network/wire/segment-frames.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { encodeFrames } from '../../replication/wire/segment-frames.ts';
-import { DataDamage } from '../../storage/store/damage.ts';
+import { DataDamage } from '../../store/damage.ts';
 
 /**
  * Maximum number of open streams. Each has two chunks in memory and keeps the disk busy. A rejected requester asks

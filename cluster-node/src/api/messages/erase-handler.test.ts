@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { GroupState } from '../../queues/core/groups/group-state.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { erasureRecord } from '../../storage/views/erasure/requested-erasures.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { revocationRecord } from '../../storage/views/records/revocation-record.ts';
-import { schemaRecord } from '../../storage/views/records/schema-record.ts';
-import { keyOfTopic } from '../../storage/views/state-records.ts';
+import { erasureRecord } from '../../views/erasure/requested-erasures.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
+import { revocationRecord } from '../../views/records/revocation-record.ts';
+import { schemaRecord } from '../../views/records/schema-record.ts';
+import { keyOfTopic } from '../../views/state-records.ts';
 import { eraseHandler } from './erase-handler.ts';
 
 test('messages:erase erases messages, also expired ones, but no records of the nodes', async () => {

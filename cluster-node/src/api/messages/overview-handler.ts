@@ -4,12 +4,12 @@ import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-nam
 import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { isArchiveFailure } from '../../archive/archive-failure.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
-import { DataDamage } from '../../storage/store/damage.ts';
-import { messageJson } from '../../storage/views/reading/message-json.ts';
-import { readableViews } from '../../storage/views/reading/readable-views.ts';
-import { isComplete } from '../../storage/views/stored-entry.ts';
+import { DataDamage } from '../../store/damage.ts';
+import { messageJson } from '../../views/reading/message-json.ts';
+import { readableViews } from '../../views/reading/readable-views.ts';
+import { isComplete } from '../../views/stored-entry.ts';
 import { resumeVector } from '../consistency.ts';
 import { type Handler, responded } from '../dispatcher.ts';
 import { countThatFits } from './response-size.ts';

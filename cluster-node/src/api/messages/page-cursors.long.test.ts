@@ -4,11 +4,11 @@ import { messageCursor, readingPlace } from '@grapevine/shared/contracts/positio
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import type { StoredEntry } from '../../storage/views/stored-entry.ts';
-import type { Views } from '../../storage/views/views.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import type { CheckedSegment } from '../../store/log-store.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
+import type { StoredEntry } from '../../views/stored-entry.ts';
+import type { Views } from '../../views/views.ts';
 import { boundsOf, cursorsOf, progressAt } from './page-cursors.ts';
 
 const topic = 'news';

@@ -9,9 +9,9 @@ import {
   type TopicPosition,
 } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
-import { placeOf, positionOf, type TopicPlace } from '../../storage/views/postings.ts';
-import { type Clocks, ReadProgress } from '../../storage/views/reading/read-progress.ts';
-import type { Page, PageQuery } from '../../storage/views/topic-pages.ts';
+import { placeOf, positionOf, type TopicPlace } from '../../views/postings.ts';
+import { type Clocks, ReadProgress } from '../../views/reading/read-progress.ts';
+import type { Page, PageQuery } from '../../views/topic-pages.ts';
 
 interface PageParameters {
   readonly after?: string | undefined;

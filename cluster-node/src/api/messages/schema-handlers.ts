@@ -6,7 +6,7 @@ import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 import { requireBodySize } from '../../publishing/publisher.ts';
-import type { SchemaVersion } from '../../storage/views/records/topic-schemas.ts';
+import type { SchemaVersion } from '../../views/records/topic-schemas.ts';
 import type { Handlers } from '../dispatcher.ts';
 
 /** `maxBodyBytes` is the largest body of a message. */

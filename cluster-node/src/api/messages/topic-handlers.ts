@@ -9,9 +9,9 @@ import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-t
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import type { MessageFilter } from '../../storage/views/reading/message-filter.ts';
-import { messageJson } from '../../storage/views/reading/message-json.ts';
-import { emptyTopic, topicOf } from '../../storage/views/topic-record.ts';
+import type { MessageFilter } from '../../views/reading/message-filter.ts';
+import { messageJson } from '../../views/reading/message-json.ts';
+import { emptyTopic, topicOf } from '../../views/topic-record.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
 import { resumeVector } from '../consistency.ts';

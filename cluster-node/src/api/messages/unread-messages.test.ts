@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { closingRecord } from '../../replication/closed-logs/closing-record.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { StoredHeads } from '../../storage/views/stored-heads.ts';
+import { closingRecord } from '../../closed-logs/closing-record.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { MemoryKeyValue } from '../../store/memory-key-value.fixture.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
+import { StoredHeads } from '../../views/stored-heads.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
 test('a key counts unless it has ended, whichever nodes have accepted its versions', async () => {

@@ -1,7 +1,7 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ExaminedCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import type { Views } from '../../storage/views/views.ts';
+import type { Views } from '../../views/views.ts';
 import { isEdit } from './edits.ts';
 
 /** Messages that one count reads: far more than a room has edits between 99 new messages. */

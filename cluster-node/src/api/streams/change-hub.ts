@@ -3,7 +3,7 @@ import { type ChangesEvent, streamKeepAliveMs, type Topic } from '@grapevine/sha
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
-import type { Views } from '../../storage/views/views.ts';
+import type { Views } from '../../views/views.ts';
 
 /** Maximum number of followers. Each is a BFF, not a client of one. */
 const maxFollowers = 256;

@@ -7,9 +7,9 @@ import { messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { localBodies } from '../../storage/archive/bodies.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { localBodies } from '../../archive/bodies.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { StreamHub } from './stream-hub.ts';
 
 test('does not send a message that has lost its idempotency key in the meantime', async (t) => {

@@ -7,9 +7,9 @@ import { listen } from '@grapevine/shared/http/listen.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { erasureRecord } from '../../storage/views/erasure/requested-erasures.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { erasureRecord } from '../../views/erasure/requested-erasures.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { StreamHub } from './stream-hub.ts';
 
 test('a stream of erasures has only those in topics that the caller may read', async (t) => {

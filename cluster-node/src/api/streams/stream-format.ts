@@ -3,8 +3,8 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import { GrowingToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { expiredEvent } from '@grapevine/shared/contracts/positions/expired-history.ts';
-import { messageJson } from '../../storage/views/reading/message-json.ts';
-import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import { messageJson } from '../../views/reading/message-json.ts';
+import type { CompleteEntry } from '../../views/stored-entry.ts';
 
 /** Events that are written together, and the token for the position after them. */
 export interface StreamPart {

@@ -18,7 +18,7 @@ import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { openNodeStore } from '../../storage/open-node-store.ts';
+import { openNodeStore } from '../../node/open-node-store.ts';
 import { commitListeners } from './commit-listeners.fixture.ts';
 import { StreamHub } from './stream-hub.ts';
 

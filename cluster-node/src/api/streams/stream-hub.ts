@@ -5,9 +5,9 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { DataDamage } from '../../storage/store/damage.ts';
-import { type ReadableViews, readableViews } from '../../storage/views/reading/readable-views.ts';
-import type { CompleteEntry, StoredEntry } from '../../storage/views/stored-entry.ts';
+import { DataDamage } from '../../store/damage.ts';
+import { type ReadableViews, readableViews } from '../../views/reading/readable-views.ts';
+import type { CompleteEntry, StoredEntry } from '../../views/stored-entry.ts';
 import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
 import { erasureParts, expiredPart, messageParts } from './stream-format.ts';
 

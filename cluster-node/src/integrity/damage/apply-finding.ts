@@ -1,9 +1,9 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import type { Batch } from '../../storage/store/batch.ts';
-import { seqKey } from '../../storage/store/keys.ts';
-import { putQuarantined } from '../../storage/store/quarantine.ts';
-import { replaceSegments } from '../../storage/store/replace-segments.ts';
-import { writeNodes } from '../../storage/store/tree-changes.ts';
+import type { Batch } from '../../store/batch.ts';
+import { seqKey } from '../../store/keys.ts';
+import { putQuarantined } from '../../store/quarantine.ts';
+import { replaceSegments } from '../../store/replace-segments.ts';
+import { writeNodes } from '../../store/tree-changes.ts';
 import type { Finding } from './origin-scrub.ts';
 
 /**

@@ -4,9 +4,9 @@
  */
 import type { DamageHistory } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
-import type { Batch } from '../../storage/store/batch.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { metaKey } from '../../storage/store/keys.ts';
+import type { Batch } from '../../store/batch.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { metaKey } from '../../store/keys.ts';
 
 export const damageHistoryKey = metaKey('damage');
 const version = 1;

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { keyOwner } from '../../../../test/fixtures/key-owner.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { metaKey } from '../../storage/store/keys.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { metaKey } from '../../store/keys.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { createRepairs, createScrubber } from './scrubber.fixture.ts';
 
 /** A store whose indexes have three runs each. `addRun` adds a message in a run of its own. */

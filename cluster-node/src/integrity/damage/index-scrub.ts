@@ -1,8 +1,8 @@
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import { indexNumbers } from '../../storage/store/indexes/indexes.ts';
-import { repairIndexRun } from '../../storage/store/indexes/repair-index-run.ts';
-import { readManifest } from '../../storage/store/indexes/run-manifest.ts';
-import type { LogStore } from '../../storage/store/log-store.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import { indexNumbers } from '../../store/indexes/indexes.ts';
+import { repairIndexRun } from '../../store/indexes/repair-index-run.ts';
+import { readManifest } from '../../store/indexes/run-manifest.ts';
+import type { LogStore } from '../../store/log-store.ts';
 import type { Repairer } from './repairer.ts';
 
 /** Chunks checked in one turn of the event loop. A chunk is one page. */

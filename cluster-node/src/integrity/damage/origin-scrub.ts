@@ -7,12 +7,12 @@ import { treeBeforeGap } from '../../log/gap.ts';
 import type { NodeRun } from '../../log/grown-tree.ts';
 import { isGap } from '../../log/segment.ts';
 import { frontierAt, withLeaves, withSegment } from '../../replication/core/commits/grow-tree.ts';
-import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
-import { sizeOf } from '../../storage/store/head-record.ts';
-import type { KeyValue, KeyValueReader } from '../../storage/store/key-value.ts';
-import { seqKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
-import { readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
-import { gapAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
+import { DataDamage, unlessDamaged } from '../../store/damage.ts';
+import { sizeOf } from '../../store/head-record.ts';
+import type { KeyValue, KeyValueReader } from '../../store/key-value.ts';
+import { seqKey, seqOfKey, seqsFrom } from '../../store/keys.ts';
+import { readQuarantined, type Stretch } from '../../store/quarantine.ts';
+import { gapAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Damage in a log. */

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
-import { ParityDatabase } from '../../storage/store/parity/parity-database.ts';
-import { isSearchable } from '../../storage/store/parity/striped-records.ts';
-import { IndexedLogStore } from '../../storage/views/indexed-log-store.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { MemoryKeyValue } from '../../store/memory-key-value.fixture.ts';
+import { ParityDatabase } from '../../store/parity/parity-database.ts';
+import { isSearchable } from '../../store/parity/striped-records.ts';
+import { IndexedLogStore } from '../../views/indexed-log-store.ts';
 import { createRepairs, createScrubber, segmentsOf } from './scrubber.fixture.ts';
 
 async function storeWithLostPosting() {

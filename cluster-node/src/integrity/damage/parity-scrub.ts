@@ -1,4 +1,4 @@
-import type { ParityCheck } from '../../storage/store/parity/parity-database.ts';
+import type { ParityCheck } from '../../store/parity/parity-database.ts';
 
 /** Stripes checked in one turn of the event loop. The records of one fill about a page. */
 const sliceStripes = 32;

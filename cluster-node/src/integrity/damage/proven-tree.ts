@@ -11,7 +11,7 @@ import {
   subtreeProof,
 } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyConsistency, verifyInclusion, verifySubtree } from '@grapevine/shared/merkle/verify.ts';
-import { damaged } from '../../storage/store/damage.ts';
+import { damaged } from '../../store/damage.ts';
 
 /**
  * Proofs about one origin's log, from this node's stored tree. Every result is checked against the signed head first,

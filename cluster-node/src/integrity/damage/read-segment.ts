@@ -1,8 +1,8 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { checkSegmentContent, leafOf } from '../../log/segment.ts';
-import { damaged } from '../../storage/store/damage.ts';
-import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import { decodeStoredSegment } from '../../storage/store/stored-log.ts';
+import { damaged } from '../../store/damage.ts';
+import type { CheckedSegment } from '../../store/log-store.ts';
+import { decodeStoredSegment } from '../../store/stored-log.ts';
 
 /** A decoded segment that has the expected origin and position. */
 export type FoundSegment = Omit<CheckedSegment, 'nodes'>;

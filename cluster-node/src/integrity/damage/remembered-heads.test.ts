@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
+import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { RememberedHeads } from './remembered-heads.ts';
 
 function start(slots?: number) {

@@ -1,6 +1,6 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { type HeadVerifier, headBytes, type SignedHead } from '@grapevine/shared/log/head.ts';
-import { sha256 } from '../../replication/crypto/node-tree-hash.ts';
+import { sha256 } from '../../network/crypto/node-tree-hash.ts';
 
 /** With this length, nobody can find another head that has the same fingerprint. */
 const fingerprintBytes = 16;

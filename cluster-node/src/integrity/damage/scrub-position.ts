@@ -5,9 +5,9 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { LogPosition } from '../../log/log-position.ts';
-import type { Batch } from '../../storage/store/batch.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { metaKey, seqKey, seqOfKey } from '../../storage/store/keys.ts';
+import type { Batch } from '../../store/batch.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { metaKey, seqKey, seqOfKey } from '../../store/keys.ts';
 
 const key = metaKey('scrub');
 

@@ -1,13 +1,13 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { successor } from '../../storage/store/keys.ts';
-import type { LogStore } from '../../storage/store/log-store.ts';
-import { entryIn, segmentAt } from '../../storage/store/stored-log.ts';
-import { isHidden } from '../../storage/views/duplicates.ts';
-import { compareMessages } from '../../storage/views/postings.ts';
-import { allRecords, decodeRecord, keyOfTopic } from '../../storage/views/state-records.ts';
-import { readNewest, removeKeyed } from '../../storage/views/topic-state.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { successor } from '../../store/keys.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { entryIn, segmentAt } from '../../store/stored-log.ts';
+import { isHidden } from '../../views/duplicates.ts';
+import { compareMessages } from '../../views/postings.ts';
+import { allRecords, decodeRecord, keyOfTopic } from '../../views/state-records.ts';
+import { readNewest, removeKeyed } from '../../views/topic-state.ts';
 import type { Repairer } from './repairer.ts';
 
 /** Records compared with the logs in one turn of the event loop. Each comparison decodes a segment. */

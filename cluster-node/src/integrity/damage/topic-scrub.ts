@@ -1,8 +1,8 @@
 import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { segmentFirstHlc } from '../../log/segment.ts';
-import { DataDamage, readStored, unlessDamaged } from '../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { DataDamage, readStored, unlessDamaged } from '../../store/damage.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
 import {
   everything,
   isPostingKey,
@@ -11,11 +11,11 @@ import {
   seqKey,
   successor,
   topicOfPosting,
-} from '../../storage/store/keys.ts';
-import type { LogStore } from '../../storage/store/log-store.ts';
-import { entryIn, segmentAt } from '../../storage/store/stored-log.ts';
-import { postingsOf } from '../../storage/views/postings.ts';
-import { correctTopic, isSameDifference, TopicCount, type TopicDifference } from '../../storage/views/topic-count.ts';
+} from '../../store/keys.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { entryIn, segmentAt } from '../../store/stored-log.ts';
+import { postingsOf } from '../../views/postings.ts';
+import { correctTopic, isSameDifference, TopicCount, type TopicDifference } from '../../views/topic-count.ts';
 import type { Repairer } from './repairer.ts';
 
 /** Messages counted in one turn of the event loop, which takes some milliseconds. */

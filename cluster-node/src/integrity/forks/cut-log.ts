@@ -3,19 +3,19 @@
 import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { isGap, type Segment } from '../../log/segment.ts';
-import { forgetRequested } from '../../storage/erasure-notes/erased-on-request.ts';
-import { rewindProgress } from '../../storage/lifecycle/retention/progress.ts';
-import type { Batch } from '../../storage/store/batch.ts';
-import { damaged } from '../../storage/store/damage.ts';
-import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';
-import type { Indexes } from '../../storage/store/indexes/indexes.ts';
-import { forgetSpentKeys } from '../../storage/store/indexes/spent-keys.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
-import { replaceSegments } from '../../storage/store/replace-segments.ts';
-import { segmentAt } from '../../storage/store/stored-log.ts';
-import { eraseEntries } from '../../storage/views/erasure/erasure.ts';
-import { keepHorizons } from '../../storage/views/erasure/horizons.ts';
+import { rewindProgress } from '../../retention/progress.ts';
+import type { Batch } from '../../store/batch.ts';
+import { damaged } from '../../store/damage.ts';
+import { forgetRequested } from '../../store/erasure-notes/erased-on-request.ts';
+import { encodeHeadRecord, readHead } from '../../store/head-record.ts';
+import type { Indexes } from '../../store/indexes/indexes.ts';
+import { forgetSpentKeys } from '../../store/indexes/spent-keys.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { originKey, seqKey, tileKey, tileOfKey } from '../../store/keys.ts';
+import { replaceSegments } from '../../store/replace-segments.ts';
+import { segmentAt } from '../../store/stored-log.ts';
+import { eraseEntries } from '../../views/erasure/erasure.ts';
+import { keepHorizons } from '../../views/erasure/horizons.ts';
 
 /** Bytes of segments removed in one step. Commits wait for some milliseconds meanwhile. */
 const stepBytes = 128 * 1024;

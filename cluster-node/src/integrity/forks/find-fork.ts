@@ -3,7 +3,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { foldPeaks } from '@grapevine/shared/merkle/frontier.ts';
 import { type DistantTree, locateDifference, WrongTree } from '@grapevine/shared/merkle/locate-difference.ts';
 import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
-import type { LogChecks } from '../../storage/store/stored-log.ts';
+import type { LogChecks } from '../../store/stored-log.ts';
 import type { ProvenTree } from '../damage/proven-tree.ts';
 
 /** The tree of one origin's log at a peer. */

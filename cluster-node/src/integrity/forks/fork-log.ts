@@ -10,9 +10,9 @@
 import { type Fork, forkSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteWriter, equalBytes, fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
-import type { Batch } from '../../storage/store/batch.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { everything } from '../../storage/store/keys.ts';
+import type { Batch } from '../../store/batch.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { everything } from '../../store/keys.ts';
 
 /** Limit for open forks. An origin forks when a backup is restored, so even dozens are implausible. */
 const maxOpen = 256;

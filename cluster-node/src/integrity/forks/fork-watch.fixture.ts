@@ -5,11 +5,11 @@ import { consistencyProof } from '@grapevine/shared/merkle/tree-reader.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
+import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import type { DataDamage } from '../../storage/store/damage.ts';
-import type { LogStore } from '../../storage/store/log-store.ts';
+import type { DataDamage } from '../../store/damage.ts';
+import type { LogStore } from '../../store/log-store.ts';
 import { ForkWatch, type ForkWatchParts, type PeerHistory } from './fork-watch.ts';
 import { headToJson } from './signed-head.ts';
 

@@ -3,10 +3,10 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeSegment, type Segment } from '../../log/segment.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { frontierAt, withSegment } from '../../replication/core/commits/grow-tree.ts';
-import { DataDamage } from '../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import { type LogChecks, treeOf } from '../../storage/store/stored-log.ts';
+import { DataDamage } from '../../store/damage.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import type { CheckedSegment } from '../../store/log-store.ts';
+import { type LogChecks, treeOf } from '../../store/stored-log.ts';
 import { type FoundSegment, readSegment } from '../damage/read-segment.ts';
 import { requireSegment } from './cut-log.ts';
 

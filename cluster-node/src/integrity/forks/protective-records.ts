@@ -4,8 +4,8 @@ import { erasuresTopic, recordMark, revocationsTopic } from '@grapevine/shared/l
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { damaged } from '../../storage/store/damage.ts';
-import { erasedBy } from '../../storage/views/erasure/requested-erasures.ts';
+import { damaged } from '../../store/damage.ts';
+import { erasedBy } from '../../views/erasure/requested-erasures.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 
 /** Records that are written at the same time, so that they share a commit. At most a few megabytes. */

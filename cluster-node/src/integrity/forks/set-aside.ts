@@ -12,10 +12,10 @@ import { join } from 'node:path';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
-import { encodeFrames } from '../../replication/wire/segment-frames.ts';
-import type { DataFolder, GrowingFile } from '../../storage/data-folder/data-folder.ts';
-import { messageJson } from '../../storage/views/reading/message-json.ts';
-import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import { encodeFrames } from '../../network/wire/segment-frames.ts';
+import type { DataFolder, GrowingFile } from '../../store/data-folder/data-folder.ts';
+import { messageJson } from '../../views/reading/message-json.ts';
+import type { CompleteEntry } from '../../views/stored-entry.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 
 /** The part of a data folder where replaced branches are kept. */

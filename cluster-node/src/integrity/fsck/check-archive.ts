@@ -2,11 +2,10 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
+import type { Archive, StoredObject } from '../../archive/archive.ts';
+import { withRetries } from '../../archive/archive-failure.ts';
+import { decodeObject, recordIn } from '../../archive/objects.ts';
 import { isAllErased } from '../../log/segment.ts';
-import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
-import { withRetries } from '../../storage/archive/archive-failure.ts';
-import { decodeObject, recordIn } from '../../storage/archive/objects.ts';
-import { waitsForExpiryPass, waitsForRemoval } from '../../storage/erasure-notes/archived-remains.ts';
 import {
   type ArchivedObject,
   blockEntries,
@@ -14,12 +13,13 @@ import {
   isOfLargeMessage,
   objectNamed,
   objectsOf,
-} from '../../storage/store/archive-blocks.ts';
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import { entriesIn } from '../../storage/store/head-record.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
-import { originsIn } from '../../storage/store/stored-log.ts';
+} from '../../store/archive-blocks.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import { waitsForExpiryPass, waitsForRemoval } from '../../store/erasure-notes/archived-remains.ts';
+import { entriesIn } from '../../store/head-record.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { seqOfKey, seqsFrom } from '../../store/keys.ts';
+import { originsIn } from '../../store/stored-log.ts';
 import type { Problems } from './problems.ts';
 
 /** Attempts to read one object. A check reads thousands, and one timeout of a busy server says nothing about them. */

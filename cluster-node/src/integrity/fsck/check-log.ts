@@ -4,20 +4,12 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { emptyRoot, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { segmentFirstHlc } from '../../log/segment.ts';
-import { unlessDamaged } from '../../storage/store/damage.ts';
-import { readHead, sizeOf } from '../../storage/store/head-record.ts';
-import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import {
-  ordinalKey,
-  originKey,
-  seqLimit,
-  seqOfKey,
-  seqsDownFrom,
-  tileOfKey,
-  tilesOf,
-} from '../../storage/store/keys.ts';
-import { listQuarantined, type Quarantined } from '../../storage/store/quarantine.ts';
-import { decodeStoredSegment, type LogChecks, treeOf } from '../../storage/store/stored-log.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import { readHead, sizeOf } from '../../store/head-record.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { ordinalKey, originKey, seqLimit, seqOfKey, seqsDownFrom, tileOfKey, tilesOf } from '../../store/keys.ts';
+import { listQuarantined, type Quarantined } from '../../store/quarantine.ts';
+import { decodeStoredSegment, type LogChecks, treeOf } from '../../store/stored-log.ts';
 import { type Finding, OriginScrub } from '../damage/origin-scrub.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 import type { Problems } from './problems.ts';

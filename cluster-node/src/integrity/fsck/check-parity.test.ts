@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { newPosition, positionChanges } from '../../storage/store/journal/journal-position.ts';
-import { MemoryKeyValue } from '../../storage/store/memory-key-value.fixture.ts';
-import { ParityDatabase } from '../../storage/store/parity/parity-database.ts';
-import { completeMark } from '../../storage/store/parity/stored-stripes.ts';
+import { newPosition, positionChanges } from '../../store/journal/journal-position.ts';
+import { MemoryKeyValue } from '../../store/memory-key-value.fixture.ts';
+import { ParityDatabase } from '../../store/parity/parity-database.ts';
+import { completeMark } from '../../store/parity/stored-stripes.ts';
 import { checkParity } from './check-parity.ts';
 import { Problems } from './problems.ts';
 

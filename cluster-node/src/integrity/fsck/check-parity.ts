@@ -1,8 +1,8 @@
 import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
-import type { ScannedReader } from '../../storage/store/key-value.ts';
-import { positionKey } from '../../storage/store/keys.ts';
-import { CheckedReader } from '../../storage/store/parity/checked-reader.ts';
+import type { ScannedReader } from '../../store/key-value.ts';
+import { positionKey } from '../../store/keys.ts';
+import { CheckedReader } from '../../store/parity/checked-reader.ts';
 import type { Problems } from './problems.ts';
 
 /** Compares all records with their stripes. The data of an earlier release has none. */

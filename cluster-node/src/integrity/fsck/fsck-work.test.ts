@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { checkData } from './fsck.ts';
 import { Problems } from './problems.ts';
 

@@ -1,17 +1,17 @@
 import { chmodSync, chownSync, mkdirSync, rmSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { databaseFolder, databaseIdentity } from '../../storage/data-folder/database-identity.ts';
-import { diskFolder } from '../../storage/data-folder/disk-folder.ts';
-import { lockFolder } from '../../storage/data-folder/folder-lock.ts';
-import { isOriginal, originDatabaseFile, readOriginDatabase } from '../../storage/data-folder/origin-database.ts';
-import { flushPath, renameDurably } from '../../storage/store/disk/durable-file.ts';
-import { readJournaled } from '../../storage/store/journal/journaled-key-value.ts';
-import { dataFile, LmdbKeyValue, requireDatabase } from '../../storage/store/lmdb/lmdb-key-value.ts';
-import { CheckedReader } from '../../storage/store/parity/checked-reader.ts';
-import { checkSchema } from '../../storage/store/schema.ts';
+import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { databaseFolder, databaseIdentity } from '../../store/data-folder/database-identity.ts';
+import { diskFolder } from '../../store/data-folder/disk-folder.ts';
+import { lockFolder } from '../../store/data-folder/folder-lock.ts';
+import { isOriginal, originDatabaseFile, readOriginDatabase } from '../../store/data-folder/origin-database.ts';
+import { flushPath, renameDurably } from '../../store/disk/durable-file.ts';
+import { readJournaled } from '../../store/journal/journaled-key-value.ts';
+import { dataFile, LmdbKeyValue, requireDatabase } from '../../store/lmdb/lmdb-key-value.ts';
+import { CheckedReader } from '../../store/parity/checked-reader.ts';
+import { checkSchema } from '../../store/schema.ts';
 import { type RebuildOptions, rebuild } from './rebuild.ts';
 
 /**

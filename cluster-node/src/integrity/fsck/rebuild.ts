@@ -6,25 +6,17 @@ import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { maxSegmentRecords } from '../../log/segment.ts';
-import { unsignedPlace } from '../../migrations/formats/unsigned-record.ts';
-import { archiveNotes } from '../../storage/erasure-notes/archived-remains.ts';
-import { pruningNotes } from '../../storage/erasure-notes/pruning-notes.ts';
-import { remainsNotes } from '../../storage/erasure-notes/remains.ts';
-import { Batch } from '../../storage/store/batch.ts';
-import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
-import { encodeHeadRecord, entriesIn, readHead, readHeads } from '../../storage/store/head-record.ts';
-import { Indexes } from '../../storage/store/indexes/indexes.ts';
-import { spentKeysFrom, spentNotes } from '../../storage/store/indexes/spent-keys.ts';
-import { changesLength } from '../../storage/store/journal/changes.ts';
-import { positionChanges, readPosition } from '../../storage/store/journal/journal-position.ts';
-import type {
-  Change,
-  KeyRange,
-  KeyValue,
-  KeyValueReader,
-  KeyValueStore,
-  Table,
-} from '../../storage/store/key-value.ts';
+import { Batch } from '../../store/batch.ts';
+import { readStored, unlessDamaged } from '../../store/damage.ts';
+import { archiveNotes } from '../../store/erasure-notes/archived-remains.ts';
+import { pruningNotes } from '../../store/erasure-notes/pruning-notes.ts';
+import { remainsNotes } from '../../store/erasure-notes/remains.ts';
+import { encodeHeadRecord, entriesIn, readHead, readHeads } from '../../store/head-record.ts';
+import { Indexes } from '../../store/indexes/indexes.ts';
+import { spentKeysFrom, spentNotes } from '../../store/indexes/spent-keys.ts';
+import { changesLength } from '../../store/journal/changes.ts';
+import { positionChanges, readPosition } from '../../store/journal/journal-position.ts';
+import type { Change, KeyRange, KeyValue, KeyValueReader, KeyValueStore, Table } from '../../store/key-value.ts';
 import {
   everything,
   ordinalKey,
@@ -35,15 +27,16 @@ import {
   tileOfKey,
   tilesOf,
   topicOfPosting,
-} from '../../storage/store/keys.ts';
-import type { Stretch } from '../../storage/store/quarantine.ts';
-import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../storage/store/schema.ts';
-import { type LogChecks, originsIn, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
-import { postedBytes, postedRecords } from '../../storage/views/postings.ts';
-import { projectSegment } from '../../storage/views/projection.ts';
-import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
-import { addPosting, Posting } from '../../storage/views/topic-postings.ts';
-import { addKeyed } from '../../storage/views/topic-state.ts';
+} from '../../store/keys.ts';
+import { unsignedPlace } from '../../store/old-formats/unsigned-record.ts';
+import type { Stretch } from '../../store/quarantine.ts';
+import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../store/schema.ts';
+import { type LogChecks, originsIn, storedLeaves, treeOf } from '../../store/stored-log.ts';
+import { postedBytes, postedRecords } from '../../views/postings.ts';
+import { projectSegment } from '../../views/projection.ts';
+import { allRecords, decodeRecord } from '../../views/state-records.ts';
+import { addPosting, Posting } from '../../views/topic-postings.ts';
+import { addKeyed } from '../../views/topic-state.ts';
 import { applyFinding } from '../damage/apply-finding.ts';
 import { damageHistoryKey } from '../damage/damage-history.ts';
 import { OriginScrub } from '../damage/origin-scrub.ts';

@@ -1,6 +1,6 @@
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
-import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../store/disk/reserve-shares.ts';
 import type { DeadLetter, QueueEffect, Refusal } from './events.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { QueueRecord } from './records/records.ts';

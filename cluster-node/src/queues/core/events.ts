@@ -1,7 +1,7 @@
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
 import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
-import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../store/disk/reserve-shares.ts';
 import type { JobResult } from './jobs/job-result.ts';
 import type { JobQuery, JobState } from './jobs/job-states.ts';
 import type { VoteRequest, VoteResponse } from './ownership/voter.ts';

@@ -1,5 +1,5 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../store/disk/reserve-shares.ts';
 import type { PlaceMap } from './collections/place-map.ts';
 import type { DeliveryRates } from './delivery/delivery-rates.ts';
 import type { Effects } from './effects.ts';

@@ -2,8 +2,8 @@ import type { MessageFilter } from '@grapevine/shared/contracts/messages/message
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { compareMessages } from '../../storage/views/postings.ts';
-import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import { compareMessages } from '../../views/postings.ts';
+import type { CompleteEntry } from '../../views/stored-entry.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
 import type { JobResult, ResultReader } from './jobs/job-result.ts';
 import type { MessagePosition, MessageReader, Priority } from './message.ts';

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import type { Now } from '../../replication/core/ports.ts';
-import type { WriteKind } from '../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../store/disk/reserve-shares.ts';
 import type { DeadLetter, Delivery, DeliveryOutcome, QueueEffect, QueueEvent, SettlementResult } from './events.ts';
 import { entryOf, QueueDisk, type SimEntry, type SimMessage } from './queue-disk.fixture.ts';
 import { Queues } from './queues.ts';

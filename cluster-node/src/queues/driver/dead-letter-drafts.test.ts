@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { damaged } from '../../storage/store/damage.ts';
+import { damaged } from '../../store/damage.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 
 test('the second try has all archived bodies of a batch, whichever the cache of the archive has kept', async () => {

@@ -1,10 +1,10 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { archiveFailure, isArchiveFailure } from '../../archive/archive-failure.ts';
+import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { archiveFailure, isArchiveFailure } from '../../storage/archive/archive-failure.ts';
-import type { Bodies } from '../../storage/archive/bodies.ts';
-import { DataDamage } from '../../storage/store/damage.ts';
-import { type CompleteEntry, isComplete } from '../../storage/views/stored-entry.ts';
-import type { Views } from '../../storage/views/views.ts';
+import { DataDamage } from '../../store/damage.ts';
+import { type CompleteEntry, isComplete } from '../../views/stored-entry.ts';
+import type { Views } from '../../views/views.ts';
 import type { DeadLetter } from '../core/events.ts';
 import type { Place } from '../core/records/records.ts';
 import { deadLetterDraft } from './dead-letters.ts';

@@ -8,7 +8,7 @@ import {
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import type { CompleteEntry } from '../../views/stored-entry.ts';
 import type { DeadLetter } from '../core/events.ts';
 
 /**

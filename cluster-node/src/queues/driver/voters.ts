@@ -1,8 +1,8 @@
 import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { MemberDigest } from '../../network/wire/messages.ts';
 import { majorityOf } from '../../replication/core/members/majority.ts';
-import type { MemberDigest } from '../../replication/wire/messages.ts';
 import type { GroupTopics } from '../core/groups/groups.ts';
 import type { VoteRequest, VoteResponse } from '../core/ownership/voter.ts';
 import { type Doubts, VoterDoubts } from './voter-doubts.ts';

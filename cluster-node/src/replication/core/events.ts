@@ -1,7 +1,7 @@
 import type { LogPosition } from '../../log/log-position.ts';
 import type { Segment } from '../../log/segment.ts';
-import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import type { Address, MemberDigest, NodeMessage } from '../wire/messages.ts';
+import type { Address, MemberDigest, NodeMessage } from '../../network/wire/messages.ts';
+import type { CheckedSegment } from '../../store/log-store.ts';
 import type { RefusalReason } from './commits/log-tips.ts';
 import type { Placement, PublishOrder } from './commits/writer.ts';
 

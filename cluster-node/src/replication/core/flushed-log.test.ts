@@ -3,9 +3,9 @@ import { it } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { nodeRoot } from '@grapevine/shared/log/node-root.fixture.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { closingRecord } from '../closed-logs/closing-record.ts';
-import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { closingRecord } from '../../closed-logs/closing-record.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { emptyLog, TestOrigin } from './commits/origin.fixture.ts';
 import { FlushedLog } from './flushed-log.ts';
 

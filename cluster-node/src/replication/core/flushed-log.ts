@@ -2,10 +2,10 @@ import { isClosing } from '@grapevine/shared/contracts/positions/consistency-tok
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { nodeLeaf } from '@grapevine/shared/log/node-root.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import type { ClosedLogs, NewestClosing } from '../closed-logs/closed-logs.ts';
-import { LogSizes } from '../closed-logs/log-sizes.ts';
-import type { OriginSize } from '../wire/messages.ts';
+import type { ClosedLogs, NewestClosing } from '../../closed-logs/closed-logs.ts';
+import { LogSizes } from '../../closed-logs/log-sizes.ts';
+import type { OriginSize } from '../../network/wire/messages.ts';
+import type { CheckedSegment } from '../../store/log-store.ts';
 import { RootTree } from './root-tree.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { HeadSigner, HeadVerifier } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { LogStore } from '../../storage/store/log-store.ts';
+import type { LogStore } from '../../store/log-store.ts';
 
 /** The part of the log that the core reads. It writes through `commit` effects. */
 export type LogReader = Pick<LogStore, 'heads' | 'segmentsFrom' | 'tree' | 'closedLogs'>;

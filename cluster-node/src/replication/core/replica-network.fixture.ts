@@ -1,4 +1,4 @@
-import type { NodeMessage } from '../wire/messages.ts';
+import type { NodeMessage } from '../../network/wire/messages.ts';
 import { type Sent, TestReplica, type TestReplicaOptions } from './replica.fixture.ts';
 
 /** Replicas with a network. Messages to unknown addresses or stopped replicas are lost. */

@@ -1,10 +1,10 @@
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { nodeHeadVerifier, signerFromKey } from '../crypto/ed25519.ts';
-import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
-import type { Address, MemberDigest } from '../wire/messages.ts';
+import { nodeHeadVerifier, signerFromKey } from '../../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import type { Address, MemberDigest } from '../../network/wire/messages.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import type { ReplicaEffect, ReplicaEvent } from './events.ts';
 import { record } from './members/member.fixture.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';

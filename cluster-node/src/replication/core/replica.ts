@@ -2,7 +2,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { HybridClock, hlcFromHex, hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { LogPosition } from '../../log/log-position.ts';
 import type { Gap } from '../../log/segment.ts';
-import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
+import type { MemberDigest, NodeMessage } from '../../network/wire/messages.ts';
 import { AckTracker, type Cluster } from './commits/acks.ts';
 import { CommitPipeline } from './commits/commit-pipeline.ts';
 import { ErasureGuard } from './commits/erasure-guard.ts';

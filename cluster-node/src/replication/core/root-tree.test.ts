@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rootOfLeaves } from '@grapevine/shared/log/node-root.fixture.ts';
-import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { RootTree } from './root-tree.ts';
 
 test('has the root of all leaves, for any number of them and after any of them has changed', () => {

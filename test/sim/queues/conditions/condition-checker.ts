@@ -3,7 +3,7 @@ import { compareRanks, type StoredPlan } from '@grapevine/cluster-node/queues/co
 import { planIn } from '@grapevine/cluster-node/queues/core/plans/plan-bytes.ts';
 import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { majorityOf } from '@grapevine/cluster-node/replication/core/members/majority.ts';
-import type { CompleteEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
+import type { CompleteEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
 import { versionOf } from '@grapevine/shared/contracts/messages/publish-if.ts';
 import { plansTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { DraftWrite } from '../entry-writer.ts';

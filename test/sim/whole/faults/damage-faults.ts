@@ -1,12 +1,7 @@
 import { decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
-import {
-  type KeyValue,
-  type KeyValueReader,
-  type Table,
-  tables,
-} from '@grapevine/cluster-node/storage/store/key-value.ts';
-import { CheckedReader } from '@grapevine/cluster-node/storage/store/parity/checked-reader.ts';
-import { isStriped, stripedTables } from '@grapevine/cluster-node/storage/store/parity/striped-records.ts';
+import { type KeyValue, type KeyValueReader, type Table, tables } from '@grapevine/cluster-node/store/key-value.ts';
+import { CheckedReader } from '@grapevine/cluster-node/store/parity/checked-reader.ts';
+import { isStriped, stripedTables } from '@grapevine/cluster-node/store/parity/striped-records.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeHost } from '../machine/node-host.ts';
 import type { World } from '../world.ts';

@@ -1,4 +1,4 @@
-import { archiveFailure } from '@grapevine/cluster-node/storage/archive/archive-failure.ts';
+import { archiveFailure } from '@grapevine/cluster-node/archive/archive-failure.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Trouble } from '../machine/faulty-ports.ts';
 import { injectedFailure } from '../machine/node-host.ts';

@@ -1,5 +1,5 @@
-import type { Archive } from '@grapevine/cluster-node/storage/archive/archive.ts';
-import { archiveFailure } from '@grapevine/cluster-node/storage/archive/archive-failure.ts';
+import type { Archive } from '@grapevine/cluster-node/archive/archive.ts';
+import { archiveFailure } from '@grapevine/cluster-node/archive/archive-failure.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { SharedArchive } from './shared-archive.ts';
 import type { SimProcess } from './sim-process.ts';

@@ -1,4 +1,4 @@
-import type { DatagramListener } from '@grapevine/cluster-node/replication/transport/transport.ts';
+import type { DatagramListener } from '@grapevine/cluster-node/network/transport/transport.ts';
 import type { Network } from '@grapevine/cluster-node/start/node-ports.ts';
 import type { Trace } from '../../trace.ts';
 import type { Links } from './links.ts';

@@ -1,12 +1,12 @@
+import { StaticRegistry } from '@grapevine/cluster-node/network/registry/static-registry.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
 import type { ClusterNode } from '@grapevine/cluster-node/node/cluster-node.ts';
+import { nodeStoreOn } from '@grapevine/cluster-node/node/node-store.ts';
 import type { QueueDriver } from '@grapevine/cluster-node/queues/driver/queue-driver.ts';
 import { receiptText } from '@grapevine/cluster-node/queues/driver/requests/receipts.ts';
 import type { ReplicaEffect, ReplicaEvent } from '@grapevine/cluster-node/replication/core/events.ts';
-import { StaticRegistry } from '@grapevine/cluster-node/replication/registry/static-registry.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { type AssembledNode, assembleNode } from '@grapevine/cluster-node/start/assemble-node.ts';
 import type { Network, NodePorts } from '@grapevine/cluster-node/start/node-ports.ts';
-import { nodeStoreOn } from '@grapevine/cluster-node/storage/node-store.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';

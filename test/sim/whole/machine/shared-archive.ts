@@ -1,7 +1,7 @@
-import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
-import type { StoredObject } from '@grapevine/cluster-node/storage/archive/archive.ts';
-import { MemoryArchive } from '@grapevine/cluster-node/storage/archive/memory-archive.fixture.ts';
-import { decodeObject } from '@grapevine/cluster-node/storage/archive/objects.ts';
+import type { StoredObject } from '@grapevine/cluster-node/archive/archive.ts';
+import { MemoryArchive } from '@grapevine/cluster-node/archive/memory-archive.fixture.ts';
+import { decodeObject } from '@grapevine/cluster-node/archive/objects.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 
 /** The objects in the archive of a simulated cluster. */

@@ -1,4 +1,4 @@
-import { nodeHeadVerifier } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
+import { nodeHeadVerifier } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { type HeadVerifier, headBytes } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';

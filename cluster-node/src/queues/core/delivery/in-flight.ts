@@ -1,5 +1,5 @@
 import type { Now } from '../../../replication/core/ports.ts';
-import type { WriteKind } from '../../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../../store/disk/reserve-shares.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { JobResult } from '../jobs/job-result.ts';
 import { newResults } from '../jobs/new-results.ts';

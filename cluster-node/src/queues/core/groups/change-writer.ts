@@ -1,5 +1,5 @@
 import type { Now } from '../../../replication/core/ports.ts';
-import type { WriteKind } from '../../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../../store/disk/reserve-shares.ts';
 import type { Effects } from '../effects.ts';
 import type { Refusal } from '../events.ts';
 import type { Confirmation, Confirmed } from '../ownership/confirmations.ts';

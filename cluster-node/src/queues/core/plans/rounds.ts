@@ -3,7 +3,7 @@ import { hlcMs, isFarAhead, maxForwardMs, packHlc } from '@grapevine/shared/log/
 import type { EntryDraft } from '../../../log/entry-draft.ts';
 import type { ClockWindow } from '../../../replication/core/commits/clock-window.ts';
 import type { Now } from '../../../replication/core/ports.ts';
-import type { WriteKind } from '../../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../../store/disk/reserve-shares.ts';
 import type { Effects } from '../effects.ts';
 import type { Confirmations } from '../ownership/confirmations.ts';
 import type { Claim } from '../records/records.ts';

@@ -20,7 +20,7 @@
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
  * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII);
- *           see migrations/formats/rules-in-topics.ts
+ *           see store/old-formats/rules-in-topics.ts
  * ranges    u16 × (origin 16 · u16 × (from u48 · end u48))
  * failures  u16 × (origin 16 · seq u48 · run in ms since 1970 u48 · attempts u16
  *           · next attempt in ms since 1970 u48 · reason u16 length + UTF-8)
@@ -35,8 +35,8 @@ import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { unlessMalformed } from '../../../log/unless-malformed.ts';
-import { fromStoredRules, type StoredRules } from '../../../migrations/formats/rules-in-topics.ts';
-import { readOrigin } from '../../../replication/wire/fields.ts';
+import { readOrigin } from '../../../network/wire/fields.ts';
+import { fromStoredRules, type StoredRules } from '../../../store/old-formats/rules-in-topics.ts';
 import type { Range } from '../collections/range-set.ts';
 import { parseRules } from './named-rules.ts';
 import type {

@@ -1,4 +1,4 @@
-import type { WriteKind } from '../../../storage/store/disk/reserve-shares.ts';
+import type { WriteKind } from '../../../store/disk/reserve-shares.ts';
 import type { DeadLetter } from '../events.ts';
 import type { JobResult } from '../jobs/job-result.ts';
 import type { GroupRecord } from './records.ts';

@@ -1,6 +1,6 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
 import { isSameReading } from '../../core/groups/group-changes.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
 import type { GroupRules, Token } from '../../core/records/records.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
-import { readHeads } from '../../../storage/store/head-record.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import { readHeads } from '../../../store/head-record.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
 import type { GroupRules, Token } from '../../core/records/records.ts';
 import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';

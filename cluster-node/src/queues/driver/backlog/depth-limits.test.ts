@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../../views/memory-log-store.fixture.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import { DepthLimits } from './depth-limits.ts';
 

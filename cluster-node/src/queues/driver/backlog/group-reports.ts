@@ -8,11 +8,11 @@ import type {
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { orDamaged, unlessDamaged } from '../../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { idAt } from '../../../storage/store/stored-log.ts';
-import type { PostedMessage } from '../../../storage/views/postings.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import { orDamaged, unlessDamaged } from '../../../store/damage.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { idAt } from '../../../store/stored-log.ts';
+import type { PostedMessage } from '../../../views/postings.ts';
+import type { Views } from '../../../views/views.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import type { Place } from '../../core/records/records.ts';
 import type { WaitingReason } from '../../core/waiting/waiting-reason.ts';

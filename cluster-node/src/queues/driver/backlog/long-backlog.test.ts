@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../../views/memory-log-store.fixture.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import { noReplay } from '../../core/records/records.ts';
 import { Backlog } from '../../core/waiting/backlog.ts';

@@ -3,11 +3,11 @@ import { it } from 'node:test';
 import { newQueuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import { keepMs, RecordEraser } from '../../../storage/lifecycle/retention/record-eraser.ts';
-import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
-import { walkForward } from '../../../storage/views/postings.ts';
-import { jsonRecord } from '../../../storage/views/records/json-record.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import { keepMs, RecordEraser } from '../../../retention/record-eraser.ts';
+import { MemoryLogStore } from '../../../views/memory-log-store.fixture.ts';
+import { walkForward } from '../../../views/postings.ts';
+import { jsonRecord } from '../../../views/records/json-record.ts';
 import { NewQueues } from './new-queues.ts';
 
 it('erases the notes of queues with a group, and those of empty topics but the newest 100', async () => {

@@ -1,6 +1,6 @@
 import { requireCursor } from '@grapevine/shared/contracts/positions/client-positions.ts';
 import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
-import { placeOf, positionOf, type TopicPlace } from '../../../storage/views/postings.ts';
+import { placeOf, positionOf, type TopicPlace } from '../../../views/postings.ts';
 
 export function cursorOf(place: TopicPlace): string {
   return encodeCursor(positionOf(place));

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { entryReader } from '../../../storage/store/stored-log.ts';
-import type { PostedMessage, TopicPlace } from '../../../storage/views/postings.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { entryReader } from '../../../store/stored-log.ts';
+import type { PostedMessage, TopicPlace } from '../../../views/postings.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
 import { isSkippedBy } from '../../core/groups/job-filter.ts';
 import { startAfter, walkUnsettled } from '../reading/topic-walk.ts';

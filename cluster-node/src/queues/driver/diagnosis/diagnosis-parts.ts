@@ -1,5 +1,5 @@
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import type { Views } from '../../../views/views.ts';
 import type { JobViews } from '../requests/job-statuses.ts';
 
 /** What the files of this folder read. */

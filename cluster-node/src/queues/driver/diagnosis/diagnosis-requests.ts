@@ -6,7 +6,7 @@ import type {
   LetterSummary,
 } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import type { JobFilter } from '../access-filters.ts';
 import type { QueueDriver } from '../queue-driver.ts';

@@ -2,9 +2,9 @@ import type { FinishedJob, FinishedJobs } from '@grapevine/shared/contracts/queu
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import { compareMessages, type TopicPlace, walkBackward } from '../../../storage/views/postings.ts';
-import { resultPlaces } from '../../../storage/views/records/job-results.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import { compareMessages, type TopicPlace, walkBackward } from '../../../views/postings.ts';
+import { resultPlaces } from '../../../views/records/job-results.ts';
 import type { JobResult } from '../../core/jobs/job-result.ts';
 import { decodeResult } from '../../core/records/result-bytes.ts';
 import { cursorOf, placeAt } from '../backlog/place-cursor.ts';

@@ -10,9 +10,9 @@ import type {
 import { deadLetterHeaders } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import { idAt } from '../../../storage/store/stored-log.ts';
-import { compareMessages, type PostedMessage, type TopicPlace } from '../../../storage/views/postings.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import { idAt } from '../../../store/stored-log.ts';
+import { compareMessages, type PostedMessage, type TopicPlace } from '../../../views/postings.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
 import { cursorOf, placeAt } from '../backlog/place-cursor.ts';
 import { unsettledMessages } from '../backlog/unsettled-messages.ts';

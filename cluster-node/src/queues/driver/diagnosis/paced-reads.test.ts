@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DataDamage } from '../../../storage/store/damage.ts';
+import { DataDamage } from '../../../store/damage.ts';
 import { PacedReads } from './paced-reads.ts';
 
 test('many requests together hold up the node for no longer than one does', async () => {

@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { entryReader } from '../../../storage/store/stored-log.ts';
-import type { PostedMessage } from '../../../storage/views/postings.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { entryReader } from '../../../store/stored-log.ts';
+import type { PostedMessage } from '../../../views/postings.ts';
 
 /** Milliseconds of reading after which other work of the node continues. */
 const sliceMs = 10;

@@ -4,8 +4,8 @@ import type { SettleRequest } from '@grapevine/shared/contracts/queues/queue-api
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import { resultPlaces } from '../../../storage/views/records/job-results.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import { resultPlaces } from '../../../views/records/job-results.ts';
 import { compareTokens } from '../../core/records/records.ts';
 import type { QueueDriver, QueueNode } from '../queue-driver.ts';
 import { parseReceipt } from '../requests/receipts.ts';

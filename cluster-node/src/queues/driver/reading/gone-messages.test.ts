@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import { endRecord } from '../../../storage/views/erasure/ended-repetitions.ts';
-import { erasureRecord } from '../../../storage/views/erasure/requested-erasures.ts';
-import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import { endRecord } from '../../../views/erasure/ended-repetitions.ts';
+import { erasureRecord } from '../../../views/erasure/requested-erasures.ts';
+import { MemoryLogStore } from '../../../views/memory-log-store.fixture.ts';
 import { isGone } from './gone-messages.ts';
 
 const cron = { 'grapevine-cron': '* * * * *' };

@@ -4,12 +4,12 @@ import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/qu
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { compareMessages } from '../../../storage/views/postings.ts';
-import { keyOfTopic } from '../../../storage/views/state-records.ts';
-import { walkKey } from '../../../storage/views/topic-state.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { compareMessages } from '../../../views/postings.ts';
+import { keyOfTopic } from '../../../views/state-records.ts';
+import { walkKey } from '../../../views/topic-state.ts';
+import type { Views } from '../../../views/views.ts';
 import type { Place } from '../../core/records/records.ts';
 
 interface Stored {

@@ -1,9 +1,9 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
-import { decodedBytes } from '../../../storage/views/reading/decoded-bytes.ts';
-import { type CompleteEntry, isComplete } from '../../../storage/views/stored-entry.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
+import { decodedBytes } from '../../../views/reading/decoded-bytes.ts';
+import { type CompleteEntry, isComplete } from '../../../views/stored-entry.ts';
 import { PlaceMap } from '../../core/collections/place-map.ts';
 import type { Place } from '../../core/records/records.ts';
 

@@ -1,7 +1,7 @@
-import { type DataDamage, orDamaged } from '../../../storage/store/damage.ts';
-import { hadKey } from '../../../storage/views/erasure/erased-publishes.ts';
-import { keyOfTopic } from '../../../storage/views/state-records.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import { type DataDamage, orDamaged } from '../../../store/damage.ts';
+import { hadKey } from '../../../views/erasure/erased-publishes.ts';
+import { keyOfTopic } from '../../../views/state-records.ts';
+import type { Views } from '../../../views/views.ts';
 import type { KeyReader } from '../../core/plans/conditions.ts';
 
 /** Reads what conditional publishes depend on from the views. */

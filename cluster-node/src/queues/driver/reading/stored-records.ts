@@ -1,10 +1,10 @@
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { plansTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
-import { nodeTreeHash } from '../../../replication/crypto/node-tree-hash.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { type TopicPlace, walkForward } from '../../../storage/views/postings.ts';
-import { SegmentCache } from '../../../storage/views/reading/segment-cache.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { type TopicPlace, walkForward } from '../../../views/postings.ts';
+import { SegmentCache } from '../../../views/reading/segment-cache.ts';
 import type { StoredPlan } from '../../core/plans/plan.ts';
 import { planIn } from '../../core/plans/plan-bytes.ts';
 import { decodeRecord } from '../../core/records/record-bytes.ts';

@@ -6,12 +6,12 @@ import {
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
-import { type DataDamage, orDamaged, unlessDamaged } from '../../../storage/store/damage.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { checkedIdAt, gapAt } from '../../../storage/store/stored-log.ts';
-import { positionOf } from '../../../storage/views/postings.ts';
-import { resultPlaces } from '../../../storage/views/records/job-results.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import { type DataDamage, orDamaged, unlessDamaged } from '../../../store/damage.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { checkedIdAt, gapAt } from '../../../store/stored-log.ts';
+import { positionOf } from '../../../views/postings.ts';
+import { resultPlaces } from '../../../views/records/job-results.ts';
+import type { Views } from '../../../views/views.ts';
 import type { Ending, JobResult, ResultReader } from '../../core/jobs/job-result.ts';
 import type { Place } from '../../core/records/records.ts';
 import { decodeResult, encodeResult } from '../../core/records/result-bytes.ts';

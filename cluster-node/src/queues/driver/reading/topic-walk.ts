@@ -1,17 +1,17 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { isGap, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import { readHeads } from '../../../storage/store/head-record.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { postingKey, seqOfKey, seqsFrom } from '../../../storage/store/keys.ts';
-import { datedSegmentAt, decodeStoredSegment, segmentAt, withCheckedClock } from '../../../storage/store/stored-log.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import { readHeads } from '../../../store/head-record.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { postingKey, seqOfKey, seqsFrom } from '../../../store/keys.ts';
+import { datedSegmentAt, decodeStoredSegment, segmentAt, withCheckedClock } from '../../../store/stored-log.ts';
 import {
   compareMessages,
   type PostedMessage,
   postedRecords,
   type TopicPlace,
   walkForward,
-} from '../../../storage/views/postings.ts';
+} from '../../../views/postings.ts';
 import type { Place } from '../../core/records/records.ts';
 
 /** After this many settled messages in a row, it is faster to look for the next one that is not settled. */

@@ -10,7 +10,7 @@ import { estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import type { AdmittedDraft } from '../../../publishing/admission.ts';
 import { knownEntry } from '../../../publishing/publisher.ts';
 import { majorityOf } from '../../../replication/core/members/majority.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import type { Views } from '../../../views/views.ts';
 import type { Verdict } from '../../core/plans/conditions.ts';
 import { maxPlannedBytes } from '../../core/plans/plan-bytes.ts';
 import type { OwnerRequests } from './owner-requests.ts';

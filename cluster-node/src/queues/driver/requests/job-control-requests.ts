@@ -6,7 +6,7 @@ import type {
 import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
 import type { Delivery } from '../../core/events.ts';
 import type { JobFilter } from '../access-filters.ts';
 import type { QueueDriver } from '../queue-driver.ts';

@@ -1,8 +1,8 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { isArchiveFailure } from '../../../storage/archive/archive-failure.ts';
-import { DataDamage, orDamaged } from '../../../storage/store/damage.ts';
-import { type CompleteEntry, isComplete, type StoredEntry } from '../../../storage/views/stored-entry.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import { isArchiveFailure } from '../../../archive/archive-failure.ts';
+import { DataDamage, orDamaged } from '../../../store/damage.ts';
+import { type CompleteEntry, isComplete, type StoredEntry } from '../../../views/stored-entry.ts';
+import type { Views } from '../../../views/views.ts';
 import type { Place } from '../../core/records/records.ts';
 import type { QueueNode } from '../queue-driver.ts';
 import type { RecentMessages } from '../reading/recent-messages.ts';

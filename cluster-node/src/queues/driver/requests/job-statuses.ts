@@ -1,9 +1,9 @@
 import type { JobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
 import { asksForResult, jobAuthorOf, onlyGroupOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { isHidden } from '../../../storage/views/duplicates.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { isHidden } from '../../../views/duplicates.ts';
+import type { Views } from '../../../views/views.ts';
 import { isSkippedBy } from '../../core/groups/job-filter.ts';
 import type { JobQuery, JobState } from '../../core/jobs/job-states.ts';
 import type { GroupRules } from '../../core/records/records.ts';

@@ -22,10 +22,10 @@ import {
   runHeader,
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { ClosedLogs } from '../../../replication/closed-logs/closed-logs.ts';
-import type { KeyValueReader } from '../../../storage/store/key-value.ts';
-import { messageJson } from '../../../storage/views/reading/message-json.ts';
-import type { CompleteEntry } from '../../../storage/views/stored-entry.ts';
+import type { ClosedLogs } from '../../../closed-logs/closed-logs.ts';
+import type { KeyValueReader } from '../../../store/key-value.ts';
+import { messageJson } from '../../../views/reading/message-json.ts';
+import type { CompleteEntry } from '../../../views/stored-entry.ts';
 import { isSettlementAwaited } from '../../core/delivery/awaited-settlements.ts';
 import { leaseEndedReason } from '../../core/delivery/suspects.ts';
 import type { Delivery, DeliveryOutcome } from '../../core/events.ts';

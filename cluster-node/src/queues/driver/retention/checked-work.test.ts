@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { noWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
+import { noWork } from '../../../retention/unfinished-work.ts';
 import { CheckedWork } from './checked-work.ts';
 
 /** A voter with two messages and no groups. The other voters have `sizes` entries of a second log. */

@@ -1,7 +1,7 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
+import type { UnfinishedMessage, UnfinishedWork } from '../../../retention/unfinished-work.ts';
 import type { Place } from '../../core/records/records.ts';
 import type { Survey } from '../voters.ts';
 

@@ -1,7 +1,7 @@
 import { timeoutSignal } from '@grapevine/shared/ports/clock.ts';
-import type { UnfinishedMessage, UnfinishedWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
-import { unlessDamaged } from '../../../storage/store/damage.ts';
-import type { Views } from '../../../storage/views/views.ts';
+import type { UnfinishedMessage, UnfinishedWork } from '../../../retention/unfinished-work.ts';
+import { unlessDamaged } from '../../../store/damage.ts';
+import type { Views } from '../../../views/views.ts';
 import type { Place } from '../../core/records/records.ts';
 import type { QueueDriver } from '../queue-driver.ts';
 

@@ -1,9 +1,9 @@
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import { erasuresTopic, plansTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { noteUrgent } from '../../../storage/erasure-notes/archived-remains.ts';
-import { noteOwnRemains } from '../../../storage/erasure-notes/remains.ts';
-import type { ExpiringRecords } from '../../../storage/lifecycle/retention/record-eraser.ts';
-import { newestHlc } from '../../../storage/views/postings.ts';
+import type { ExpiringRecords } from '../../../retention/record-eraser.ts';
+import { noteUrgent } from '../../../store/erasure-notes/archived-remains.ts';
+import { noteOwnRemains } from '../../../store/erasure-notes/remains.ts';
+import { newestHlc } from '../../../views/postings.ts';
 import type { KeyReader } from '../../core/plans/conditions.ts';
 import { ceilingOf, type StoredPlan, usualValidMs } from '../../core/plans/plan.ts';
 import { planIn } from '../../core/plans/plan-bytes.ts';

@@ -1,5 +1,5 @@
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { ExpiringRecords } from '../../../storage/lifecycle/retention/record-eraser.ts';
+import type { ExpiringRecords } from '../../../retention/record-eraser.ts';
 import { decodeRecord } from '../../core/records/record-bytes.ts';
 import type { PlacedRecord } from '../../core/records/records.ts';
 

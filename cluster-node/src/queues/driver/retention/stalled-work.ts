@@ -1,6 +1,6 @@
-import type { Poll } from '../../../storage/lifecycle/members/poll.ts';
-import { isRightlyErased } from '../../../storage/lifecycle/members/verdicts.ts';
-import type { UnfinishedWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
+import type { Poll } from '../../../reconciliation/members/poll.ts';
+import { isRightlyErased } from '../../../reconciliation/members/verdicts.ts';
+import type { UnfinishedWork } from '../../../retention/unfinished-work.ts';
 import type { Place } from '../../core/records/records.ts';
 
 /** With more settled jobs than this, at about 150 bytes each, the node forgets them and asks again. */

@@ -1,4 +1,4 @@
-import type { UnfinishedWork } from '../../../storage/lifecycle/retention/unfinished-work.ts';
+import type { UnfinishedWork } from '../../../retention/unfinished-work.ts';
 import type { GroupTopics } from '../../core/groups/groups.ts';
 import { compareTokens } from '../../core/records/records.ts';
 import { CheckedWork, type CheckedWorkParts } from './checked-work.ts';

@@ -1,5 +1,5 @@
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
-import type { OriginSize } from '../../wire/messages.ts';
+import type { OriginSize } from '../../../network/wire/messages.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { PlacedPublish, Writer } from './writer.ts';
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { decodeSegment, encodeSegment, leafOf, type Segment } from '../../../log/segment.ts';
-import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
 import { cluster } from '../replica-network.fixture.ts';
 import { ErasureGuard } from './erasure-guard.ts';
 import { draft } from './origin.fixture.ts';

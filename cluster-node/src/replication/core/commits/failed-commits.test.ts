@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { everyOrigin } from '../../wire/messages.ts';
+import { everyOrigin } from '../../../network/wire/messages.ts';
 import type { ReplicaEffect, ReplicaEvent } from '../events.ts';
 import { record } from '../members/member.fixture.ts';
 import { TestReplica } from '../replica.fixture.ts';

@@ -6,7 +6,7 @@ import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { treeAfterGap, treeBeforeGap } from '../../../log/gap.ts';
 import type { GrownTree, NodeRun } from '../../../log/grown-tree.ts';
 import { isGap } from '../../../log/segment.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 
 /** Appends leaf hashes, concatenated, to a copy of a tree. */
 export function withLeaves(before: Frontier, leafHashes: Uint8Array): GrownTree {

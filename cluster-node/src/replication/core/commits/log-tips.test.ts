@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { decodeSegment, encodeSegment, type Segment } from '../../../log/segment.ts';
-import { MemoryLogStore } from '../../../storage/views/memory-log-store.fixture.ts';
-import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../../views/memory-log-store.fixture.ts';
 import { draft, TestOrigin, tipsOver } from './origin.fixture.ts';
 
 /** Returns the segment with some fields changed, as a peer could send it. */

@@ -1,12 +1,12 @@
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { HybridClock } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { ClosedLogs } from '../../../closed-logs/closed-logs.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../../log/segment.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
-import { ClosedLogs } from '../../closed-logs/closed-logs.ts';
-import { nodeHeadVerifier, signerFromKey } from '../../crypto/ed25519.ts';
-import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
+import { nodeHeadVerifier, signerFromKey } from '../../../network/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogReader } from '../ports.ts';
 import { LogTips } from './log-tips.ts';
 import { Writer } from './writer.ts';

@@ -1,7 +1,7 @@
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { type HeadSigner, headBytes } from '@grapevine/shared/log/head.ts';
 import { beginSegment } from '../../../log/segment.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogTips } from './log-tips.ts';
 
 /**

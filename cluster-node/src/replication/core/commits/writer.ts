@@ -5,7 +5,7 @@ import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
 import { maxSegmentRecords } from '../../../log/segment.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import { type ClockWindow, outsideWindows } from './clock-window.ts';
 import type { LogTips } from './log-tips.ts';
 import { signSegment } from './sign-segment.ts';

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { encodeMessage } from '../../wire/codec.ts';
-import { sealedOverheadBytes } from '../../wire/limits.ts';
+import { encodeMessage } from '../../../network/wire/codec.ts';
+import { sealedOverheadBytes } from '../../../network/wire/limits.ts';
 import {
   type Address,
   everyOrigin,
   type MemberDigest,
   type NodeMessage,
   type PullRequest,
-} from '../../wire/messages.ts';
-import { spokenVersions } from '../../wire/version.ts';
+} from '../../../network/wire/messages.ts';
+import { spokenVersions } from '../../../network/wire/version.ts';
 import { draft } from '../commits/origin.fixture.ts';
 import { record } from '../members/member.fixture.ts';
 import { TestReplica, type TestReplicaOptions } from '../replica.fixture.ts';

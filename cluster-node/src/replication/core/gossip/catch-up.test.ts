@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { decodeSegment, type Segment } from '../../../log/segment.ts';
-import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
 import { draft, emptyLog, TestOrigin, tipsOver, withoutBodies } from '../commits/origin.fixture.ts';
 import type { ReplicaEffect } from '../events.ts';
 import { FlushedLog } from '../flushed-log.ts';

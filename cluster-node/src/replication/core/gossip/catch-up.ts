@@ -1,6 +1,6 @@
 import type { Segment } from '../../../log/segment.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
-import type { MemberDigest } from '../../wire/messages.ts';
+import type { MemberDigest } from '../../../network/wire/messages.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogTips } from '../commits/log-tips.ts';
 import type { ReplicaEffect } from '../events.ts';
 import type { FlushedLog } from '../flushed-log.ts';

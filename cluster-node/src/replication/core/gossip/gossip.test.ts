@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { everyOrigin, type NodeMessage, type PullRequest } from '../../wire/messages.ts';
+import { everyOrigin, type NodeMessage, type PullRequest } from '../../../network/wire/messages.ts';
 import { draft, TestOrigin } from '../commits/origin.fixture.ts';
 import type { ReplicaEffect } from '../events.ts';
 import { record } from '../members/member.fixture.ts';

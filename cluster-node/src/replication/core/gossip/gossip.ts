@@ -1,8 +1,7 @@
 import { isClosing } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
-import { maxPayload, nudgeBytes, originSizeBytes, pushBytes } from '../../wire/limits.ts';
+import { maxPayload, nudgeBytes, originSizeBytes, pushBytes } from '../../../network/wire/limits.ts';
 import {
   type Address,
   everyOrigin,
@@ -13,7 +12,8 @@ import {
   type PullRequest,
   type PullResponse,
   type Push,
-} from '../../wire/messages.ts';
+} from '../../../network/wire/messages.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import { AmnesiaGuard } from '../commits/amnesia-guard.ts';
 import type { MembershipNotice } from '../events.ts';
 import { MemberComparison } from '../members/member-comparison.ts';

@@ -1,8 +1,8 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { maxPayload, originSizeBytes, pullRequestBytes } from '../../wire/limits.ts';
-import type { Address, MemberDigest, NodeMessage, PullRequest } from '../../wire/messages.ts';
-import { type VersionRange, versionFor } from '../../wire/version.ts';
+import { maxPayload, originSizeBytes, pullRequestBytes } from '../../../network/wire/limits.ts';
+import type { Address, MemberDigest, NodeMessage, PullRequest } from '../../../network/wire/messages.ts';
+import { type VersionRange, versionFor } from '../../../network/wire/version.ts';
 import type { LogTips } from '../commits/log-tips.ts';
 import type { FlushedLog } from '../flushed-log.ts';
 import type { Membership } from '../members/membership.ts';

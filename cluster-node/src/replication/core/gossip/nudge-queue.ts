@@ -1,4 +1,4 @@
-import type { Nudge } from '../../wire/messages.ts';
+import type { Nudge } from '../../../network/wire/messages.ts';
 
 /**
  * Minimum time between two nudges to the same peer, in milliseconds. It limits them to 500 small datagrams per second

@@ -1,4 +1,4 @@
-import type { OriginSize } from '../../wire/messages.ts';
+import type { OriginSize } from '../../../network/wire/messages.ts';
 
 /**
  * A voter's word that it had `size` entries of this node's log on its disk at a moment when it recognized this node as

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { encodeMessage } from '../../wire/codec.ts';
-import { Reassembly } from '../../wire/fragments.ts';
-import { maxPayload } from '../../wire/limits.ts';
-import { everyOrigin, type PullRequest, type PullResponse } from '../../wire/messages.ts';
+import { encodeMessage } from '../../../network/wire/codec.ts';
+import { Reassembly } from '../../../network/wire/fragments.ts';
+import { maxPayload } from '../../../network/wire/limits.ts';
+import { everyOrigin, type PullRequest, type PullResponse } from '../../../network/wire/messages.ts';
 import { draft, logOf, TestOrigin } from '../commits/origin.fixture.ts';
 import { record } from '../members/member.fixture.ts';
 import { respondToPull } from './pull-response.ts';

@@ -1,5 +1,5 @@
 import { segmentFirstSeq, segmentHeadSize } from '../../../log/segment.ts';
-import { missingFragments, splitSegment } from '../../wire/fragments.ts';
+import { missingFragments, splitSegment } from '../../../network/wire/fragments.ts';
 import {
   fragmentBytesFor,
   fragmentPieceBytes,
@@ -8,8 +8,8 @@ import {
   originSizeBytes,
   pullResponseBytes,
   segmentPieceBytes,
-} from '../../wire/limits.ts';
-import type { MemberDigest, OriginSize, Piece, PullRequest, PullResponse } from '../../wire/messages.ts';
+} from '../../../network/wire/limits.ts';
+import type { MemberDigest, OriginSize, Piece, PullRequest, PullResponse } from '../../../network/wire/messages.ts';
 import type { LogReader } from '../ports.ts';
 import { unlessClosed } from '../unless-closed.ts';
 

@@ -1,9 +1,9 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { decodeReceived, type Segment } from '../../../log/segment.ts';
 import { unlessMalformed } from '../../../log/unless-malformed.ts';
-import type { CheckedSegment } from '../../../storage/store/log-store.ts';
-import { Reassembly } from '../../wire/fragments.ts';
-import type { PartialSegment, Piece, PullResponse, Push } from '../../wire/messages.ts';
+import { Reassembly } from '../../../network/wire/fragments.ts';
+import type { PartialSegment, Piece, PullResponse, Push } from '../../../network/wire/messages.ts';
+import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogTips, RefusalReason } from '../commits/log-tips.ts';
 import { FlowControl } from './flow-control.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
-import { pushedSegmentBytes } from '../../wire/limits.ts';
+import { pushedSegmentBytes } from '../../../network/wire/limits.ts';
 import { TestOrigin } from '../commits/origin.fixture.ts';
 import { Pusher } from './pusher.ts';
 

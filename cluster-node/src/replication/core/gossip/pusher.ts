@@ -1,5 +1,5 @@
 import type { Segment } from '../../../log/segment.ts';
-import { pushedSegmentBytes } from '../../wire/limits.ts';
+import { pushedSegmentBytes } from '../../../network/wire/limits.ts';
 
 /**
  * A peer that has not acknowledged a segment after this many milliseconds gets no more pushes. It may have missed a

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
-import { encodeMessage } from '../../wire/codec.ts';
-import { maxBitmapBytes, maxPayload } from '../../wire/limits.ts';
-import { everyOrigin } from '../../wire/messages.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
+import { encodeMessage } from '../../../network/wire/codec.ts';
+import { maxBitmapBytes, maxPayload } from '../../../network/wire/limits.ts';
+import { everyOrigin } from '../../../network/wire/messages.ts';
 import { emptyLog, tipsOver } from '../commits/origin.fixture.ts';
 import { FlushedLog } from '../flushed-log.ts';
 import { membershipOf, record } from '../members/member.fixture.ts';

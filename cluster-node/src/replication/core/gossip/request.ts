@@ -1,11 +1,17 @@
-import { maxPayload, memberBytes, originSizeBytes, partialBytes, pullRequestBytes } from '../../wire/limits.ts';
+import {
+  maxPayload,
+  memberBytes,
+  originSizeBytes,
+  partialBytes,
+  pullRequestBytes,
+} from '../../../network/wire/limits.ts';
 import {
   everyOrigin,
   type MemberDigest,
   type OriginRange,
   type OriginSize,
   type PartialSegment,
-} from '../../wire/messages.ts';
+} from '../../../network/wire/messages.ts';
 
 /**
  * Returns the partial segments that fit into a request with these members, and how many vector entries fit beside them:

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import { nodeTreeHash } from '../../crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
 import { emptyLog } from '../commits/origin.fixture.ts';
 import { FlushedLog } from '../flushed-log.ts';
 import { StableClocks } from './stable-clocks.ts';

@@ -1,5 +1,5 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import type { OriginSize } from '../../wire/messages.ts';
+import type { OriginSize } from '../../../network/wire/messages.ts';
 import type { FlushedLog } from '../flushed-log.ts';
 
 /** This node's own log at one of its commits. */

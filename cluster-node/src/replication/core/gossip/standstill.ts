@@ -1,5 +1,5 @@
 import { isClosing } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import type { MemberDigest, OriginSize } from '../../wire/messages.ts';
+import type { MemberDigest, OriginSize } from '../../../network/wire/messages.ts';
 import { majorityOf } from '../members/majority.ts';
 
 /** Copying stands still after this many milliseconds without progress. Even a saturated node commits far more often. */

@@ -1,5 +1,5 @@
-import { memberBytes } from '../../wire/limits.ts';
-import type { MemberDigest } from '../../wire/messages.ts';
+import { memberBytes } from '../../../network/wire/limits.ts';
+import type { MemberDigest } from '../../../network/wire/messages.ts';
 
 /** A member and its current record. */
 export interface MemberWithRecord {

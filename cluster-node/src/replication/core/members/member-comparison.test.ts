@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { encodeMessage } from '../../wire/codec.ts';
-import { maxPayload } from '../../wire/limits.ts';
-import { everyOrigin, type MemberDigest, type MembersRequest, type MembersResponse } from '../../wire/messages.ts';
+import { encodeMessage } from '../../../network/wire/codec.ts';
+import { maxPayload } from '../../../network/wire/limits.ts';
+import {
+  everyOrigin,
+  type MemberDigest,
+  type MembersRequest,
+  type MembersResponse,
+} from '../../../network/wire/messages.ts';
 import { membershipOf, record } from './member.fixture.ts';
 import { MemberComparison } from './member-comparison.ts';
 import type { Membership } from './membership.ts';

@@ -1,5 +1,5 @@
-import { maxMemberRecords, maxPayload, membersResponseBytes } from '../../wire/limits.ts';
-import { everyOrigin, type MembersRequest, type MembersResponse } from '../../wire/messages.ts';
+import { maxMemberRecords, maxPayload, membersResponseBytes } from '../../../network/wire/limits.ts';
+import { everyOrigin, type MembersRequest, type MembersResponse } from '../../../network/wire/messages.ts';
 import { differingMembers, memberSums } from './member-sums.ts';
 import type { Membership } from './membership.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import type { MemberDigest } from '../../wire/messages.ts';
+import type { MemberDigest } from '../../../network/wire/messages.ts';
 import { membershipOf, messenger, record, recordIn } from './member.fixture.ts';
 import { isGone, supersedes } from './member-record.ts';
 

@@ -1,4 +1,4 @@
-import type { MemberDigest } from '../../wire/messages.ts';
+import type { MemberDigest } from '../../../network/wire/messages.ts';
 
 /**
  * With equal heartbeats, the state with the higher rank wins. Bad news is newer, and only the member itself reports

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { memberBytes } from '../../wire/limits.ts';
-import { everyOrigin, type MemberDigest } from '../../wire/messages.ts';
+import { memberBytes } from '../../../network/wire/limits.ts';
+import { everyOrigin, type MemberDigest } from '../../../network/wire/messages.ts';
 import { record } from './member.fixture.ts';
 import { differingMembers, memberSums } from './member-sums.ts';
 

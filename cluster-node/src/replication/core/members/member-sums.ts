@@ -1,5 +1,5 @@
-import { maxMemberSums, memberBytes } from '../../wire/limits.ts';
-import type { MemberDigest, MembersRequest } from '../../wire/messages.ts';
+import { maxMemberSums, memberBytes } from '../../../network/wire/limits.ts';
+import type { MemberDigest, MembersRequest } from '../../../network/wire/messages.ts';
 import { isGone } from './member-record.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import type { MemberDigest } from '../../wire/messages.ts';
-import { spokenVersions } from '../../wire/version.ts';
+import type { MemberDigest } from '../../../network/wire/messages.ts';
+import { spokenVersions } from '../../../network/wire/version.ts';
 import { Membership, type MembershipOptions } from './membership.ts';
 
 export const membershipOptions: MembershipOptions = {

@@ -1,6 +1,6 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { Address, MemberDigest } from '../../wire/messages.ts';
-import { areCompatible } from '../../wire/version.ts';
+import type { Address, MemberDigest } from '../../../network/wire/messages.ts';
+import { areCompatible } from '../../../network/wire/version.ts';
 import type { MembershipNotice } from '../events.ts';
 import { Dissemination } from './dissemination.ts';
 import { LocalHealth } from './local-health.ts';

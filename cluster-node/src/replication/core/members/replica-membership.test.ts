@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { everyOrigin, type PullRequest } from '../../wire/messages.ts';
-import type { VersionRange } from '../../wire/version.ts';
+import { everyOrigin, type PullRequest } from '../../../network/wire/messages.ts';
+import type { VersionRange } from '../../../network/wire/version.ts';
 import { draft } from '../commits/origin.fixture.ts';
 import type { TestReplica } from '../replica.fixture.ts';
 import { cluster, TestNetwork } from '../replica-network.fixture.ts';

@@ -1,4 +1,4 @@
-import type { Address, MemberDigest } from '../../wire/messages.ts';
+import type { Address, MemberDigest } from '../../../network/wire/messages.ts';
 
 /** Which seeds have led to a member. A seed can be a DNS name, while the member there reports its IP address. */
 export class SeedContacts {

@@ -1,0 +1,70 @@
+import { accessSync, constants } from 'node:fs';
+import { damageSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { flushLog } from '@grapevine/shared/process/logging.ts';
+import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
+import type { Logger } from 'pino';
+import { databaseFolder } from '../store/data-folder/database-identity.ts';
+import { lockFolder } from '../store/data-folder/folder-lock.ts';
+import { markInUse } from '../store/data-folder/use-mark.ts';
+import { isSystemError, orUnusable, unusable } from '../store/disk/disk-trouble.ts';
+import { JournaledKeyValue } from '../store/journal/journaled-key-value.ts';
+import { explainDamage } from '../store/lmdb/lmdb-damage.ts';
+import { LmdbKeyValue } from '../store/lmdb/lmdb-key-value.ts';
+import { ParityDatabase } from '../store/parity/parity-database.ts';
+import { checkSchema } from '../store/schema.ts';
+import { type StoreObserver, silentObserver } from '../store/store-observer.ts';
+import { type NodeStore, nodeStoreOn } from './node-store.ts';
+
+/** After a crash, a node cannot start without its journal. So it does not wait for a write to notice the loss. */
+const checkFilesMs = 10_000;
+
+/**
+ * Opens a node's data folder for this process only. Creates a missing folder. Throws `DATA_DIR_UNUSABLE`,
+ * `DATA_DIR_IN_USE` or `DISK_FULL` if the folder cannot be used, `DATA_FORMAT_UNKNOWN` if another version wrote it, and
+ * `DATA_DAMAGED` if its data is inconsistent.
+ */
+export async function openNodeStore(
+  dataDir: string,
+  observer: StoreObserver = silentObserver,
+  logger?: Logger,
+  onProgress = ignoreProgress,
+): Promise<NodeStore> {
+  orUnusable(`make the folder ${databaseFolder(dataDir)}`, () => makeFolder(databaseFolder(dataDir)));
+  // Reports a read-only file system with a clear error, before a library fails on its first write.
+  orUnusable(`write to the data folder ${dataDir}`, () => accessSync(dataDir, constants.W_OK));
+  const held = new DisposableStack();
+  held.adopt(lockFolder(dataDir), (lock) => lock.release());
+  try {
+    const { wasLeft } = held.adopt(markInUse(dataDir), (mark) => mark.remove());
+    if (wasLeft && logger !== undefined) await warnOfCrash(dataDir, logger);
+    const database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: false });
+    const parity = new ParityDatabase(database, onProgress);
+    // Check this first: nothing may be written to data with another layout.
+    checkSchema(parity);
+    const data = await JournaledKeyValue.open(parity, dataDir, observer);
+    held.use(setInterval(() => data.checkFiles(), checkFilesMs).unref());
+    return await nodeStoreOn({ data, database, parity, release: () => held.dispose() }, systemClock, onProgress);
+  } catch (error) {
+    held.dispose();
+    throw isSystemError(error)
+      ? unusable(`use the data folder ${dataDir}`, error)
+      : withAdvice(explainDamage(error), dataDir);
+  }
+}
+
+/** The warning is written before the database is opened, because that may crash this process too. */
+async function warnOfCrash(dataDir: string, logger: Logger): Promise<void> {
+  const condition = `If it has ended with one of the signals ${damageSignals.join(', ')}, its database is probably damaged.`;
+  logger.warn(`the node did not close its database last time. ${condition} ${rebuildAdvice(dataDir)}`);
+  await flushLog(logger);
+}
+
+/** Gives each kind of damage the command for this folder. */
+function withAdvice(error: unknown, dataDir: string): unknown {
+  if (!(error instanceof GrapevineError) || error.code !== 'DATA_DAMAGED') return error;
+  const finding = error.message.replace(` ${rebuildAdvice()}`, '');
+  return new GrapevineError('DATA_DAMAGED', `${finding} ${rebuildAdvice(dataDir)}`, { cause: error });
+}

@@ -1,0 +1,251 @@
+import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import { type Holdings, newForms, type PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { openForks } from '../../integrity/forks/fork-log.ts';
+import type { Gap } from '../../log/segment.ts';
+import type { Replica } from '../../replication/core/replica.ts';
+import { endOtherRules, hadOtherRules } from '../../retention/progress.ts';
+import { hasEverPruned, keptSinceMs } from '../../store/erasure-notes/kept-since.ts';
+import { hasMissed } from '../../store/erasure-notes/missed-entries.ts';
+import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { hasUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
+import { readHeads, sizeOf } from '../../store/head-record.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import type { Stretch } from '../../store/quarantine.ts';
+import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
+import type { Views } from '../../views/views.ts';
+import type { Members } from '../members/members.ts';
+import { holdingsFrom } from './holdings.ts';
+import { HoleSearch, type HoleSearchParts } from './hole-search.ts';
+import { LeftoverSearch } from './leftover-search.ts';
+import { type LeftoverParts, Leftovers } from './leftovers.ts';
+import { OpenCases } from './open-cases.ts';
+import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
+import { ReadHold } from './read-hold.ts';
+import { askToVouch } from './vouching.ts';
+
+export interface ComparisonParts
+  extends Omit<LeftoverParts, 'clock'>,
+    Pick<OvertakenParts, 'archive'>,
+    Pick<HoleSearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
+  /** Undefined if this node does not prune. */
+  readonly pruneAfterSeconds: number | undefined;
+  readonly members: Members;
+  readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'keys' | 'onDue'>;
+  readonly views: Pick<Views, 'vector'>;
+  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined' | 'hasSentHole'>;
+  /** Makes the node stop writing to its log, and take a new origin. */
+  readonly retire: (reason: string) => void;
+  /** Called when reads are no longer held back, although this node may still have leftovers. */
+  readonly onOverdue: () => void;
+}
+
+/**
+ * Time for which messages must be disputed before an operator is asked, in milliseconds. Nodes erase an expired message
+ * up to some seconds apart.
+ */
+const disputeMs = 10_000;
+
+/**
+ * Equal roots mean equal hashes, but not that nodes have erased the same messages. This class brings a node in line
+ * with the other members in both directions: it erases *leftovers*, which a majority has erased, and fills *holes*,
+ * whose messages it lacks. It has no timers: its user calls `removeLeftovers`, `fillHoles` and `vouch` repeatedly.
+ */
+export class Comparison {
+  readonly #parts: ComparisonParts & { readonly leftovers: Leftovers };
+  readonly #rules: Uint8Array;
+  readonly #leftoverSearch: LeftoverSearch;
+  readonly #holeSearch: HoleSearch;
+  readonly #readHold: ReadHold;
+  /** What the last rounds have left undecided. */
+  #leftovers = new OpenCases();
+  #holes = new OpenCases();
+  #disputedSinceMs: number | undefined;
+  /** Whether this node has started without logs, and has not checked holes yet. It cannot have erased by mistake. */
+  #isNew: boolean;
+
+  constructor(parts: ComparisonParts) {
+    const timed = { ...parts, clock: parts.members.clock };
+    this.#parts = { ...parts, leftovers: new Leftovers(timed) };
+    this.#rules = parts.rules.digest();
+    this.#isNew = readHeads(parts.store.flushed).length === 0;
+    this.#leftoverSearch = new LeftoverSearch(this.#parts);
+    this.#holeSearch = new HoleSearch(timed);
+    this.#readHold = new ReadHold(parts.onOverdue);
+  }
+
+  /**
+   * Whether this node is sure that it has missed no erasure. Without pruning, it always is: the records of erasures and
+   * of deleted keys then stay for ever, so an entry that it has received only as a hash cannot be one of them.
+   */
+  get isReconciled(): boolean {
+    return !this.#hasToCompare(this.#parts.store.flushed, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Like `hasUncomparedData`, but false while only an operator can decide on some messages. Retention suspends some
+   * rules while this is true, and the disk could fill during such a long wait.
+   */
+  mayHaveLeftovers(reader: KeyValueReader): boolean {
+    return this.#leftovers.disputed === 0 && this.#hasUncomparedData(reader);
+  }
+
+  /**
+   * Whether this node may hold messages that the other members have erased long ago. Unlike `isReconciled`, it ignores
+   * missed entries that are too new to be records of erasures, because those are kept for `pruneAfterSeconds`.
+   */
+  get hasUncomparedData(): boolean {
+    return this.#hasUncomparedData(this.#parts.store.flushed);
+  }
+
+  /** Whether this node may lack messages by mistake, and no other member has confirmed yet that they are gone. */
+  get hasDoubtedHoles(): boolean {
+    const { store, members } = this.#parts;
+    const isAboutToDoubt = hadOtherRules(store.flushed, this.#rules) || members.isAboutToDoubt;
+    return (isAboutToDoubt || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
+  }
+
+  /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */
+  uncheckedIn(origin: string): Stretch | undefined {
+    const { flushed } = this.#parts.store;
+    if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.stretchIn(flushed, origin);
+    return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
+  }
+
+  /** Begins or ends the `ReadHold`, and returns whether reads with a consistency token have to wait. */
+  reviewReadHold(): boolean {
+    const { store, members } = this.#parts;
+    // The agreed time is 0 until a member has told its own, and gossip can bring the missed entries before that.
+    const mayHaveLeftovers = this.#hasUncomparedData(store.flushed, members.clock.usualMs());
+    this.#readHold.note(mayHaveLeftovers, members.clock.monotonicMs());
+    return this.#readHold.isHolding;
+  }
+
+  /** This node's response to a roll call. */
+  state(): PruningState {
+    const { store, views, members, replica } = this.#parts;
+    return {
+      token: encodeToken(views.vector()),
+      rules: members.settings.rulesDigest,
+      settings: members.settings.digests,
+      isReconciled: this.isReconciled,
+      hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
+      keptSinceMs: keptSinceMs(store.flushed),
+      members: members.roster.names,
+      voters: members.settings.own.voters,
+      reads: Object.values(newForms),
+    };
+  }
+
+  /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataDamage`. */
+  holdings(origin: string, from: number): Holdings {
+    const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
+    const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(
+      (stretch) => stretch && { firstSeq: stretch.firstSeq, endSeq: stretch.endSeq },
+    );
+    const forks = openForks(this.#parts.store.flushed);
+    const fork = forks.some((one) => one.origin === origin) ? 'this-log' : forks[0] && 'other-log';
+    return { ...holdings, ...(unchecked && { unchecked }), doubted: doubted ?? null, fork };
+  }
+
+  report(): Agreement {
+    const { members } = this.#parts;
+    const leftovers = members.isAlone || this.isReconciled ? null : this.#leftoversReport();
+    return { ...members.differences(), leftovers, holes: members.isAlone ? null : this.#holesReport() };
+  }
+
+  /**
+   * Lets logs continue that end inside a gap of the other members, and erases the messages whose erasure this node has
+   * missed. Returns whether the votes of the members have left something undecided.
+   *
+   * It may run only while most members have this node's settings, which `start/erasing-by-rule.ts` ensures: the rules
+   * say which messages go without a vote, and without being set aside.
+   */
+  async removeLeftovers(stop: AbortSignal): Promise<boolean> {
+    const { replica, members } = this.#parts;
+    const openCases = new OpenCases();
+    const failures: unknown[] = [];
+    for (const gap of [...replica.overtaken.values()]) {
+      // One log that is stuck must not hold up the others.
+      await this.#overcome(gap, openCases, stop).catch((error: unknown) => failures.push(error));
+    }
+    if (failures.length > 0) throw failures[0];
+    if (!this.isReconciled && replica.overtaken.size === 0) await this.#leftoverSearch.round(openCases, stop);
+    this.#leftovers = openCases;
+    this.reviewReadHold();
+    this.#disputedSinceMs = openCases.disputed > 0 ? (this.#disputedSinceMs ?? members.clock.monotonicMs()) : undefined;
+    return !openCases.isEmpty;
+  }
+
+  /** Fetches the messages that this node lacks by mistake. Returns whether the votes have left something undecided. */
+  async fillHoles(stop: AbortSignal): Promise<boolean> {
+    const { store } = this.#parts;
+    await this.#endOtherRules();
+    const openCases = new OpenCases();
+    if (!uncheckedHoles.isEmpty(store.flushed)) await this.#holeSearch.round(openCases, stop);
+    this.#holes = openCases;
+    this.#isNew &&= !uncheckedHoles.isListed(store.flushed);
+    return !openCases.isEmpty;
+  }
+
+  /** Asks the other members to confirm doubted holes. Returns whether their votes have left something undecided. */
+  async vouch(stop: AbortSignal): Promise<boolean> {
+    const { store, replica } = this.#parts;
+    await this.#endOtherRules();
+    const openCases = new OpenCases();
+    // Before it has joined, a node may not know that it has peers.
+    if (replica.hasJoined && !doubtedHoles.isEmpty(store.flushed)) await askToVouch(this.#parts, openCases, stop);
+    return !openCases.isEmpty;
+  }
+
+  /** The stretch of a log in which this node's holes confirm nothing to other members; undefined if there is none. */
+  #doubtedIn(origin: string): Stretch | undefined {
+    const { flushed } = this.#parts.store;
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || hasUnconfirmedClock(flushed);
+    if (!mayHaveErred) return doubtedHoles.stretchIn(flushed, origin);
+    return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
+  }
+
+  async #endOtherRules(): Promise<void> {
+    const { store, members } = this.#parts;
+    if (!hadOtherRules(store.flushed, this.#rules)) return;
+    await store.maintain((batch) => endOtherRules(batch, this.#rules, members.clock.wallMs()));
+  }
+
+  #hasUncomparedData(reader: KeyValueReader, nowMs = this.#parts.members.clock.wallMs()): boolean {
+    const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
+    const dueMs = Math.max(keptSinceMs(reader), nowMs - pruneAfterSeconds * 1_000);
+    return this.#hasToCompare(reader, dueMs) && !members.isAlone;
+  }
+
+  /** Whether a log is overtaken, or this node may have missed an erasure that was written at `untilMs` or before. */
+  #hasToCompare(reader: KeyValueReader, untilMs: number): boolean {
+    const { replica, pruneAfterSeconds } = this.#parts;
+    const prunes = pruneAfterSeconds !== undefined || hasEverPruned(reader);
+    return replica.overtaken.size > 0 || (prunes && hasMissed(reader, untilMs));
+  }
+
+  async #overcome(gap: Gap, openCases: OpenCases, stop: AbortSignal): Promise<void> {
+    const { replica, retire } = this.#parts;
+    const isWriting = gap.origin === replica.membership.self.origin && replica.mayWrite;
+    if (isWriting) retire('other nodes have pruned later entries of its log');
+    else await pruneOvertakenEnd(this.#parts, gap, openCases, stop);
+  }
+
+  #leftoversReport(): LeftoversReport {
+    const { messages, differing, awaited } = this.#leftovers;
+    const nowMs = this.#parts.members.clock.monotonicMs();
+    const needsDecision = nowMs - (this.#disputedSinceMs ?? nowMs) >= disputeMs;
+    return { messages, erasedAt: [...differing], waitsFor: [...awaited], needsDecision };
+  }
+
+  #holesReport(): HolesReport | null {
+    const { flushed } = this.#parts.store;
+    const mustCheckAllLogs = !this.#isNew && !uncheckedHoles.isListed(flushed);
+    const mayHaveErred = hadOtherRules(flushed, this.#rules) || mustCheckAllLogs;
+    const hasOpenChecks = uncheckedHoles.hasStretches(flushed) || !this.#holes.isEmpty;
+    if (!mayHaveErred && !hasOpenChecks) return null;
+    const { messages, pruned, differing, awaited } = this.#holes;
+    return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
+  }
+}

@@ -1,0 +1,112 @@
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { decodeReceived, type Segment } from '../../log/segment.ts';
+import { uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import type { Members } from '../members/members.ts';
+import type { RollCall } from '../members/roll-call.ts';
+import { verdictOnHole } from '../members/verdicts.ts';
+import { isWitness, keepsMessage } from '../members/vote.ts';
+import { type FillParts, fillHoles } from './fill-holes.ts';
+import { hasHoles, holesIn } from './holes-in.ts';
+import type { OpenCases } from './open-cases.ts';
+import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+
+export interface HoleSearchParts extends WalkParts, FillParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly members: Pick<Members, 'newRollCall' | 'peerNamed'>;
+  /** Throws `DISK_FULL` if the disk has no room for more messages. */
+  readonly requireRoom: () => void;
+  /** Called after messages have come back from the member `peer`. */
+  readonly onFetched: (messages: number, peer: string) => void;
+}
+
+/**
+ * Fetches the messages that this node lacks although its rules keep them: it has erased them by an earlier rule or a
+ * wrong clock, or has copied the log of a node that did. Each round asks the other members about the holes (entries
+ * with only a hash) that may come from such a mistake, and fetches their messages from a *witness*: a member that has
+ * the same rules and has missed no erasure.
+ */
+export class HoleSearch {
+  readonly #parts: HoleSearchParts;
+  #rollCall: RollCall;
+  /** Each round fetches from another witness, so that one which cannot deliver does not hold up the search. */
+  #rounds = 0;
+
+  constructor(parts: HoleSearchParts) {
+    this.#parts = parts;
+    this.#rollCall = parts.members.newRollCall();
+  }
+
+  /** Call it again after a pause until no hole is unchecked, even if it throws. */
+  async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
+    const { store, members } = this.#parts;
+    const statuses = await this.#rollCall.take();
+    const absent = statuses.filter(({ response }) => response === 'unreachable');
+    if (absent.length === statuses.length) {
+      for (const { name } of absent) openCases.awaited.add(name);
+      return;
+    }
+    if (uncheckedHoles.hasNew(store.flushed)) {
+      await store.maintain((batch) => uncheckedHoles.take(batch));
+      // The new holes may have arrived together with erasures. A new roll call accepts only witnesses that have those.
+      this.#rollCall = members.newRollCall();
+    }
+    this.#rounds += 1;
+    const search: Search = {
+      rollCall: this.#rollCall,
+      isRelevant: hasHoles,
+      decide: (part) => this.#decide(part, openCases),
+    };
+    for (const stretch of uncheckedHoles.taken(store.flushed)) {
+      const rest = await walkStretch(this.#parts, search, stretch, stop);
+      await store.maintain((batch) => uncheckedHoles.endCheck(batch, stretch.origin, rest));
+    }
+  }
+
+  async #decide(part: PolledPart, openCases: OpenCases): Promise<number[]> {
+    const { origin, poll } = part;
+    const open = new Set(holesIn(part).filter((seq) => verdictOnHole(poll.votesOn(seq)) !== 'confirm'));
+    const bySource = Map.groupBy(open, (seq) => {
+      const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isWitness);
+      return witnesses[this.#rounds % witnesses.length]?.name;
+    });
+    for (const [name, seqs] of bySource) {
+      if (name !== undefined) for (const seq of await this.#fetch(name, origin, seqs, openCases)) open.delete(seq);
+    }
+    for (const seq of open) openCases.addHole(poll.votesOn(seq));
+    return [...open];
+  }
+
+  /** Fetches the entries `seqs`, which ascend, from a member. Returns those that need no further attempt. */
+  async #fetch(name: string, origin: string, seqs: readonly number[], openCases: OpenCases): Promise<number[]> {
+    const { store, onFetched } = this.#parts;
+    const done: number[] = [];
+    for (let rest = seqs; rest[0] !== undefined; ) {
+      const copies = await this.#copiesFrom(name, origin, rest[0]);
+      const endSeq = copies.at(-1)?.head.size ?? 0;
+      if (endSeq <= rest[0]) break;
+      const wanted = new Set(rest);
+      const { filled, unwanted, pruned } = await store.maintain((batch, indexes) =>
+        fillHoles(this.#parts, batch, indexes, copies, wanted),
+      );
+      if (filled.length > 0) onFetched(filled.length, name);
+      done.push(...filled, ...unwanted);
+      openCases.pruned += pruned.length;
+      rest = rest.filter((seq) => seq >= endSeq);
+    }
+    return done;
+  }
+
+  /** Fetches some segments from a member. Returns none if the request fails, or if this node's disk is full. */
+  async #copiesFrom(name: string, origin: string, from: number): Promise<Segment[]> {
+    try {
+      this.#parts.requireRoom();
+      const copies = (await this.#parts.members.peerNamed(name)?.segmentsFrom(origin, from)) ?? [];
+      return copies.map(decodeReceived).filter((copy) => copy.origin === origin);
+    } catch (error) {
+      if (error instanceof GrapevineError || error instanceof DecodeError) return [];
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,23 @@
+import { isGap, type Segment } from '../../log/segment.ts';
+import { contains } from '../../store/quarantine.ts';
+import type { PolledPart } from './walk-stretch.ts';
+
+export function hasHoles(segment: Segment): boolean {
+  return isGap(segment) || segment.records.some(({ kind }) => kind === 'erased');
+}
+
+/**
+ * The holes of a part, ascending. A gap can stand for billions of entries. So only its first and last entries are
+ * returned, and those in between that some member keeps.
+ */
+export function holesIn(part: PolledPart): number[] {
+  const kept = part.poll.keptAnywhere();
+  const holes = part.segments.flatMap((segment) => {
+    const { firstSeq, head, records } = segment;
+    if (!isGap(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
+    const first = Math.max(firstSeq, part.firstSeq);
+    const last = Math.min(head.size, part.endSeq) - 1;
+    return first > last ? [] : [first, ...kept.filter((seq) => seq > first && seq < last), last];
+  });
+  return holes.filter((seq) => contains(part, seq));
+}

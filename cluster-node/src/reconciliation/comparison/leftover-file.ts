@@ -1,0 +1,48 @@
+import type { Logger } from 'pino';
+import { messageLine, setAsideFolder } from '../../integrity/forks/set-aside.ts';
+import type { DataFolder } from '../../store/data-folder/data-folder.ts';
+import type { DiskReserve } from '../../store/disk/disk-reserve.ts';
+import type { CompleteEntry } from '../../views/stored-entry.ts';
+import type { LeftoverKind } from './leftovers.ts';
+
+export interface LeftoverFileParts {
+  readonly folder: DataFolder;
+  readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
+  readonly logger: Logger;
+}
+
+/**
+ * The file in which a node saves leftovers before it erases them. It takes at most as much space as it leaves for new
+ * messages, because the node must be able to catch up.
+ */
+export class LeftoverFile {
+  readonly #parts: LeftoverFileParts;
+  readonly #name: string;
+  #bytes = 0;
+
+  /** Each start has a file of its own, because a crash can leave a line unfinished. */
+  constructor(parts: LeftoverFileParts, startedMs: number) {
+    this.#parts = parts;
+    this.#name = `erased-elsewhere-${startedMs}.jsonl`;
+  }
+
+  /** Returns false, and saves nothing, if there is no room. Throws `DISK_FULL` or `DISK_FAILED`. */
+  async append(messages: readonly CompleteEntry[], kind: LeftoverKind): Promise<boolean> {
+    const { folder, reserve, logger } = this.#parts;
+    const lines = messages.map(messageLine).join('');
+    const bytes = Buffer.byteLength(lines);
+    const count = { messages: messages.length };
+    // Routine messages can be very many, and must leave room for the others.
+    const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (kind === 'routine' ? 4 : 2);
+    if (this.#bytes + bytes > maxBytes) {
+      if (kind !== 'only-copy') logger.warn(count, 'no room to set messages aside that the other nodes have erased');
+      return false;
+    }
+    await using file = await folder.open(`${setAsideFolder}/${this.#name}`);
+    await file.append(lines);
+    await file.flush();
+    this.#bytes += bytes;
+    logger.warn({ ...count, file: this.#name }, 'set messages aside that the other nodes have erased');
+    return true;
+  }
+}

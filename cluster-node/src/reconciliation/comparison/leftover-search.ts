@@ -1,0 +1,124 @@
+import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { isAllErased } from '../../log/segment.ts';
+import type { Batch } from '../../store/batch.ts';
+import { keptSinceMs } from '../../store/erasure-notes/kept-since.ts';
+import {
+  beginComparison,
+  endComparison,
+  forgetMissedSince,
+  hasMissed,
+  hasNewMisses,
+} from '../../store/erasure-notes/missed-entries.ts';
+import { readHeads } from '../../store/head-record.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { contains, type Stretch } from '../../store/quarantine.ts';
+import { entriesLeftIn } from '../../store/stored-log.ts';
+import type { Members } from '../members/members.ts';
+import type { RollCall } from '../members/roll-call.ts';
+import { verdictOnMessage } from '../members/verdicts.ts';
+import type { Leftover, Leftovers } from './leftovers.ts';
+import type { OpenCases } from './open-cases.ts';
+import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+
+export interface LeftoverSearchParts extends WalkParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly members: Pick<Members, 'newRollCall'>;
+  readonly leftovers: Leftovers;
+}
+
+/** Segments that one transaction rewrites. Each can have 64 KiB, and commits wait meanwhile. */
+const segmentsPerStep = 16;
+
+/**
+ * Finds the messages that this node keeps although a majority has erased them. A node needs that after it has missed
+ * entries that are gone everywhere. If such an entry was an erasure or the deletion of a key, the node would otherwise
+ * show the affected messages for ever.
+ *
+ * The first round compares all logs, and each further one what was undecided.
+ */
+export class LeftoverSearch {
+  readonly #parts: LeftoverSearchParts;
+  #rollCall: RollCall;
+  /** What is left to compare. Undefined before the first round. */
+  #rest: readonly Stretch[] | undefined;
+  #hasEndedRound = false;
+
+  constructor(parts: LeftoverSearchParts) {
+    this.#parts = parts;
+    this.#rollCall = parts.members.newRollCall();
+  }
+
+  /** Whether a round has gone through all logs, and the node has missed nothing since. */
+  get hasComparedAll(): boolean {
+    return this.#hasEndedRound && !hasNewMisses(this.#parts.store.flushed);
+  }
+
+  /** Call it again after a pause while the node may have missed an erasure, even if it throws. */
+  async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
+    const { store, members } = this.#parts;
+    if (!(await this.#isWorthwhile(openCases))) return;
+    if (this.#rest === undefined || hasNewMisses(store.flushed)) {
+      this.#hasEndedRound = false;
+      this.#rest = await store.maintain(begin);
+      // A new roll call accepts only witnesses that have the entries which this node has missed.
+      this.#rollCall = members.newRollCall();
+    }
+    const search: Search = {
+      rollCall: this.#rollCall,
+      isRelevant: (segment) => !isAllErased(segment),
+      decide: (part) => this.#decide(part, openCases),
+    };
+    const rest: Stretch[] = [];
+    for (const stretch of this.#rest) {
+      const undecided = await walkStretch(this.#parts, search, stretch, stop);
+      if (undecided !== undefined) rest.push(undecided);
+    }
+    if (rest.length === 0) await store.maintain(endComparison);
+    this.#rest = rest.length === 0 ? undefined : rest;
+    this.#hasEndedRound = rest.length > 0;
+  }
+
+  /**
+   * False if no member responds, or if the missed entries are so new that none can be the record of an erasure: the
+   * members still keep all such records from that time.
+   */
+  async #isWorthwhile(openCases: OpenCases): Promise<boolean> {
+    const { store } = this.#parts;
+    const statuses = await this.#rollCall.take();
+    const absent = statuses.filter(({ response }) => response === 'unreachable');
+    for (const { name } of absent) openCases.awaited.add(name);
+    if (absent.length === statuses.length) return false;
+    const sinceMs = Math.max(...statuses.map((one) => (absent.includes(one) ? 0 : one.keptSinceMs)));
+    // An absent member has most likely dropped no newer records than this node. So its return will probably show that
+    // no search is needed.
+    if (absent.length > 0) return hasMissed(store.flushed, Math.max(sinceMs, keptSinceMs(store.flushed)));
+    return !(await store.maintain((batch) => forgetMissedSince(batch, sinceMs)));
+  }
+
+  async #decide(part: PolledPart, openCases: OpenCases): Promise<number[]> {
+    const { leftovers } = this.#parts;
+    const undecided: number[] = [];
+    const found: Leftover[] = [];
+    for (const segment of part.segments) {
+      const seqs: number[] = [];
+      for (const entry of entriesLeftIn(segment)) {
+        if (!contains(part, entry.seq) || isInternalTopic(entry.topic) || leftovers.isPassing(entry, segment)) continue;
+        const votes = part.poll.votesOn(entry.seq);
+        const verdict = verdictOnMessage(votes);
+        if (verdict === 'give-up') seqs.push(entry.seq);
+        else if (verdict !== 'keep') {
+          undecided.push(entry.seq);
+          openCases.addMessages(votes, 1);
+        }
+      }
+      if (seqs.length > 0) found.push({ origin: part.origin, seqs });
+    }
+    for (let i = 0; i < found.length; i += segmentsPerStep) await leftovers.remove(found.slice(i, i + segmentsPerStep));
+    return undecided;
+  }
+}
+
+function begin(batch: Batch): Stretch[] {
+  beginComparison(batch);
+  return readHeads(batch).map(({ head: { origin, size } }) => ({ origin, firstSeq: 0, endSeq: size }));
+}

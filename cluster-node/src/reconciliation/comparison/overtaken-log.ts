@@ -1,0 +1,166 @@
+/**
+ * A log is *overtaken* if it ends inside a gap of the other members, for example after an old backup was restored. They
+ * no longer have the hashes with which it could continue. So this node prunes its own last entries, and can then accept
+ * their gap.
+ */
+
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import type { Archive } from '../../archive/archive.ts';
+import { decodeObject, erasedIn, hasKind } from '../../archive/objects.ts';
+import { requireSegment } from '../../integrity/forks/cut-log.ts';
+import { joinGaps, treeBeforeGap } from '../../log/gap.ts';
+import { type Gap, isAllErased, isGap, type Segment } from '../../log/segment.ts';
+import { rewindProgress } from '../../retention/progress.ts';
+import { archivedNamedBy, blockStart, objectsOf } from '../../store/archive-blocks.ts';
+import { notePruned } from '../../store/erasure-notes/archived-remains.ts';
+import { sizeOf } from '../../store/head-record.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { isQuarantined, quarantinedAt, type Stretch } from '../../store/quarantine.ts';
+import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { isComplete } from '../../views/stored-entry.ts';
+import { pruneSegments } from '../../views/stored-gaps.ts';
+import type { RollCall } from '../members/roll-call.ts';
+import { asVoteOnGap, verdictOnMessage } from '../members/verdicts.ts';
+import type { Leftover, Leftovers } from './leftovers.ts';
+import type { OpenCases } from './open-cases.ts';
+
+export interface OvertakenParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly checks: LogChecks;
+  readonly archive: Pick<Archive, 'get'> | undefined;
+  readonly leftovers: Leftovers;
+  readonly members: { newRollCall(): Pick<RollCall, 'poll'> };
+}
+
+/** Bytes of segments that one transaction removes. Commits wait a few milliseconds meanwhile. */
+const stepBytes = 128 * 1024;
+
+/**
+ * Prunes the end of a log, from the start of a peer's verified gap on. Does nothing while any member can continue the
+ * log. Stops at messages that this node keeps, and adds them to `openCases`, unless a majority has pruned them and they
+ * are set aside. Throws `UNAVAILABLE` if the gap is of another branch.
+ */
+export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCases: OpenCases, stop: AbortSignal) {
+  const { store, checks, leftovers, members } = parts;
+  const { origin } = gap;
+  const size = sizeOf(store.flushed, origin);
+  const poll = await members.newRollCall().poll(origin, size);
+  // A member that has pruned less than the sender of the gap can supply the entries before its own gap.
+  const from = Math.max(gap.firstSeq, poll.prunedFrom ?? size);
+  if (from >= size) return;
+  requireSameBranch(parts, gap);
+  // A member's vote on the entry after the log's end holds for its whole gap.
+  const votes = poll.votesOn(size).map(asVoteOnGap);
+  const isOutvoted = verdictOnMessage(votes) === 'give-up';
+
+  // Each step prunes some segments, from the end of the log backwards.
+  while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
+    const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
+    const step = { origin, firstSeq: segments[0]?.firstSeq ?? size, endSeq: size };
+    const isPruned = segments.length <= 1 && segments.every(isGap);
+    if (isPruned) {
+      const isStuck = step.firstSeq > from && damageHidesBodies(store.flushed, gap, step.firstSeq - 1);
+      if (isStuck) openCases.addDisputed(votes, 1);
+      return;
+    }
+
+    // 1. Messages need a majority, unless this node would erase them anyway.
+    const left = segments.map(leftIn);
+    const kept = left.flatMap((one) => leftovers.keptAmong(one));
+    const lasting = kept.filter(({ entry }) => !leftovers.endsKey(entry)).length;
+    if (lasting > 0 && !isOutvoted) return openCases.addMessages(votes, lasting);
+
+    // 2. They must be saved. If the log has forked inside the gap, this node may have the only copies.
+    const archived = archivedNamedBy(store.flushed, step, gap);
+    const lacksBodies = await mayBeInArchive(parts, gap, segments);
+    const isSaved = !lacksBodies && (await leftovers.saveAll(kept.filter(isComplete)));
+    if (!isSaved) return openCases.addDisputed(votes, Math.max(1, kept.length));
+
+    // 3. They are erased, and their segments are pruned.
+    await leftovers.erase(left, kept);
+    await store.maintain((batch) => {
+      const erased = lastSegments(batch, step);
+      if (erased.length === 0 || !erased.every(isAllErased)) return;
+      // Bodies that have left the disk meanwhile need another check of the archive.
+      if (archivedNamedBy(batch, step, gap).some((seq) => !archived.includes(seq))) return;
+      // This node may have archived these segments before it saw the gap. It notes their objects for later removal, so
+      // that the log need not wait until the archive is clean.
+      for (const segment of erased) notePruned(batch, segment);
+      pruneSegments(batch, checks, erased);
+      rewindProgress(batch, origin, from);
+    });
+  }
+}
+
+/**
+ * Whether entry `seq` is in a damaged segment that names an object with bodies inside the gap. The repair refuses to
+ * prune such a segment, so only an operator can help.
+ */
+function damageHidesBodies(reader: KeyValueReader, gap: Gap, seq: number): boolean {
+  const damaged = quarantinedAt(reader, gap.origin, seq);
+  return damaged !== undefined && archivedNamedBy(reader, damaged, gap).length > 0;
+}
+
+/**
+ * Whether the archive may have bodies inside the gap that this node keeps only there. It checks the whole blocks of
+ * `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
+ */
+async function mayBeInArchive({ archive, store, leftovers }: OvertakenParts, gap: Gap, segments: readonly Segment[]) {
+  const starts = new Set(segments.map(({ firstSeq }) => blockStart(firstSeq)));
+  for (const object of [...starts].flatMap((start) => objectsOf(store.flushed, gap.origin, start) ?? [])) {
+    const archived = object.segments.filter((one) => one.firstSeq >= gap.firstSeq && hasKind(one, 'archived'));
+    const kept = archived.flatMap((segment) => leftovers.keptAmong(leftIn(segment)));
+    if (archive === undefined && kept.length > 0) return true;
+    if (kept.length === 0 && !object.isIncomplete) continue;
+    const found = await archive?.get(object.name).catch(() => ({ bytes: new Uint8Array(0) }));
+    const erased = new Set(erasedIn([...decodeObject(found).segments.values()]));
+    if (found !== undefined && (object.isIncomplete || kept.some(({ entry }) => !erased.has(entry.seq)))) return true;
+  }
+  return false;
+}
+
+function leftIn(segment: Segment): Leftover {
+  return { origin: segment.origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) };
+}
+
+/**
+ * Throws unless the gap continues the entries that this node has before it. Otherwise the log has forked, and this node
+ * could not accept the gap even after pruning its own end.
+ */
+function requireSameBranch(parts: OvertakenParts, gap: Gap): void {
+  if (continuesOwnLog(parts, gap)) return;
+  const found = `The log of origin ${gap.origin} cannot continue: it forked before a part that is pruned.`;
+  throw new GrapevineError('UNAVAILABLE', `${found} Start this node with an empty data folder.`);
+}
+
+function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, gap: Gap): boolean {
+  const { origin, firstSeq } = gap;
+  if (!isQuarantined(store.flushed, origin, firstSeq)) {
+    const own = segmentAt(store.flushed, origin, firstSeq);
+    if (isGap(own)) return own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined;
+    // In one branch, segments begin at the same entries on all nodes.
+    if (own?.firstSeq !== firstSeq) return false;
+  }
+  return equalBytes(rootAt(treeOf(store.flushed, origin), hash, firstSeq), treeBeforeGap(hash, gap).root());
+}
+
+/**
+ * Returns the last segments of a stretch, as many as one transaction can take. Stops at a damaged segment, whose repair
+ * waits until the segments after it are pruned.
+ */
+function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
+  const segments: Segment[] = [];
+  let end = endSeq;
+  let bytes = 0;
+  while (end > firstSeq && bytes < stepBytes) {
+    if (isQuarantined(reader, origin, end - 1)) break;
+    const segment = requireSegment(reader, origin, end - 1);
+    segments.push(segment);
+    end = segment.firstSeq;
+    bytes += segment.bytes.length;
+  }
+  return segments.reverse();
+}

@@ -1,0 +1,50 @@
+import type { Replica } from '../../replication/core/replica.ts';
+import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import type { Stretch } from '../../store/quarantine.ts';
+import type { Members } from '../members/members.ts';
+import { isVouchedFor } from '../members/verdicts.ts';
+import { hasHoles, holesIn } from './holes-in.ts';
+import type { OpenCases } from './open-cases.ts';
+import { type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+
+export interface VouchingParts extends WalkParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly members: Pick<Members, 'newRollCall' | 'isAlone'>;
+  readonly replica: Pick<Replica, 'hasSentHole'>;
+}
+
+/**
+ * Asks the other members to *vouch* for this node's doubted holes: to confirm that those messages are rightly gone. It
+ * fetches nothing, so a hole whose message they keep stays doubted until `HoleSearch` has filled it. Call it again
+ * after a pause while holes are doubted.
+ */
+export async function askToVouch(parts: VouchingParts, openCases: OpenCases, stop: AbortSignal): Promise<void> {
+  const { store, members, replica } = parts;
+  if (doubtedHoles.hasNew(store.flushed)) await store.maintain((batch) => doubtedHoles.take(batch));
+  const search: Search = {
+    rollCall: members.newRollCall(),
+    isRelevant: hasHoles,
+    async decide(part) {
+      const open = holesIn(part).filter(
+        (seq) => !isVouchedFor(part.poll.votesOn(seq), (name) => replica.hasSentHole(name, part.origin, seq)),
+      );
+      for (const seq of open) openCases.addHole(part.poll.votesOn(seq));
+      return open;
+    },
+  };
+  for (const doubted of doubtedHoles.taken(store.flushed)) {
+    const open = members.isAlone
+      ? undefined
+      : overlap(doubted, uncheckedHoles.stretchIn(store.flushed, doubted.origin));
+    const rest = open && (await walkStretch(parts, search, open, stop));
+    await store.maintain((batch) => doubtedHoles.endCheck(batch, doubted.origin, rest));
+  }
+}
+
+function overlap(one: Stretch, other: Stretch | undefined): Stretch | undefined {
+  if (other === undefined) return undefined;
+  const firstSeq = Math.max(one.firstSeq, other.firstSeq);
+  const endSeq = Math.min(one.endSeq, other.endSeq);
+  return { origin: one.origin, firstSeq, endSeq };
+}

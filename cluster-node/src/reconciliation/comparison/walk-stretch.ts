@@ -1,0 +1,63 @@
+import type { Segment } from '../../log/segment.ts';
+import { spanning } from '../../store/erasure-notes/hole-notes.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { quarantinedAt, type Stretch } from '../../store/quarantine.ts';
+import type { Poll } from '../members/poll.ts';
+import type { RollCall } from '../members/roll-call.ts';
+import { nextSegments } from './holdings.ts';
+
+export interface WalkParts {
+  readonly store: Pick<LogStore, 'flushed'>;
+  /** Lets other work of the node run between two parts of a log. */
+  readonly pause: () => Promise<void>;
+}
+
+/** About a thousand entries of a log, with what the other members have of them. */
+export interface PolledPart extends Stretch {
+  /** This node's segments. They can reach beyond the part at both ends. */
+  readonly segments: readonly Segment[];
+  readonly poll: Poll;
+}
+
+export interface Search {
+  readonly rollCall: Pick<RollCall, 'poll'>;
+  /** The members are asked only about parts that have a segment for which this is true. */
+  readonly isRelevant: (segment: Segment) => boolean;
+  /** Acts on the votes. Returns the entries that stay undecided. */
+  readonly decide: (part: PolledPart) => Promise<readonly number[]>;
+}
+
+/**
+ * Compares a stretch with the other members, part by part. Returns the stretch that has to be compared again, if any.
+ * Throws `DataDamage`.
+ */
+export async function walkStretch(
+  { store, pause }: WalkParts,
+  { rollCall, isRelevant, decide }: Search,
+  stretch: Stretch,
+  stop: AbortSignal,
+): Promise<Stretch | undefined> {
+  const { origin } = stretch;
+  let rest: Stretch | undefined;
+  for (let firstSeq = stretch.firstSeq; firstSeq < stretch.endSeq; await pause()) {
+    stop.throwIfAborted();
+    // Damaged entries are skipped, because their repair may be waiting for the removal of a later leftover. The repair
+    // then causes another comparison.
+    const damaged = quarantinedAt(store.flushed, origin, firstSeq);
+    const segments = damaged === undefined ? nextSegments(store.flushed, origin, firstSeq) : [];
+    // If there is neither damage nor a segment, the log was shortened after a fork, and the walk ends.
+    let endSeq = Math.min(stretch.endSeq, damaged?.endSeq ?? segments.at(-1)?.head.size ?? stretch.endSeq);
+    if (segments.some(isRelevant)) {
+      const poll = await rollCall.poll(origin, firstSeq);
+      endSeq = Math.min(endSeq, poll.endSeq);
+      const undecided = await decide({ origin, firstSeq, endSeq, segments, poll });
+      for (const seq of undecided) {
+        // `rest` includes the remainder of the segment. Pruning checks only a segment's last entry, and must wait too.
+        const end = segments.find(({ head }) => seq < head.size)?.head.size ?? endSeq;
+        rest = spanning({ origin, firstSeq: seq, endSeq: end }, rest);
+      }
+    }
+    firstSeq = endSeq;
+  }
+  return rest;
+}

@@ -1,0 +1,120 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { isMajority } from '../../replication/core/members/majority.ts';
+import { AgreedClock, maxDifferenceMs } from './agreed-clock.ts';
+import { EarlyExpiry, type EarlyExpiryParts } from './early-expiry.ts';
+import { OwnClock } from './own-clock.ts';
+import type { PeerStatus } from './roll-call.ts';
+
+export interface MemberClocksParts extends EarlyExpiryParts {
+  /** The name of this node. */
+  readonly self: string;
+  readonly voters: readonly string[];
+  /** The clock of this machine. */
+  readonly clock: Clock;
+  /** Whether this node knows that there is no other member. */
+  readonly isAlone: () => boolean;
+}
+
+/**
+ * For how long the attested time advances after a comparison, in milliseconds. That reaches beyond the next roll call,
+ * but not so far that a clock that runs fast could contradict a right one.
+ */
+const attestForMs = 20_000;
+/** Least time between two roll calls for hints, in milliseconds. A BFF with a wrong clock gives one with each call. */
+const hintEveryMs = 2_000;
+
+/**
+ * Compares this machine's clock with those of the other members: at each roll call, and by the *attested time* in each
+ * datagram. At least half of all clocks have reached that time, so one datagram proves that a clock is behind. It never
+ * proves that a clock is ahead, because it may be late.
+ */
+export class MemberClocks {
+  readonly agreed: AgreedClock;
+  readonly own: OwnClock;
+  readonly earlyExpiry: EarlyExpiry;
+  readonly #parts: MemberClocksParts;
+  #attestsUntilMs = 0;
+  /** The members that still attest a time although their clocks differ from this one. */
+  #insisting = new Set<string>();
+  /** How often a datagram has shown that this clock is wrong. */
+  #contradictions = 0;
+  #hasHint = false;
+  #nextHintMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: MemberClocksParts) {
+    this.#parts = parts;
+    this.own = new OwnClock(parts.clock);
+    this.earlyExpiry = new EarlyExpiry(parts);
+    this.agreed = new AgreedClock(parts.clock, () => this.earlyExpiry.followsOwnClock || parts.isAlone());
+  }
+
+  /** The time for this node's datagrams. It is 0 unless other members have confirmed its clock. */
+  get attestedMs(): number {
+    return this.own.isConfirmed ? Math.max(0, Math.min(this.agreed.wallMs(), this.#attestsUntilMs)) : 0;
+  }
+
+  get needsRollCall(): boolean {
+    return this.#hasHint || !this.agreed.hasHeardOthers || this.own.hasJumped || this.own.wrongByMs !== undefined;
+  }
+
+  /** Notes the attested time in a member's datagram. Returns whether this machine's clock has now become wrong. */
+  hear(name: string, attestedMs: number): boolean {
+    if (attestedMs === 0 || !this.#differs(name)) this.#insisting.delete(name);
+    else if (!this.#insisting.has(name)) {
+      this.#insisting.add(name);
+      this.#hasHint = true;
+    }
+    const isContradicted = this.own.hear(attestedMs);
+    if (isContradicted) this.#contradictions++;
+    return isContradicted;
+  }
+
+  /** Notes that some clock is wrong, which need not be this one. Returns whether that calls for a roll call now. */
+  hint(): boolean {
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (nowMs < this.#nextHintMs) return false;
+    this.#nextHintMs = nowMs + hintEveryMs;
+    this.#hasHint = true;
+    return true;
+  }
+
+  /** Call this before a roll call, and the returned function with its result. */
+  beginComparison(): (statuses: readonly Pick<PeerStatus, 'name' | 'hasToldTime'>[]) => void {
+    const contradictions = this.#contradictions;
+    this.#hasHint = false;
+    return (statuses) => {
+      // The responses may be from before the pause that a datagram has revealed meanwhile.
+      if (this.#contradictions > contradictions) return;
+      const names = statuses.filter(({ hasToldTime }) => hasToldTime).map(({ name }) => name);
+      this.#compare(names, statuses.length + 1);
+    };
+  }
+
+  /** `names` have told their time. `members` counts this node and the silent ones too. */
+  #compare(names: readonly string[], members: number): void {
+    const { agreed, own } = this;
+    const agreeing = [this.#parts.self, ...names.filter((name) => !this.#differs(name))];
+    this.#insisting = new Set(names.filter((name) => this.#insisting.has(name) && this.#differs(name)));
+    const aheadMs = names.flatMap((name) => agreed.aheadOf(name) ?? []);
+    own.compare(aheadMs, this.#givesWay(agreeing));
+    if (2 * agreeing.length >= members) this.#attestsUntilMs = agreed.wallMs() + attestForMs;
+    if (names.length > 0) this.earlyExpiry.noteRightTime(own.rightMs);
+    if (isMajority(agreeing.length, members)) this.earlyExpiry.noteConfirmedTime(agreed.wallMs());
+  }
+
+  /**
+   * Decides a tie between clocks that have drifted apart, so that neither side has noticed a jump. The side with fewer
+   * voters gives way, or else the one that is behind.
+   */
+  #givesWay(agreeing: readonly string[]): boolean {
+    const [opponent] = this.#insisting;
+    if (opponent === undefined) return false;
+    const voters = new Set(this.#parts.voters);
+    const lead = voters.intersection(new Set(agreeing)).size - voters.intersection(this.#insisting).size;
+    return lead === 0 ? (this.agreed.aheadOf(opponent) ?? 0) < 0 : lead < 0;
+  }
+
+  #differs(name: string): boolean {
+    return Math.abs(this.agreed.aheadOf(name) ?? 0) > maxDifferenceMs;
+  }
+}

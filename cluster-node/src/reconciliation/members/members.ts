@@ -1,0 +1,186 @@
+import type { MemberDifferences } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Replica } from '../../replication/core/replica.ts';
+import type { AgreedClock } from './agreed-clock.ts';
+import { CatchingUp } from './catching-up.ts';
+import { FirstResponses } from './first-responses.ts';
+import { MemberClocks } from './member-clocks.ts';
+import { type PeerStatus, RollCall, type RollCallParts } from './roll-call.ts';
+import { RollCallSchedule } from './roll-call-schedule.ts';
+import { Roster } from './roster.ts';
+import { otherVotersAmong } from './settings.ts';
+import { SharedSettings, type SharedSettingsParts } from './shared-settings.ts';
+import { isErasedEverywhere } from './verdicts.ts';
+
+export interface MembersParts
+  extends SharedSettingsParts,
+    Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onDamage'> {
+  readonly forgetAfterMs: number;
+  readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
+  /** The clock of this machine. */
+  readonly clock: Clock;
+}
+
+/**
+ * What this node knows about the other members before it destroys or decides anything: who they are, their time and
+ * their settings. Each of these has a class of its own; this one takes the roll calls and passes the responses on.
+ * It has no timers: its user calls `watch` about once a second, and when members change.
+ */
+export class Members {
+  readonly roster: Roster;
+  readonly clocks: MemberClocks;
+  readonly clock: AgreedClock;
+  readonly settings: SharedSettings;
+  readonly peerNamed: RollCallParts['peerNamed'];
+  readonly #parts: MembersParts;
+  readonly #first = new FirstResponses();
+  readonly #catchingUp: CatchingUp;
+  readonly #rollCall: RollCall;
+  readonly #schedule: RollCallSchedule;
+  /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
+  #hasAsked = false;
+  /** From the last roll call. */
+  #statuses: readonly PeerStatus[] = [];
+
+  constructor(parts: MembersParts) {
+    const { replica } = parts;
+    this.#parts = parts;
+    this.peerNamed = parts.peerNamed;
+    this.settings = new SharedSettings(parts, () => this.isAlone);
+    this.#catchingUp = new CatchingUp(parts, this.#first);
+    this.roster = new Roster({ ...parts, membership: replica.membership });
+    const isAlone = (): boolean => replica.hasJoined && this.isAlone;
+    const { voters } = parts.settings;
+    this.clocks = new MemberClocks({ ...parts, self: replica.membership.self.name, voters, isAlone });
+    this.clock = this.clocks.agreed;
+    this.#schedule = new RollCallSchedule(parts.clock);
+    this.#rollCall = this.newRollCall();
+  }
+
+  get isAlone(): boolean {
+    return this.roster.names.length === 0;
+  }
+
+  /** Whether this node's clock has yet to be compared with those of the reachable members. */
+  get isComparingClock(): boolean {
+    return !this.#hasAsked || (this.clocks.own.hasJumped && this.#reachable().length > 0);
+  }
+
+  get clockWrongByMs(): number | undefined {
+    return this.clocks.own.wrongByMs;
+  }
+
+  /** Whether this node knows nothing of the other members yet, but is about to. */
+  get isAsking(): boolean {
+    const hasTakenRoll = this.settings.hasFoundMajority || this.#statuses.length > 0;
+    return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
+  }
+
+  get hasSharedRules(): boolean {
+    return this.settings.hasSharedRules || this.isAlone;
+  }
+
+  get erasingPause(): string | undefined {
+    return this.settings.pause;
+  }
+
+  /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to doubt the holes. */
+  get isAboutToDoubt(): boolean {
+    return this.clocks.earlyExpiry.isAboutToDoubt(this.clock);
+  }
+
+  /** The members whose lists of voters conflict with this node's; see `otherVotersAmong`. */
+  get otherVoters(): string[] {
+    return this.settings.prevail ? [] : otherVotersAmong(this.settings.own.voters, this.#statuses);
+  }
+
+  get ahead(): readonly string[] {
+    return this.#catchingUp.ahead;
+  }
+
+  /** Time until the next roll call is due, in milliseconds. */
+  get nextRollCallInMs(): number {
+    return this.#schedule.dueInMs;
+  }
+
+  /**
+   * In a new roll call, a member's vote is current only once it has the entries that this node had when first asking.
+   */
+  newRollCall(): RollCall {
+    const { roster, clock, settings } = this;
+    return new RollCall({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, settings });
+  }
+
+  /**
+   * Notes how far this node has come since its start. Call it before reading `isComparingClock` or `ahead`. A step that
+   * is done stays done, so a member that comes later does not stop this node again.
+   */
+  reviewStart(duty: 'accept' | 'own'): void {
+    // 1. To accept messages, it has to hear from the reachable members.
+    this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
+    // 2. To own slots, it also has to copy what they had. It knows all of that only after their responses.
+    if (duty === 'own' && !this.isComparingClock && !this.isAsking) this.#catchingUp.review(this.roster.names);
+  }
+
+  /** Keeps the roster, the agreed clock and `differences` up to date. */
+  async watch(): Promise<void> {
+    const { replica } = this.#parts;
+    const { clock } = this;
+    this.#schedule.noteReachable(replica.membership.reachable());
+    const cannotWait = this.clocks.needsRollCall || !this.settings.hasFoundMajority;
+    if (cannotWait || this.#schedule.dueInMs <= 0) await this.#takeRoll();
+    await this.settings.save(clock.wallMs());
+    await this.roster.save();
+    await this.clocks.earlyExpiry.review(clock, this.clocks.own);
+  }
+
+  /** Whether a member has responded to the last roll call of `watch`. */
+  responds(name: string): boolean {
+    return this.#statuses.some((status) => status.name === name && status.response !== 'unreachable');
+  }
+
+  differences(): MemberDifferences {
+    const wrongClocks = this.clock.wrongClocks(this.#parts.replica.membership.self.name, this.clocks.own.isSuspect);
+    const otherRules = this.#statuses.filter(({ response }) => response === 'other-rules').map(({ name }) => name);
+    return { wrongClocks, otherRules };
+  }
+
+  /** Returns those of the entries `seqs`, in ascending order, that every other member has erased too. */
+  async erasedEverywhere(origin: string, seqs: readonly number[]): Promise<Set<number>> {
+    const erased = new Set<number>();
+    // A member that is absent or has other rules cannot confirm anything. Polling anyway would cost requests for each
+    // object of the archive, and requested erasures would wait behind those.
+    if (this.#statuses.some(({ response }) => response !== 'same-rules')) return erased;
+    // A node that has just started may not know yet that it has peers.
+    if (this.clock.wallMs() === 0) return erased;
+    for (let rest = seqs; rest[0] !== undefined; ) {
+      const poll = await this.#rollCall.poll(origin, rest[0]);
+      for (const seq of rest) if (seq < poll.endSeq && isErasedEverywhere(poll.votesOn(seq))) erased.add(seq);
+      rest = rest.filter((seq) => seq >= poll.endSeq);
+    }
+    return erased;
+  }
+
+  async #takeRoll(): Promise<void> {
+    const { clock } = this;
+    const reachable = this.#reachable();
+    const askedMs = clock.monotonicMs();
+    const { hasJoined } = this.#parts.replica;
+    const compareClocks = this.clocks.beginComparison();
+    const statuses = await this.#rollCall.take();
+    this.#statuses = statuses;
+    this.#first.note(statuses, reachable, askedMs, clock.monotonicMs());
+    compareClocks(statuses);
+    this.settings.note(statuses, hasJoined);
+    const lacksResponse = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
+    this.#schedule.noteRollCall(lacksResponse);
+  }
+
+  #awaitsResponse(): boolean {
+    return this.#reachable().some((name) => this.#first.isAwaited(name));
+  }
+
+  #reachable(): string[] {
+    return this.#parts.replica.membership.reachable().map(({ name }) => name);
+  }
+}

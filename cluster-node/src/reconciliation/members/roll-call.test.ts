@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
+import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
+import { RollCall } from './roll-call.ts';
+
+const stretch = { firstSeq: 0, endSeq: 2 };
+
+for (const [what, change, isProven] of [
+  ['nothing has changed', {}, true],
+  ['the log has grown', { endSeq: 3, held: [2] }, true],
+  ['the member has gained a message', { held: [1] }, false],
+  ['the member describes fewer entries', { endSeq: 1 }, false],
+  ['the member has unchecked holes', { unchecked: stretch }, false],
+  ['the member has doubted holes', { doubted: stretch }, false],
+]) {
+  test(`a requested root proves ${isProven ? 'the' : 'no'} branch if meanwhile ${what}`, async () => {
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
+    const checked = new OriginLog('a').segment([{}, {}]);
+    await log.commit([checked]);
+    const { origin, root } = checked.segment.head;
+    let holdings = { prunedFrom: 0, endSeq: 2, held: [], final: [], doubted: null, roots: [] };
+    const peer = {
+      holdings: async () => holdings,
+      async rootAt() {
+        holdings = { ...holdings, ...change };
+        return root.toHex();
+      },
+    };
+    const rollCall = new RollCall({ store: log, hash: nodeTreeHash, peerNamed: () => peer });
+    rollCall.take = async () => [{ name: 'other', response: 'same-rules' }];
+    const [{ branch }] = (await rollCall.poll(origin, 0)).votesOn(1);
+    assert.equal(branch, isProven ? 'same' : 'unproven');
+  });
+}

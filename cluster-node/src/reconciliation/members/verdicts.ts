@@ -1,0 +1,107 @@
+/**
+ * Decides from the votes of the other members whether a node erases a message, fetches one again, or removes one from
+ * the archive. Each function gets one vote for every other member, also for those that are down. Whether a member is a
+ * voter of the work queues does not matter here.
+ */
+
+import { isMajority } from '../../replication/core/members/majority.ts';
+import {
+  hasConfirmedHole,
+  hasHole,
+  isSilent,
+  isWitness,
+  isWitnessOnceCurrent,
+  keepsMessage,
+  type Vote,
+} from './vote.ts';
+
+/**
+ * Decides on a message that this node's rules keep, but whose erasure it may have missed. Only `give-up` erases it. It
+ * is `undecided` while a later vote can settle the question, and `disputed` if only an operator can.
+ */
+export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | 'undecided' | 'disputed' {
+  if (votes.filter(keepsMessage).some(isWitness)) return 'keep';
+  if (isMajorityOfAll(votes, countsForGivingUp)) return 'give-up';
+  if (votes.length === 0 || votes.some(isSilent)) return 'undecided';
+  // After a long partition, no member is a witness. The message stays if none knows of a reason to erase it.
+  if (!votes.some(knowsReasonToErase)) return 'keep';
+  return maySettleLater(votes) ? 'undecided' : 'disputed';
+}
+
+/** This node is a member too, and counts against the majority. So one of two nodes never outvotes the other. */
+function isMajorityOfAll(votes: readonly Vote[], counts: (vote: Vote) => boolean): boolean {
+  return isMajority(votes.filter(counts).length, votes.length + 1);
+}
+
+function countsForGivingUp(vote: Vote): boolean {
+  // At a member that has yet to compare, a leftover may have displaced the message under a rule by size or key.
+  const hasCompared = vote.comparison !== 'due';
+  return hasConfirmedHole(vote) && isOfUnforkedLog(vote) && hasCompared && vote.isCurrent;
+}
+
+function isOfUnforkedLog({ branch }: Vote): boolean {
+  return branch === 'same' || branch === 'same-with-fork-elsewhere';
+}
+
+function knowsReasonToErase(vote: Vote): boolean {
+  return hasConfirmedHole(vote) || (hasHole(vote) && vote.isFinal);
+}
+
+function maySettleLater(votes: readonly Vote[]): boolean {
+  // One confirmed hole lets the other members confirm theirs.
+  const mayGetMajority = votes.some(hasConfirmedHole) && isMajorityOfAll(votes, hasHole);
+  const mayGetWitness = votes.filter(keepsMessage).some(({ comparison }) => comparison === 'done');
+  const mayChangeRules = votes.some(({ hasSameRules }) => !hasSameRules);
+  return mayGetMajority || mayGetWitness || mayChangeRules;
+}
+
+/**
+ * Lets a confirmed hole count for giving up without the other conditions. That is only for a log of this node that ends
+ * inside the member's gap. A gap has no roots that could prove a branch, and the member may be unable to compare until
+ * this node has caught up. In return, the caller must set aside what it gives up.
+ */
+export function asVoteOnGap(vote: Vote): Vote {
+  const comparison = vote.comparison === 'due' ? 'awaiting-votes' : vote.comparison;
+  return { ...vote, comparison, branch: 'same', isCurrent: true };
+}
+
+/** Decides on an unchecked hole of this node. A confirmed hole may be pruned, and counts in the polls of others. */
+export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'confirm' | 'undecided' {
+  const keepers = votes.filter(keepsMessage);
+  if (keepers.some(isWitness)) return 'fetch';
+  if (keepers.some(isWitnessOnceCurrent) || votes.some(isSilent)) return 'undecided';
+
+  // The remaining keepers have other rules, or may have missed the erasure. This node must not wait for the latter,
+  // because they wait for its vote.
+  const confirming = votes.filter(hasConfirmedHole);
+  if (confirming.some(({ branch }) => branch === 'same')) return 'confirm';
+  // The word of a member with a fork is not enough against a keeper that may become a witness by comparing.
+  if (keepers.some(({ comparison }) => comparison === 'due')) return 'undecided';
+  if (confirming.some(isOfUnforkedLog)) return 'confirm';
+
+  const isGoneEverywhere = keepers.length === 0 && votes.every(({ hasSameRules }) => hasSameRules);
+  return isGoneEverywhere ? 'confirm' : 'undecided';
+}
+
+/**
+ * Whether this node may stop doubting a hole, and so decide for the cluster again. The hole stays unchecked. The member
+ * that has sent the hole need not respond, or it could pause all others by failing just afterwards.
+ */
+export function isVouchedFor(votes: readonly Vote[], hasSentHole: (name: string) => boolean): boolean {
+  const mayKeep = (vote: Vote): boolean => keepsMessage(vote) || (isSilent(vote) && !hasSentHole(vote.name));
+  return !votes.some(mayKeep) || votes.some(vouches);
+}
+
+function vouches({ copy, branch }: Vote): boolean {
+  return branch !== 'unproven' && (copy === 'confirmed-hole' || copy === 'unchecked-hole');
+}
+
+/** Whether a member with this node's rules has erased the very same entry. If that was a job, it is settled. */
+export function isRightlyErased(votes: readonly Vote[]): boolean {
+  return votes.some((vote) => hasConfirmedHole(vote) && vote.branch !== 'unproven');
+}
+
+/** Whether no other member can need the archive's copy of a message. A hole in another branch does not show that. */
+export function isErasedEverywhere(votes: readonly Vote[]): boolean {
+  return votes.every((vote) => hasHole(vote) && vote.branch !== 'unproven');
+}

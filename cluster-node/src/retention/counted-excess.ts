@@ -1,0 +1,63 @@
+import { LRUCache } from 'lru-cache';
+import { unlessDamaged } from '../store/damage.ts';
+import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
+import { postedBytes, postingsOf } from '../views/postings.ts';
+
+/**
+ * An excess up to this share of a topic's limit is believed without counting. So steady publishing needs no counts, and
+ * a wrong total costs only the oldest messages of a topic that is nearly full.
+ */
+const trustedShare = 1 / 16;
+/** Postings that one slice counts. Commits wait a few milliseconds meanwhile. */
+const slicePostings = 4_096;
+/** Topics whose counts are remembered. Others are counted again. */
+const maxTopics = 1_024;
+
+interface Count {
+  /** The postings that are not counted yet. The oldest come last, because other rules may erase them meanwhile. */
+  rest: KeyRange | undefined;
+  /** The counted bytes, minus the limit and what was erased since. */
+  excess: number;
+}
+
+/**
+ * Confirms by their postings that topics are too large. Otherwise one wrong bit in the total of a topic would erase all
+ * its messages.
+ */
+export class CountedExcess {
+  readonly #counts = new LRUCache<string, Count>({ max: maxTopics });
+
+  /**
+   * The bytes that may be erased from a topic whose record has `totalBytes`. Undefined if the count needs another
+   * slice.
+   */
+  of(reader: KeyValueReader, topic: string, totalBytes: number, maxBytes: number): number | undefined {
+    const stated = totalBytes - maxBytes;
+    if (stated <= trustedShare * maxBytes) {
+      this.#counts.delete(topic);
+      return stated;
+    }
+    const count = this.#counts.get(topic) ?? { rest: { ...postingsOf(topic), reverse: true }, excess: -maxBytes };
+    this.#counts.set(topic, count);
+    if (count.rest !== undefined) count.rest = advanceCount(reader, count, count.rest);
+    return count.rest === undefined ? Math.min(stated, count.excess) : undefined;
+  }
+
+  /** Notes that `bytes` were erased after `of` returned a number. A count that is used up ends. */
+  erased(topic: string, bytes: number): void {
+    const count = this.#counts.get(topic);
+    if (count === undefined) return;
+    count.excess -= bytes;
+    if (count.excess <= 0) this.#counts.delete(topic);
+  }
+}
+
+/** Adds one slice of `postings` to a count. Returns those that are left. */
+function advanceCount(reader: KeyValueReader, count: Count, postings: KeyRange): KeyRange | undefined {
+  let counted = 0;
+  for (const [key, posting] of reader.range('postings', postings)) {
+    count.excess += unlessDamaged(() => postedBytes(posting)) ?? 0;
+    if (++counted === slicePostings) return { ...postings, to: Uint8Array.from(key) };
+  }
+  return undefined;
+}

@@ -1,0 +1,153 @@
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { LocalEntry } from '../log/archived-record.ts';
+import type { Segment } from '../log/segment.ts';
+import { Batch } from '../store/batch.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
+import { uncheckedHoles } from '../store/erasure-notes/unchecked-holes.ts';
+import type { Indexes } from '../store/indexes/indexes.ts';
+import { hasQuarantine } from '../store/quarantine.ts';
+import { entryIn, segmentAt } from '../store/stored-log.ts';
+import { carriersOf, hasHidden } from '../views/duplicates.ts';
+import { type ErasedKey, storedCopiesOf } from '../views/erasure/erased-keys.ts';
+import { type ErasedEntry, eraseEntries } from '../views/erasure/erasure.ts';
+import type { PostedMessage } from '../views/postings.ts';
+import { locate } from '../views/reading/locate.ts';
+import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinished-work.ts';
+
+/**
+ * Bytes of segments that one slice reads. Commits wait a few milliseconds meanwhile. A slice always reads at least one
+ * segment, whatever its size, so that it makes progress.
+ */
+const maxSliceBytes = 128 * 1024;
+/**
+ * Each segment or topic counts as at least this many bytes. Otherwise one slice could check millions that need no work.
+ */
+const minBytes = 256;
+
+/** One transaction of retention: a limited amount of work on one batch. */
+export class Slice {
+  readonly batch: Batch;
+  readonly #indexes: Indexes;
+  readonly #hash: TreeHash;
+  readonly erased: ErasedEntry[] = [];
+  /** Segments that could not be read, to be reported for repair. */
+  readonly damage: DataDamage[] = [];
+  /** Messages that would be erased if no work queue needed them. */
+  readonly unfinished: UnfinishedMessage[] = [];
+  readonly #work: UnfinishedWork;
+  readonly #nowMs: number;
+  #bytes = 0;
+  #hasQuarantine: boolean | undefined;
+  #hasDuplicates: boolean | undefined;
+  /** The segment that `entryAt` has read last. Neighbouring records mostly name entries of the same segment. */
+  #segment: Segment | undefined;
+
+  /** `nowMs` is as for `eraseEntries`. */
+  constructor(batch: Batch, indexes: Indexes, hash: TreeHash, work: UnfinishedWork = noWork, nowMs = 0) {
+    this.batch = batch;
+    this.#indexes = indexes;
+    this.#hash = hash;
+    this.#work = work;
+    this.#nowMs = nowMs;
+  }
+
+  /** Whether a work queue still has to process a message. */
+  isNeeded(topic: string, message: Pick<PostedMessage, 'origin' | 'seq'>): boolean {
+    return this.#work.isNeeded(topic, message);
+  }
+
+  /**
+   * Returns the unsettled jobs for which a message has to stay: itself, or else its other copies. Without the message,
+   * a group would take such a copy for a job of its own. `read` returns its entry. Throws `DataDamage`.
+   */
+  unfinishedFor(message: UnfinishedMessage, read: () => LocalEntry | undefined): UnfinishedMessage[] {
+    const { topic, origin, seq } = message;
+    if (this.isNeeded(topic, message)) return [{ topic, origin, seq }];
+    // Most stores have no duplicates, and the search would read the segment of each message once more.
+    this.#hasDuplicates ??= hasHidden(this.batch);
+    const entry = this.#hasDuplicates ? read() : undefined;
+    if (entry?.idempotencyKey === undefined) return [];
+    return carriersOf(this.batch, this.#indexes, entry.author, entry.idempotencyKey, (damage) => this.skip(damage))
+      .map((found) => found.entry)
+      .filter((other) => other.topic === topic && this.isNeeded(topic, other))
+      .map((other) => ({ topic, origin: other.origin, seq: other.seq }))
+      .toArray();
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= maxSliceBytes;
+  }
+
+  /** Counts bytes that were read. */
+  spend(bytes: number): void {
+    this.#bytes += Math.max(bytes, minBytes);
+  }
+
+  /** Whether some segment waits for its repair. It may contain any message, and the views may not know which. */
+  get hasQuarantine(): boolean {
+    this.#hasQuarantine ??= hasQuarantine(this.batch);
+    return this.#hasQuarantine;
+  }
+
+  /**
+   * What this node has of the message `id`. One that is pruned or has not arrived is unknown. One that is erased, but
+   * perhaps by mistake, is unchecked. Throws `DataDamage`.
+   */
+  stateOf(id: string): 'stored' | 'erased' | 'unchecked' | 'unknown' {
+    this.spend(minBytes);
+    const place = locate(this.batch, this.#indexes, id);
+    if (place === undefined) return 'unknown';
+    if (this.entryAt(place) !== undefined) return 'stored';
+    return uncheckedHoles.has(this.batch, place.origin, place.seq) ? 'unchecked' : 'erased';
+  }
+
+  /** Returns undefined if the entry is erased. Throws `DataDamage`. */
+  entryAt({ origin, seq }: Pick<PostedMessage, 'origin' | 'seq'>): LocalEntry | undefined {
+    if (this.#segment?.origin !== origin || seq < this.#segment.firstSeq || seq >= this.#segment.head.size) {
+      this.#segment = segmentAt(this.batch, origin, seq);
+      this.spend(this.#segment?.bytes.length ?? 0);
+    }
+    return this.#segment && entryIn(this.#segment, seq);
+  }
+
+  /** The other messages with the author and idempotency key of `entry`, which are hidden as its duplicates. */
+  *duplicatesOf(entry: LocalEntry): Generator<PostedMessage> {
+    const { author, idempotencyKey } = entry;
+    if (idempotencyKey === undefined) return;
+    const onDamage = (damage: DataDamage): void => this.skip(damage);
+    for (const found of carriersOf(this.batch, this.#indexes, author, idempotencyKey, onDamage)) {
+      const { hlc, origin, seq } = found.entry;
+      if (hlc !== entry.hlc || origin !== entry.origin) yield { hlc, origin, seq, firstSeq: found.segment.firstSeq };
+    }
+  }
+
+  /** Whether this node still stores a late copy of an erased message. Throws `DataDamage`. */
+  hasCopiesOf(erased: ErasedKey): boolean {
+    this.spend(minBytes);
+    return storedCopiesOf(this.batch, this.#indexes, erased).length > 0;
+  }
+
+  /** Erases the entries `seqs`, in ascending order, of a segment. Leaves a damaged segment as it is. */
+  erase(segment: Segment, seqs: readonly number[]): void {
+    this.unlessDamaged(() => this.eraseOrThrow(segment, seqs));
+  }
+
+  eraseOrThrow(segment: Segment, seqs: readonly number[]): void {
+    this.#segment = undefined;
+    // Use a separate batch, because partial changes to a damaged segment must not be written.
+    const own = new Batch(this.batch);
+    this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs, this.#nowMs));
+    for (const change of own.changes()) this.batch.add(change);
+  }
+
+  /** Returns what `read` returns. If that finds damage, records it and returns undefined. */
+  unlessDamaged<Result>(read: () => Result): Result | undefined {
+    return unlessDamaged(read, (damage) => this.damage.push(damage));
+  }
+
+  /** Records an error caused by damage. Throws any other error. */
+  skip(error: unknown): void {
+    if (!(error instanceof DataDamage)) throw error;
+    this.damage.push(error);
+  }
+}

@@ -1,0 +1,167 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Logger } from 'pino';
+import type { WrittenSpace } from '../journal/unapplied-writes.ts';
+import { type DiskSpace, overheadBytes, spaceFor } from './disk-room.ts';
+import { reserveShares, type WriteKind } from './reserve-shares.ts';
+
+const mebibyte = 1024 * 1024;
+/** The last eighth of the reserve, which only upkeep may use, must hold one transaction of retention. */
+const leastReserveBytes = 16 * mebibyte;
+/** Enough for millions of records, and little of a large disk. */
+const mostReserveBytes = 1024 * mebibyte;
+/**
+ * The share of the reserve into which the last write of new messages may reach. Otherwise a node that refuses messages
+ * would still report room, and no alert would fire.
+ */
+const lastWriteShare = 1 / 8;
+
+export interface MeasuredSpace extends DiskSpace {
+  /** Free pages inside the database's file, which never shrinks. */
+  readonly reusableBytes: number;
+  /** The other pages of that file. */
+  readonly usedBytes: number;
+}
+
+export interface ReservePorts {
+  /** Resolves with undefined if the space is unknown. Never rejects. */
+  readonly measure: () => Promise<MeasuredSpace | undefined>;
+  readonly written: WrittenSpace;
+  readonly logger: Logger;
+}
+
+interface Measurement extends MeasuredSpace {
+  readonly reserveBytes: number;
+  /** Free pages that were too scattered for a write; see `recovered`. */
+  readonly scatteredBytes: number;
+  /** `WrittenSpace.appliedBytes` when it was taken. Later writes are not included in the measurement. */
+  readonly appliedBytes: number;
+}
+
+/**
+ * Keeps the end of a disk for the writes that a node needs to stay safe and to free space; see `reserveShares`. Writes
+ * count from their admission on, so a burst cannot outrun the measurements.
+ */
+export class DiskReserve {
+  /** Bytes that new messages may still take, at the last measurement; undefined if that is unknown. */
+  roomBytes: number | undefined;
+  readonly #ports: ReservePorts;
+  readonly #configuredBytes: number | undefined;
+  #measured: Measurement | undefined;
+  /** The space for writes that were admitted and have not ended. */
+  #admittedBytes = 0;
+  #scatteredBytes = 0;
+  #isMeasuring = false;
+
+  constructor(ports: ReservePorts, configuredBytes: number | undefined) {
+    this.#ports = ports;
+    this.#configuredBytes = configuredBytes;
+  }
+
+  /** Does nothing during another measurement, so that measurements do not pile up while the disk hangs. */
+  async measure(): Promise<void> {
+    if (this.#isMeasuring) return;
+    this.#isMeasuring = true;
+    const { appliedBytes } = this.#ports.written;
+    const space = await this.#ports.measure();
+    this.#isMeasuring = false;
+    // Pages that have been used since are no longer scattered free ones.
+    if (space !== undefined) this.#scatteredBytes = Math.min(this.#scatteredBytes, space.reusableBytes);
+    const wasFull = this.roomBytes === 0;
+    const measured = space && {
+      ...space,
+      appliedBytes,
+      scatteredBytes: this.#scatteredBytes,
+      reserveBytes: this.#configuredBytes ?? reserveOf(space.totalBytes),
+    };
+    this.#measured = measured;
+    this.roomBytes = measured && (roomIn(measured, 'new') > 0 ? Math.floor(roomAbove(measured, 0)) : 0);
+    if (wasFull === (this.roomBytes === 0)) return;
+    if (wasFull) this.#ports.logger.info('the disk has room for new messages again');
+    else this.#ports.logger.error(space, 'the disk is full up to its reserve: new messages are refused');
+  }
+
+  /**
+   * Call it when the store has recovered from a failed write. If the file could not grow, its free pages were of no use
+   * for that write. They no longer count, or the node would repeat the write for ever instead of making room.
+   */
+  recovered(): void {
+    const measured = this.#measured;
+    if (measured === undefined || measured.freeBytes >= overheadBytes) return;
+    this.#scatteredBytes = measured.reusableBytes;
+    this.#measured = { ...measured, scatteredBytes: this.#scatteredBytes };
+  }
+
+  /** Throws `DISK_FULL` if only the reserve is left. */
+  requireRoom(): void {
+    if (this.#roomFor('new') <= 0) throw diskFull('new');
+  }
+
+  /** Bytes that a file beside the database may take; infinite if that is unknown. */
+  get fileRoomBytes(): number {
+    const measured = this.#measured;
+    if (measured === undefined) return Number.POSITIVE_INFINITY;
+    // Files cannot use the free pages of the database, and the database needs some space outside them.
+    return Math.min(this.#roomFor('new'), measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy));
+  }
+
+  /**
+   * Reserves room for entries of these lengths in bytes, or throws `DISK_FULL`. Returns a function that releases it.
+   */
+  admit(kind: WriteKind, lengths: readonly number[]): () => void {
+    const bytes = lengths.reduce((sum, length) => sum + spaceFor(length), 0);
+    const lastBytes = kind === 'new' ? lastWriteShare * (this.#measured?.reserveBytes ?? 0) : 0;
+    const room = this.#roomFor(kind);
+    if (room <= 0 || room + lastBytes < bytes) throw diskFull(kind);
+    this.#admittedBytes += bytes;
+    return () => {
+      this.#admittedBytes -= bytes;
+    };
+  }
+
+  /**
+   * Whether the node has to stop copying the segments of others, of which `unwrittenBytes` are on their way to the
+   * store. A disk without room for any transaction does not count: there the store refuses all writes, and reports that
+   * as its failure.
+   */
+  stopsCopies(unwrittenBytes: number): boolean {
+    const measured = this.#measured;
+    return this.#roomFor('copy') <= unwrittenBytes && measured !== undefined && roomAbove(measured, 1) >= overheadBytes;
+  }
+
+  #roomFor(kind: WriteKind): number {
+    const measured = this.#measured;
+    if (measured === undefined || kind === 'upkeep') return Number.POSITIVE_INFINITY;
+    const pendingBytes = this.#ports.written.writtenBytes - measured.appliedBytes + this.#admittedBytes;
+    return roomIn(measured, kind) - pendingBytes;
+  }
+}
+
+function reserveOf(totalBytes: number): number {
+  return Math.min(Math.max(totalBytes / 20, leastReserveBytes), mostReserveBytes, totalBytes / 3);
+}
+
+/** The space for writes that may use this share of the reserve. */
+function roomAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, share: number): number {
+  return freeBytes + reusableBytes - reserveBytes * (1 - share);
+}
+
+function roomIn(space: Measurement, kind: WriteKind): number {
+  const room = roomAbove(space, reserveShares[kind]);
+  if (kind !== 'new' && kind !== 'copy') return room;
+  // Large values need consecutive free pages. Unless this part of the database's file is free, there may be none, and
+  // the file grows. The same part of the reserve then has to be free outside the file. For segments of other nodes the
+  // part is smaller, because they bring the erasures.
+  const part = kind === 'new' ? 1 / 4 : 1 / 8;
+  const { freeBytes, reusableBytes, usedBytes, reserveBytes, scatteredBytes } = space;
+  const inside = reusableBytes - Math.max(part * (reusableBytes + usedBytes), scatteredBytes + part * reserveBytes);
+  return Math.min(room, Math.max(inside, freeBytes - part * reserveBytes));
+}
+
+function diskFull(kind: WriteKind): GrapevineError {
+  const found =
+    kind === 'new'
+      ? 'is full up to its reserve (node.reserveBytes). It stores no new messages, results or other data'
+      : 'is full, including the part of its reserve (node.reserveBytes) for such requests. It refuses them';
+  const message = `The disk of this node ${found} until messages expire or there is more space.`;
+  return new GrapevineError('DISK_FULL', message, { retryAfterSeconds: 1 });
+}

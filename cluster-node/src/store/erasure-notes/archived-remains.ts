@@ -1,0 +1,230 @@
+/**
+ * Notes about erased messages whose bodies may still be in the archive. They stay in `meta` until it has been cleaned:
+ *
+ * ```
+ * "archive used"                                 marks the data of nodes that have an archive; others need no notes
+ * "archive without " · origin 16 · seq u48    →  an urgent erasure: see `urgentKinds`
+ * "archive expired " · origin 16 · start u48  →  looks u8 · isQuiet u8: a block in which messages were erased
+ * "archive pruned " · origin 16 · seq u48     →  JSON: objects that the segment at `seq` named before it was pruned
+ * ```
+ */
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { originLength } from '@grapevine/shared/log/head.ts';
+import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
+import { z } from 'zod';
+import type { LogPosition } from '../../log/log-position.ts';
+import { isGap, type Segment } from '../../log/segment.ts';
+import {
+  type ArchivedObject,
+  blockEntries,
+  blockNameOf,
+  blockStart,
+  isLarge,
+  isOfLargeMessage,
+  largeName,
+} from '../archive-blocks.ts';
+import type { Batch } from '../batch.ts';
+import { unlessDamaged } from '../damage.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { afterPrefix, keysUnder, metaKey, seqKey, seqOfKey, successor } from '../keys.ts';
+import { segmentAt } from '../stored-log.ts';
+
+const mark = metaKey('archive used');
+const urgentPrefix = metaKey('archive without ');
+const expiryPrefix = metaKey('archive expired ');
+const prunedPrefix = metaKey('archive pruned ');
+/** The mark and all notes. */
+export const archiveNotes = keysUnder(metaKey('archive '));
+
+/** The values of urgent notes. `large`: the message may have an object of its own. */
+const urgentKinds = { large: new Uint8Array(0), requested: Uint8Array.of(0), both: Uint8Array.of(1) };
+
+export interface UrgentNote extends LogPosition {
+  /** Whether the message may have an object of its own. Once it is erased, its length is not known any more. */
+  readonly mayBeLarge: boolean;
+  /** Whether its erasure was requested. Otherwise it may only have expired. */
+  readonly isRequested: boolean;
+}
+
+/** `seq` is the start of the block. */
+export interface ExpiryNote extends LogPosition {
+  /** How often `markLookedAt` was called for it. */
+  readonly looks: number;
+  /** Whether no message of the block was erased since the last such call. */
+  readonly isQuiet: boolean;
+}
+
+const prunedSchema = z.object({
+  version: z.literal(1),
+  names: z.array(z.string()),
+  firstSeq: z.int(),
+  endSeq: z.int(),
+});
+
+/** Objects that have only entries from `firstSeq` up to, not including, `endSeq`. */
+export type PrunedNote = LogPosition & Omit<z.infer<typeof prunedSchema>, 'version'>;
+
+/** Makes the node note from now on which messages it erases. */
+export function useArchive(batch: Batch): void {
+  if (!usesArchive(batch)) batch.put('meta', mark, new Uint8Array(0));
+}
+
+/** Notes that a message is being erased from `segment`, for whatever reason. */
+export function noteArchived(batch: Batch, segment: Segment): void {
+  if (usesArchive(batch)) noteErased(batch, { origin: segment.origin, seq: segment.firstSeq }, isLarge(segment));
+}
+
+/** Notes an object that still has bodies which this node has erased, so that a later pass returns to it. */
+export function noteStayingBodies(batch: Batch, object: ArchivedObject): void {
+  const [first] = object.segments;
+  if (first !== undefined) noteErased(batch, { origin: first.origin, seq: first.firstSeq }, isOfLargeMessage(object));
+}
+
+/** Notes that the erasure of a message was requested, also of one that has expired before. */
+export function noteUrgent(batch: Batch, place: LogPosition): void {
+  if (!usesArchive(batch)) return;
+  const kind = urgentAt(batch, place)?.mayBeLarge ? 'both' : 'requested';
+  batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[kind]);
+}
+
+/**
+ * Notes the objects that are named after an erased segment, which is about to be pruned although the archive may not be
+ * clean yet. The log cannot tell their names afterwards.
+ */
+export function notePruned(batch: Batch, segment: Segment): void {
+  if (isGap(segment) || !usesArchive(batch)) return;
+  const place = { origin: segment.origin, seq: segment.firstSeq };
+  const start = blockStart(place.seq);
+  const endSeq = segment.head.size;
+  const names = urgentAt(batch, place)?.mayBeLarge === true ? [largeName(segment)] : [];
+  let firstSeq = place.seq;
+  if (endSeq >= start + blockEntries) {
+    names.push(blockNameOf(segment));
+    // The last segment of the block before may reach into this one.
+    const first = unlessDamaged(() => segmentAt(batch, place.origin, start));
+    firstSeq = first !== undefined && first.firstSeq < start ? first.head.size : start;
+  }
+  if (names.length === 0) return;
+  batch.put('meta', keyOf(prunedPrefix, place), Buffer.from(JSON.stringify({ version: 1, names, firstSeq, endSeq })));
+}
+
+/** A damaged note has no names. */
+export function* prunedNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<PrunedNote> {
+  for (const [place, value] of notes(reader, prunedPrefix, after)) {
+    const { data } = prunedSchema.safeParse(jsonOrUndefined(Buffer.from(value).toString()));
+    yield { ...place, ...(data ?? { names: [], firstSeq: place.seq, endSeq: place.seq }) };
+  }
+}
+
+export function forgetPruned(batch: Batch, note: LogPosition): void {
+  batch.delete('meta', keyOf(prunedPrefix, note));
+}
+
+/** Whether the archive may still have a message whose erasure was requested. */
+export function isRequested(reader: KeyValueReader, place: LogPosition): boolean {
+  return urgentAt(reader, place)?.isRequested === true;
+}
+
+/** Whether an erased entry of `segment` has only expired, and its block waits for the next cleaning of the archive. */
+export function waitsForExpiryPass(reader: KeyValueReader, { origin, firstSeq }: Segment, seq: number): boolean {
+  const has = (key: Uint8Array): boolean => reader.get('meta', key) !== undefined;
+  return has(keyOf(expiryPrefix, { origin, seq: blockStart(firstSeq) })) && !has(keyOf(urgentPrefix, { origin, seq }));
+}
+
+/** Whether a large message has only expired, and its own object has yet to be removed. */
+export function waitsForRemoval(reader: KeyValueReader, { origin }: Segment, seq: number): boolean {
+  return urgentAt(reader, { origin, seq })?.isRequested === false;
+}
+
+export function* urgentNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<UrgentNote> {
+  for (const [place, value] of notes(reader, urgentPrefix, after)) yield decodeUrgent(place, value);
+}
+
+export function* expiryNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<ExpiryNote> {
+  for (const [place, [looks = 0, isQuiet]] of notes(reader, expiryPrefix, after)) {
+    yield { ...place, looks, isQuiet: isQuiet === 1 };
+  }
+}
+
+export function markLookedAt(batch: Batch, blocks: readonly ExpiryNote[]): void {
+  for (const block of blocks) {
+    batch.put('meta', keyOf(expiryPrefix, block), Uint8Array.of(Math.min(block.looks + 1, 0xff), 1));
+  }
+}
+
+/**
+ * Deletes the urgent notes in `done`. A note stays if it has changed since it was read. For example, its message has
+ * turned out to be large, and the message's own object has not been removed then.
+ */
+export function forgetUrgent(batch: Batch, done: readonly UrgentNote[]): void {
+  for (const note of done) {
+    const now = urgentAt(batch, note);
+    if (now?.mayBeLarge === note.mayBeLarge && now.isRequested === note.isRequested) {
+      batch.delete('meta', keyOf(urgentPrefix, note));
+    }
+  }
+}
+
+/** Deletes the notes of the blocks in `done`, except where another message was erased since `markLookedAt`. */
+export function forgetExpiry(batch: Batch, done: readonly LogPosition[]): void {
+  for (const block of done) {
+    const key = keyOf(expiryPrefix, block);
+    if (batch.get('meta', key)?.[1] === 1) batch.delete('meta', key);
+    else batch.put('meta', key, Uint8Array.of(0, 0));
+  }
+}
+
+/** Whether the archive may still have erased messages of the block that starts at `seq`. */
+export function hasNotes(reader: KeyValueReader, { origin, seq }: LogPosition): boolean {
+  // The last segment of a block can reach far into the next one.
+  const to = keyOf(urgentPrefix, { origin, seq: seq + 2 * blockEntries });
+  const [urgent] = reader.range('meta', { from: keyOf(urgentPrefix, { origin, seq }), to });
+  return urgent !== undefined || reader.get('meta', keyOf(expiryPrefix, { origin, seq })) !== undefined;
+}
+
+/** Deletes the notes about the entries of the block that starts at `seq`. */
+export function forgetNotes(batch: Batch, { origin, seq }: LogPosition): void {
+  const to = keyOf(urgentPrefix, { origin, seq: seq + blockEntries });
+  batch.deleteRange('meta', { from: keyOf(urgentPrefix, { origin, seq }), to });
+  batch.delete('meta', keyOf(expiryPrefix, { origin, seq }));
+}
+
+export function usesArchive(batch: Batch): boolean {
+  return batch.get('meta', mark) !== undefined;
+}
+
+function noteErased(batch: Batch, place: LogPosition, hasOwnObject: boolean): void {
+  // A large message shares its object with no other, so waiting would save no request.
+  if (hasOwnObject) {
+    batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[isRequested(batch, place) ? 'both' : 'large']);
+    return;
+  }
+  const key = keyOf(expiryPrefix, { ...place, seq: blockStart(place.seq) });
+  const [looks = 0, isQuiet] = batch.get('meta', key) ?? [];
+  if (isQuiet !== 0) batch.put('meta', key, Uint8Array.of(looks, 0));
+}
+
+function urgentAt(reader: KeyValueReader, place: LogPosition): UrgentNote | undefined {
+  const value = reader.get('meta', keyOf(urgentPrefix, place));
+  return value && decodeUrgent(place, value);
+}
+
+function decodeUrgent({ origin, seq }: LogPosition, value: Uint8Array): UrgentNote {
+  return { origin, seq, mayBeLarge: !equalBytes(value, urgentKinds.requested), isRequested: value.length > 0 };
+}
+
+function* notes(
+  reader: KeyValueReader,
+  prefix: Uint8Array,
+  after: LogPosition | undefined,
+): Generator<[LogPosition, Uint8Array]> {
+  const from = after === undefined ? prefix : successor(keyOf(prefix, after));
+  for (const [key, value] of reader.range('meta', { from, to: afterPrefix(prefix) })) {
+    const place = key.subarray(prefix.length);
+    yield [{ origin: toHex(place.subarray(0, originLength)), seq: seqOfKey(place) }, value];
+  }
+}
+
+function keyOf(prefix: Uint8Array, { origin, seq }: LogPosition): Uint8Array {
+  return Buffer.concat([prefix, seqKey(origin, seq)]);
+}

@@ -1,0 +1,76 @@
+/** Removes the records of pruned entries from the indexes of ids and of idempotency keys. */
+
+import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
+import type { Gap } from '../../log/segment.ts';
+import type { Batch } from '../batch.ts';
+import { type Indexes, indexNumbers, keysIndex, recentMessages } from '../indexes/indexes.ts';
+import type { StoredPlace } from '../indexes/place-record.ts';
+import { readManifest } from '../indexes/run-manifest.ts';
+import { recordsPerChunk } from '../indexes/run-search.ts';
+import { continueFullMerge, isInFullMerge, startFullMerge } from '../indexes/sorted-runs.ts';
+import { spentKeyAt } from '../indexes/spent-keys.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { ordinalKey, tileKey } from '../keys.ts';
+import { gapAt } from '../stored-log.ts';
+import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
+
+/** The key of a note with the number of entries that were pruned since the last full merge began. */
+const deadKey = noteKey('dead');
+/** A full merge reads all records of the indexes, so it waits until this share of them belongs to pruned entries. */
+const deadShare = 0.5;
+
+export function countDeadRecords(batch: Batch, entries: number): void {
+  batch.put('meta', deadKey, encodeNote(decodeNote(batch.get('meta', deadKey)) + entries));
+}
+
+/** Does some milliseconds of a full merge, if one is due. Returns whether it did. Throws `DataDamage`. */
+export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
+  const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
+  if (unfinished !== undefined) {
+    const isUnpruned = isUnprunedIn(batch);
+    const isNeeded = (place: StoredPlace): boolean =>
+      isUnpruned(place) || (unfinished === keysIndex && isSpent(batch, place));
+    continueFullMerge(batch, unfinished, recentMessages, isNeeded);
+    // The filters in memory follow the runs after each flush.
+    if (!isInFullMerge(batch, unfinished)) indexes.flush(batch);
+    return true;
+  }
+  if (!isDue(batch)) return false;
+  indexes.flush(batch);
+  for (const index of indexNumbers) startFullMerge(batch, index);
+  batch.delete('meta', deadKey);
+  return true;
+}
+
+/** Pruning can come before the end of a spent idempotency key, whose note only the index finds. */
+function isSpent(reader: KeyValueReader, { ordinal, seq }: StoredPlace): boolean {
+  const origin = reader.get('origins', ordinalKey(ordinal))?.toHex();
+  return origin !== undefined && spentKeyAt(reader, origin, seq) !== undefined;
+}
+
+function isDue(reader: KeyValueReader): boolean {
+  const chunksOf = (index: number): number =>
+    readManifest(reader, index).runs.reduce((sum, { first, end }) => sum + end - first, 0);
+  const records = Math.max(...indexNumbers.map(chunksOf)) * recordsPerChunk;
+  return records > 0 && decodeNote(reader.get('meta', deadKey)) >= deadShare * records;
+}
+
+/**
+ * Returns a function that tells whether an entry is not pruned. It remembers gaps, so it is valid only while the data
+ * of `reader` does not change. An entry whose place cannot be read counts as not pruned.
+ */
+function isUnprunedIn(reader: KeyValueReader): (place: StoredPlace) => boolean {
+  const lastGaps = new Map<number, Gap>();
+  return ({ ordinal, seq }) => {
+    const last = lastGaps.get(ordinal);
+    if (last !== undefined && seq >= last.firstSeq && seq < last.head.size) return false;
+    const origin = last?.origin ?? reader.get('origins', ordinalKey(ordinal))?.toHex();
+    if (origin === undefined) return true;
+    // The leaf of a retained message is quicker to read than its segment.
+    const { tile, offset } = locate(0, seq);
+    if (hashIn(reader.get('tiles', tileKey(origin, 0, tile)), offset) !== undefined) return true;
+    const gap = gapAt(reader, origin, seq);
+    if (gap !== undefined) lastGaps.set(ordinal, gap);
+    return gap === undefined;
+  };
+}

@@ -1,0 +1,41 @@
+/**
+ * Marks the entries that this node has erased on request, until they are pruned. The record of an erasure can go before
+ * that, and its hole must never be taken for a mistake.
+ *
+ * ```
+ * "pruning requested " · origin 16 · seq u48
+ * ```
+ */
+import type { Batch } from '../batch.ts';
+import type { KeyRange, KeyValueReader } from '../key-value.ts';
+import { seqKey, seqOfKey } from '../keys.ts';
+import type { Stretch } from '../quarantine.ts';
+import { noteKey } from './pruning-notes.ts';
+
+const prefix = noteKey('requested ');
+
+export function markRequested(batch: Batch, origin: string, seq: number): void {
+  batch.put('meta', keyOf(origin, seq), new Uint8Array(0));
+}
+
+export function wasRequested(reader: KeyValueReader, origin: string, seq: number): boolean {
+  return reader.get('meta', keyOf(origin, seq)) !== undefined;
+}
+
+/** The marked entries of a stretch, ascending. */
+export function requestedIn(reader: KeyValueReader, stretch: Stretch): number[] {
+  return Array.from(reader.range('meta', rangeOf(stretch)), ([key]) => seqOfKey(key.subarray(prefix.length)));
+}
+
+/** Call it for a stretch that is pruned, or cut from its log. */
+export function forgetRequested(batch: Batch, stretch: Stretch): void {
+  batch.deleteRange('meta', rangeOf(stretch));
+}
+
+function rangeOf({ origin, firstSeq, endSeq }: Stretch): KeyRange {
+  return { from: keyOf(origin, firstSeq), to: keyOf(origin, endSeq) };
+}
+
+function keyOf(origin: string, seq: number): Uint8Array {
+  return Buffer.concat([prefix, seqKey(origin, seq)]);
+}

@@ -1,0 +1,124 @@
+/**
+ * Notes which holes still need one kind of check. Each log has one stretch with such holes:
+ *
+ * ```
+ * "pruning KIND listed"               the notes below are complete; without this mark, every hole needs the check
+ * "pruning KIND new " · origin 16     →  firstSeq u48 · endSeq u48
+ * "pruning KIND taken " · origin 16   →  the same, for a stretch whose check has begun
+ * ```
+ */
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import type { Segment } from '../../log/segment.ts';
+import type { Batch } from '../batch.ts';
+import { readHeads, sizeOf } from '../head-record.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { keysUnder } from '../keys.ts';
+import { contains, type Stretch } from '../quarantine.ts';
+import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
+
+export class HoleNotes {
+  readonly #mark: Uint8Array;
+  readonly #new: Uint8Array;
+  readonly #taken: Uint8Array;
+
+  constructor(kind: 'holes' | 'doubts') {
+    this.#mark = noteKey(`${kind} listed`);
+    this.#new = noteKey(`${kind} new `);
+    this.#taken = noteKey(`${kind} taken `);
+  }
+
+  /** Notes that the holes of a segment need the check. */
+  add(batch: Batch, { origin, firstSeq, head }: Segment): void {
+    widen(batch, this.#new, { origin, firstSeq, endSeq: head.size });
+  }
+
+  /** Notes that all holes need the check. */
+  addAll(batch: Batch): void {
+    if (this.isListed(batch)) batch.delete('meta', this.#mark);
+  }
+
+  /** The stretch of a log whose holes need the check; undefined if there is none. */
+  stretchIn(reader: KeyValueReader, origin: string): Stretch | undefined {
+    if (!this.isListed(reader)) return { origin, firstSeq: 0, endSeq: sizeOf(reader, origin) };
+    const fresh = read(reader, this.#new, origin);
+    const taken = read(reader, this.#taken, origin);
+    return fresh === undefined ? taken : spanning(fresh, taken);
+  }
+
+  /** Whether a hole at entry `seq` would need the check. */
+  has(reader: KeyValueReader, origin: string, seq: number): boolean {
+    const stretch = this.stretchIn(reader, origin);
+    return stretch !== undefined && contains(stretch, seq);
+  }
+
+  /** Whether no hole needs the check. */
+  isEmpty(reader: KeyValueReader): boolean {
+    return this.isListed(reader) && !this.hasStretches(reader);
+  }
+
+  /** Whether holes have been added since the last `take`. */
+  hasNew(reader: KeyValueReader): boolean {
+    return !this.isListed(reader) || all(reader, this.#new).length > 0;
+  }
+
+  /** Whether some stretch is noted, whether or not its check has begun. */
+  hasStretches(reader: KeyValueReader): boolean {
+    return all(reader, this.#new).length > 0 || this.taken(reader).length > 0;
+  }
+
+  /** Whether only the noted stretches need the check. False before the first `take`, and after `addAll`. */
+  isListed(reader: KeyValueReader): boolean {
+    return reader.get('meta', this.#mark) !== undefined;
+  }
+
+  /** Begins the check of new holes. Those that are added from now on need another one. */
+  take(batch: Batch): void {
+    const logs = this.isListed(batch) ? [] : readHeads(batch).map(({ head }) => head);
+    const whole = logs.map(({ origin, size }) => ({ origin, firstSeq: 0, endSeq: size }));
+    for (const stretch of [...all(batch, this.#new), ...whole]) widen(batch, this.#taken, stretch);
+    batch.deleteRange('meta', keysUnder(this.#new));
+    batch.put('meta', this.#mark, new Uint8Array(0));
+  }
+
+  /** The stretches whose check has begun. */
+  taken(reader: KeyValueReader): Stretch[] {
+    return all(reader, this.#taken);
+  }
+
+  /** Ends the check of a log, except for the stretch `rest`. */
+  endCheck(batch: Batch, origin: string, rest: Stretch | undefined): void {
+    batch.delete('meta', keyOf(this.#taken, origin));
+    if (rest !== undefined) widen(batch, this.#taken, rest);
+  }
+}
+
+/** The shortest stretch that contains both. */
+export function spanning(one: Stretch, other: Stretch = one): Stretch {
+  const firstSeq = Math.min(one.firstSeq, other.firstSeq);
+  const endSeq = Math.max(one.endSeq, other.endSeq);
+  return { origin: one.origin, firstSeq, endSeq };
+}
+
+function widen(batch: Batch, prefix: Uint8Array, stretch: Stretch): void {
+  const { origin, firstSeq, endSeq } = spanning(stretch, read(batch, prefix, stretch.origin));
+  batch.put('meta', keyOf(prefix, origin), Buffer.concat([encodeNote(firstSeq), encodeNote(endSeq)]));
+}
+
+function read(reader: KeyValueReader, prefix: Uint8Array, origin: string): Stretch | undefined {
+  const value = reader.get('meta', keyOf(prefix, origin));
+  return value && decode(origin, value);
+}
+
+function all(reader: KeyValueReader, prefix: Uint8Array): Stretch[] {
+  const notes = reader.range('meta', keysUnder(prefix));
+  return Array.from(notes, ([key, value]) => decode(toHex(key.subarray(prefix.length)), value));
+}
+
+function decode(origin: string, value: Uint8Array): Stretch {
+  const half = value.length / 2;
+  return { origin, firstSeq: decodeNote(value.subarray(0, half)), endSeq: decodeNote(value.subarray(half)) };
+}
+
+function keyOf(prefix: Uint8Array, origin: string): Uint8Array {
+  return Buffer.concat([prefix, fromHex(origin)]);
+}

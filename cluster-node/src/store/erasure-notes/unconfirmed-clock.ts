@@ -1,0 +1,31 @@
+/**
+ * Notes that this node erases by a clock that no other member has confirmed:
+ *
+ * ```
+ * "pruning unconfirmed clock"     no member has shown the same time since
+ * ```
+ *
+ * Its holes are doubted only once a member is back. Until then, no node could vouch for them, and the only voter of two
+ * nodes would decide nothing for as long as the other one is lost.
+ */
+import type { Batch } from '../batch.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { noteKey } from './pruning-notes.ts';
+import { doubtedHoles, uncheckedHoles } from './unchecked-holes.ts';
+
+const key = noteKey('unconfirmed clock');
+
+export function hasUnconfirmedClock(reader: KeyValueReader): boolean {
+  return reader.get('meta', key) !== undefined;
+}
+
+export function noteUnconfirmedClock(batch: Batch): void {
+  uncheckedHoles.addAll(batch);
+  batch.put('meta', key, new Uint8Array(0));
+}
+
+/** Call this when a member has shown the same time. */
+export function endUnconfirmedClock(batch: Batch): void {
+  doubtedHoles.addAll(batch);
+  batch.delete('meta', key);
+}

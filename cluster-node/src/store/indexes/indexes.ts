@@ -1,0 +1,154 @@
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import type { LocalEntry } from '../../log/archived-record.ts';
+import { sha256 } from '../../network/crypto/node-tree-hash.ts';
+import type { Batch } from '../batch.ts';
+import { readStored, unlessDamaged } from '../damage.ts';
+import { encodedSize, readHeads } from '../head-record.ts';
+import type { KeyValueReader } from '../key-value.ts';
+import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
+import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
+import { maxOrigins, Ordinals } from './ordinals.ts';
+import { PlaceIndex } from './place-index.ts';
+import { isManifestKey } from './run-manifest.ts';
+import { spentKeysFrom } from './spent-keys.ts';
+
+/**
+ * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes,
+ * during which all commits wait (about 2 ms for this number). It also means a longer start, because a start reads these
+ * messages again.
+ */
+export const recentMessages = 4096;
+const checkpointKey = metaKey('checkpoint');
+
+/** The numbers of the two indexes in the table `runs`. */
+export const idsIndex = 0;
+export const keysIndex = 1;
+export const indexNumbers = [idsIndex, keysIndex];
+
+/** The two indexes from hashes to places: by message id, and by author and idempotency key. */
+export class Indexes {
+  readonly ids = new PlaceIndex(idsIndex, recentMessages, { mostlyNew: false });
+  readonly keys = new PlaceIndex(keysIndex, recentMessages, { mostlyNew: true });
+  /** A place in the indexes names its origin by one of these numbers. */
+  readonly ordinals = new Ordinals();
+  #recent = 0;
+  #flushes = 0;
+
+  /** How often the records in memory were flushed to disk. */
+  get flushes(): number {
+    return this.#flushes;
+  }
+
+  /** Reserves space for the records of up to 256 more messages. Flushes first if there is not enough. */
+  reserve(batch: Batch, messages: number): void {
+    if (this.#recent + messages > recentMessages) this.flush(batch);
+    this.#recent += messages;
+  }
+
+  /** Flushes the records in memory to disk, so that a start does not have to read them from the logs. */
+  flush(batch: Batch): void {
+    this.#flushes += 1;
+    this.ids.flush(batch, this.#flushes);
+    this.keys.flush(batch, this.#flushes);
+    batch.put('meta', checkpointKey, encodeCheckpoint(batch));
+    this.#recent = 0;
+  }
+
+  /** Rebuilds the manifests that are damaged, and returns their number. */
+  repairManifests(batch: Batch): number {
+    const repaired = [this.ids, this.keys].filter((index) => index.repairManifest(batch)).length;
+    // The Bloom filters in memory are brought up to date only by a flush.
+    if (repaired > 0) this.flush(batch);
+    return repaired;
+  }
+
+  /**
+   * Copies what flushes have written to `lost`, a batch that is discarded, into `batch`, because those records are no
+   * longer in memory. Records of messages that are discarded with `lost` do no harm.
+   */
+  keepFlushed(lost: Batch, batch: Batch): void {
+    for (const change of lost.changesTo('runs')) batch.add(change);
+    for (const { key, value } of lost.changesTo('meta')) {
+      if (value !== undefined && isManifestKey(key)) batch.put('meta', key, value);
+    }
+    batch.put('meta', checkpointKey, encodeCheckpoint(batch));
+  }
+
+  /** Drops the records of the first `flushes` flushes from memory, because they are visible in `flushed` now. */
+  settle(flushes: number, flushed: KeyValueReader): void {
+    this.ids.settle(flushes, flushed);
+    this.keys.settle(flushes, flushed);
+  }
+
+  /** Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. */
+  load(reader: KeyValueReader): void {
+    // Read first: if the database is closed, the records in memory have to stay for later reads.
+    const checkpoint = readCheckpoint(reader);
+    const heads = readHeads(reader);
+    this.ids.clear();
+    this.keys.clear();
+    this.ordinals.load(reader);
+    let ids = 0;
+    let keys = 0;
+    for (const { ordinal, head } of heads) {
+      const indexed = checkpoint.get(head.origin) ?? 0;
+      for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {
+        this.ids.add(id, { ordinal, seq });
+        ids += 1;
+      }
+      for (const [seq, hash] of keyHashesFrom(reader, head.origin, indexed)) {
+        if (seq >= head.size) continue;
+        this.keys.add(hash, { ordinal, seq });
+        keys += 1;
+      }
+    }
+    // A damaged tree can lack the ids of entries with keys.
+    this.#recent = Math.max(ids, keys);
+  }
+}
+
+/** The hashes of the idempotency keys in a log from entry `fromSeq` on, by seq. They include those that are spent. */
+function keyHashesFrom(reader: KeyValueReader, origin: string, fromSeq: number): Map<number, Uint8Array> {
+  const hashes = new Map(spentKeysFrom(reader, origin, fromSeq).map(({ seq, keyHash }) => [seq, keyHash]));
+  for (const [key, bytes] of reader.range('segments', seqsFrom(origin, fromSeq))) {
+    for (const { seq, author, idempotencyKey } of readableEntries(origin, seqOfKey(key), bytes)) {
+      if (idempotencyKey !== undefined) hashes.set(seq, hashOfKey(author, idempotencyKey));
+    }
+  }
+  return hashes;
+}
+
+/**
+ * The entries of a stored segment. Returns none for a damaged segment, so that the node can start. A repair adds them
+ * later.
+ */
+function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): LocalEntry[] {
+  return unlessDamaged(() => entriesLeftIn(decodeStoredSegment(origin, firstSeq, bytes))) ?? [];
+}
+
+/** The hash under which an author's idempotency key is indexed. */
+export function hashOfKey(author: string, idempotencyKey: NonNullable<LocalEntry['idempotencyKey']>): Uint8Array {
+  return sha256(`${author}\0${idempotencyKey}`);
+}
+
+/** How far the runs cover the log of each origin: `(origin 16 · size u48) × origins`. */
+function encodeCheckpoint(reader: KeyValueReader): Uint8Array {
+  const writer = new ByteWriter(maxOrigins * 22);
+  for (const [origin, record] of reader.range('heads', everything)) {
+    writer.bytes(origin);
+    writer.bytes(encodedSize(record));
+  }
+  return writer.finish();
+}
+
+function readCheckpoint(reader: KeyValueReader): Vector {
+  const sizes = new Map<string, number>();
+  const bytes = reader.get('meta', checkpointKey);
+  if (bytes === undefined) return sizes;
+  return readStored('Checkpoint of the indexes', () => {
+    const fields = new ByteReader(bytes);
+    while (fields.remaining > 0) sizes.set(toHex(fields.bytes(16)), fields.u48());
+    return sizes;
+  });
+}

@@ -1,0 +1,73 @@
+import type { LogPosition } from '../log/log-position.ts';
+import { type DataDamage, damaged, unlessDamaged } from '../store/damage.ts';
+import { originAt } from '../store/head-record.ts';
+import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { everything, seqKey, seqOfKey } from '../store/keys.ts';
+import { type FoundEntry, findEntry } from '../store/stored-log.ts';
+import { compareMessages } from './postings.ts';
+
+/**
+ * The message that owns an author's idempotency key: the first one in topic order that has it. All nodes with the same
+ * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataDamage` if one
+ * of them cannot be read.
+ */
+export function ownerOf(
+  reader: KeyValueReader,
+  indexes: Indexes,
+  author: string,
+  idempotencyKey: string,
+): FoundEntry | undefined {
+  const owner = firstOf(carriersOf(reader, indexes, author, idempotencyKey, rethrow));
+  if (owner === undefined || !isHidden(reader, owner.entry)) return owner;
+  // The message that hid this one was not found: after a restart, the keys of quarantined entries are not indexed.
+  throw damaged(`The first message of ${author} with the idempotency key ${idempotencyKey} cannot be read now.`);
+}
+
+/** Whether the entry is hidden because another message owns its idempotency key. */
+export function isHidden(reader: KeyValueReader, { origin, seq }: LogPosition): boolean {
+  return reader.get('hidden', seqKey(origin, seq)) !== undefined;
+}
+
+export function hasHidden(reader: KeyValueReader): boolean {
+  return Iterator.from(reader.range('hidden', everything)).some(() => true);
+}
+
+/** The sequence numbers of the hidden entries of a log, from `from` up to, but not including, `end`. */
+export function hiddenBetween(reader: KeyValueReader, origin: string, from: number, end: number): number[] {
+  const marks = reader.range('hidden', { from: seqKey(origin, from), to: seqKey(origin, end) });
+  return Array.from(marks, ([key]) => seqOfKey(key));
+}
+
+/** The first message in topic order. */
+export function firstOf<Found extends Pick<FoundEntry, 'entry'>>(carriers: Iterable<Found>): Found | undefined {
+  let first: Found | undefined;
+  for (const carrier of carriers) {
+    if (first === undefined || compareMessages(carrier.entry, first.entry) < 0) first = carrier;
+  }
+  return first;
+}
+
+/**
+ * The messages with an author's idempotency key. The same message may be returned twice. Calls `onDamage` for each
+ * message that cannot be read.
+ */
+export function* carriersOf(
+  reader: KeyValueReader,
+  indexes: Indexes,
+  author: string,
+  idempotencyKey: string,
+  onDamage: (damage: DataDamage) => void,
+): Generator<FoundEntry> {
+  for (const place of indexes.keys.find(reader, hashOfKey(author, idempotencyKey))) {
+    const origin = originAt(reader, place);
+    const found =
+      origin === undefined ? undefined : unlessDamaged(() => findEntry(reader, origin, place.seq), onDamage);
+    if (found?.entry.author === author && found.entry.idempotencyKey === idempotencyKey) yield found;
+  }
+}
+
+/** The `onDamage` to pass to `carriersOf` when every message has to be readable. */
+export function rethrow(damage: DataDamage): never {
+  throw damage;
+}

@@ -1,0 +1,111 @@
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
+import type { LocalEntry } from '../../log/archived-record.ts';
+import type { LogPosition } from '../../log/log-position.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import { originAt } from '../../store/head-record.ts';
+import { hashOfKey, type Indexes } from '../../store/indexes/indexes.ts';
+import { keyHashBytes, type SpentKey, spentMs } from '../../store/indexes/spent-keys.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { findEntry } from '../../store/stored-log.ts';
+import { keyErasureIn } from './key-record.ts';
+
+/** The idempotency key of an erased message. */
+export interface ErasedKey {
+  readonly key: SpentKey;
+  /** The principal that has erased the message. */
+  readonly requester: string;
+  /**
+   * The clock value from which a message with the key is a new one: after the erasure, and once the key is no longer
+   * spent. For example, if a message of 12:00 is erased at 12:03, that is 12:11; if it is erased at 15:00, 15:00.
+   */
+  readonly endHlc: bigint;
+}
+
+/**
+ * The idempotency keys of the messages whose erasure was requested. A retry can have stored such a message at another
+ * node too, and that *late copy* is erased whenever it arrives (decision 96).
+ *
+ * Memory has only where the records are, about 100 bytes for each key. A record is read when its key is used again.
+ */
+export class ErasedKeys {
+  /** By `nameOf` the key's hash. After a failed write, a place can have another entry, or none. */
+  readonly #places = new Map<string, readonly LogPosition[]>();
+  /** No late copy has this clock value or a higher one. */
+  #endHlc = 0n;
+
+  get size(): number {
+    return this.#places.size;
+  }
+
+  /** Ignores entries that are not such records. Adding a record twice does no harm. */
+  add(record: LocalEntry): void {
+    const own = [{ origin: record.origin, seq: record.seq }];
+    for (const { key, endHlc } of erasedKeysIn(record)) {
+      const others = this.#otherPlaces(key, record);
+      this.#places.set(nameOf(key.keyHash), others.length === 0 ? own : [...others, ...own]);
+      if (endHlc > this.#endHlc) this.#endHlc = endHlc;
+    }
+  }
+
+  /** Undoes `add` for a record that was erased. */
+  forget(record: LocalEntry): void {
+    for (const { key } of erasedKeysIn(record)) {
+      const others = this.#otherPlaces(key, record);
+      if (others.length === 0) this.#places.delete(nameOf(key.keyHash));
+      else this.#places.set(nameOf(key.keyHash), others);
+    }
+  }
+
+  /** Returns the erasures of messages with this `hashOfKey`. A damaged record counts again once it is repaired. */
+  find(reader: KeyValueReader, keyHash: Uint8Array): ErasedKey[] {
+    if (this.#places.size === 0) return [];
+    return (this.#places.get(nameOf(keyHash)) ?? []).flatMap(({ origin, seq }) => {
+      const record = unlessDamaged(() => findEntry(reader, origin, seq)?.entry);
+      const keys = record === undefined ? [] : erasedKeysIn(record);
+      return keys.filter(({ key }) => equalBytes(key.keyHash, keyHash.subarray(0, keyHashBytes)));
+    });
+  }
+
+  /** Returns the erasure that covers a message as one of its copies, if there is one. */
+  covering(reader: KeyValueReader, entry: LocalEntry): ErasedKey | undefined {
+    // Most messages are too new for any erasure, and need no hash of their key.
+    if (entry.idempotencyKey === undefined || entry.hlc >= this.#endHlc) return undefined;
+    return this.find(reader, hashOfKey(entry.author, entry.idempotencyKey)).find((erased) => covers(erased, entry));
+  }
+
+  #otherPlaces({ keyHash }: SpentKey, record: LogPosition): LogPosition[] {
+    const places = this.#places.get(nameOf(keyHash)) ?? [];
+    return places.filter(({ origin, seq }) => origin !== record.origin || seq !== record.seq);
+  }
+}
+
+/** None if the entry is not a record of erased keys. */
+export function erasedKeysIn(record: LocalEntry): ErasedKey[] {
+  const { keys = [], erasedAtMs = 0 } = keyErasureIn(record) ?? {};
+  return keys.map((key) => {
+    const endMs = Math.max(erasedAtMs, hlcMs(key.hlc) + spentMs);
+    return { key, requester: record.author, endHlc: packHlc(endMs, 0) };
+  });
+}
+
+/** The stored copies that an erasure covers, without the message that it names. Throws `DataDamage`. */
+export function storedCopiesOf(reader: KeyValueReader, indexes: Indexes, erased: ErasedKey): LocalEntry[] {
+  const { key } = erased;
+  return indexes.keys.find(reader, key.keyHash).flatMap((place) => {
+    const origin = originAt(reader, place);
+    if (origin === undefined || (origin === key.origin && place.seq === key.seq)) return [];
+    const entry = findEntry(reader, origin, place.seq)?.entry;
+    return entry !== undefined && covers(erased, entry) ? [entry] : [];
+  });
+}
+
+function covers(erased: ErasedKey, { topic, hlc, author, idempotencyKey }: LocalEntry): boolean {
+  if (idempotencyKey === undefined || topic !== erased.key.topic || hlc >= erased.endHlc) return false;
+  return equalBytes(erased.key.keyHash, hashOfKey(author, idempotencyKey).subarray(0, keyHashBytes));
+}
+
+/** One character for each byte takes half the memory of hexadecimal digits. */
+function nameOf(keyHash: Uint8Array): string {
+  return String.fromCharCode(...keyHash.subarray(0, keyHashBytes));
+}

@@ -1,0 +1,151 @@
+/** Erases message bodies. Their hashes stay, and the views are updated to match the remaining messages. */
+
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { originLength } from '@grapevine/shared/log/head.ts';
+import { isInternalTopic, plansTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { entryLength, isGap, leafOf, type Segment, segmentFirstHlc } from '../../log/segment.ts';
+import { withRecords } from '../../store/archived-segment.ts';
+import type { Batch } from '../../store/batch.ts';
+import { damaged, leafMismatch, unlessDamaged } from '../../store/damage.ts';
+import { noteArchived } from '../../store/erasure-notes/archived-remains.ts';
+import { isPruning, noteErasure } from '../../store/erasure-notes/erased-blocks.ts';
+import { shortenSegment } from '../../store/erasure-notes/loose-blocks.ts';
+import type { Indexes } from '../../store/indexes/indexes.ts';
+import { writeSpentKey } from '../../store/indexes/spent-keys.ts';
+import {
+  everything,
+  listedTopic,
+  type PostingPlace,
+  postingOfKey,
+  postingsBetween,
+  seqKey,
+  seqOfKey,
+} from '../../store/keys.ts';
+import { datedSegmentAt, entryIn, findEntry, treeOf } from '../../store/stored-log.ts';
+import { postedBytes, postedRecords } from '../postings.ts';
+import { settleKey } from '../projection.ts';
+import { Posting, postingOf, postingPlaceOf, removeFromPosting } from '../topic-postings.ts';
+import { forgetInState, removeFromState } from '../topic-state.ts';
+import { spentKeyOf } from './erased-publishes.ts';
+import { noteExpired, noteUnseen } from './horizons.ts';
+
+export interface ErasedEntry {
+  readonly topic: string;
+  /** Length of its canonical bytes. */
+  readonly bytes: number;
+}
+
+/**
+ * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. The
+ * next message with the same idempotency key, which was hidden so far, is shown instead. Throws `DataDamage` if an
+ * entry does not match the tree or the views; `batch` must then be discarded.
+ *
+ * Their idempotency keys are noted as spent. A wall-clock time `nowMs` that is not ahead of most members saves the
+ * notes that would have ended already.
+ */
+export function eraseEntries(
+  batch: Batch,
+  indexes: Indexes,
+  hash: TreeHash,
+  segment: Segment,
+  seqs: readonly number[],
+  nowMs = 0,
+): ErasedEntry[] {
+  const { origin, firstSeq } = segment;
+  const tree = treeOf(batch, origin);
+  const records = [...segment.records];
+  const postings = new Map<string, Posting>();
+  const erased: ErasedEntry[] = [];
+  const freed: { readonly author: string; readonly key: string }[] = [];
+  for (const seq of seqs) {
+    const record = records[seq - firstSeq];
+    const entry = entryIn(segment, seq);
+    if (record === undefined || record.kind === 'erased' || entry === undefined) continue;
+    const leafHash = tree.node(0, seq);
+    // The topic and the key of a damaged record could be wrong too.
+    if (!equalBytes(leafOf(hash, record), leafHash)) throw leafMismatch(entry);
+    records[seq - firstSeq] = { kind: 'erased', leafHash };
+    const { topic, author, idempotencyKey } = entry;
+    const hasUsersText = !isInternalTopic(topic) || topic === resultsTopic || topic === plansTopic;
+    // Other records of the nodes may stay in the archive, unless they will be pruned: nothing could find them
+    // afterwards.
+    if (hasUsersText || isPruning(batch)) noteArchived(batch, segment);
+    const bytes = entryLength(segment, seq);
+    erased.push({ topic, bytes });
+    const spent = spentKeyOf({ id: toHex(leafHash), entry }, nowMs);
+    if (spent !== undefined) writeSpentKey(batch, spent);
+    const key = seqKey(origin, seq);
+    if (batch.get('hidden', key) !== undefined) {
+      batch.delete('hidden', key);
+      continue;
+    }
+    postingOf(postings, topic).add(seq - firstSeq, leafHash, bytes);
+    noteExpired(batch, entry);
+    removeFromState(batch, entry);
+    if (idempotencyKey !== undefined) freed.push({ author, key: idempotencyKey });
+  }
+  noteErasure(batch, origin, firstSeq);
+  shortenSegment(batch, { kind: 'erase', before: segment, after: withRecords(segment, records) });
+  const place = postingPlaceOf(segment);
+  for (const [topic, posting] of postings) {
+    if (!removeFromPosting(batch, topic, place, posting)) {
+      throw damaged(`Entries of segment ${origin}/${firstSeq} are missing from the postings of topic ${topic}.`);
+    }
+  }
+  for (const { author, key } of freed) settleKey(batch, indexes, author, key);
+  return erased;
+}
+
+/**
+ * Removes entries from the views after a repair: those that the lost segment had, but that are erased in its copy
+ * `segment`. Their topics and keys are unknown, so this checks every topic and every hidden duplicate. That is slow but
+ * rare, since it takes both damage and retention.
+ */
+export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): void {
+  const { origin, firstSeq, head } = segment;
+  const tree = treeOf(batch, origin);
+  const isLost = (seq: number): boolean => entryLength(segment, seq) === 0;
+  let lostAny = false;
+  for (const [key] of [...batch.range('topics', everything)]) {
+    const topic = listedTopic(key);
+    if (topic === undefined) continue;
+    for (const [place, posted] of [...postingsWithin(batch, topic, segment)]) {
+      const lost = new Posting();
+      lost.bytes = postedBytes(posted);
+      for (const record of postedRecords(posted)) {
+        if (isLost(place.firstSeq + record)) lost.add(record, tree.node(0, place.firstSeq + record), 0);
+        else lost.bytes -= entryLength(segment, place.firstSeq + record);
+      }
+      if (lost.records.length === 0) continue;
+      removeFromPosting(batch, topic, place, lost);
+      const lostSeqs = new Set(lost.records.map((record) => place.firstSeq + record));
+      forgetInState(batch, topic, (message) => message.origin === origin && lostSeqs.has(message.seq));
+      lostAny = true;
+    }
+  }
+  const marks = batch.range('hidden', { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) });
+  for (const seq of Array.from(marks, ([key]) => seqOfKey(key))) {
+    if (isLost(seq)) batch.delete('hidden', seqKey(origin, seq));
+  }
+  if (!lostAny) return;
+  noteUnseen(batch, segment);
+  for (const [key] of [...batch.range('hidden', everything)]) {
+    const owner = toHex(key.subarray(0, originLength));
+    const seq = seqOfKey(key);
+    const hidden = unlessDamaged(() => findEntry(batch, owner, seq)?.entry);
+    if (hidden?.idempotencyKey !== undefined) settleKey(batch, indexes, hidden.author, hidden.idempotencyKey);
+  }
+}
+
+/** The postings of a topic for a segment, or for all segments that a gap replaces. */
+function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
+  const { origin, firstSeq, head } = segment;
+  const previous =
+    isGap(segment) && firstSeq > 0 ? unlessDamaged(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
+  const fromHlc = isGap(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
+  for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
+    const place = postingOfKey(key);
+    if (place.origin === origin && place.firstSeq >= firstSeq && place.firstSeq < head.size) yield [place, posted];
+  }
+}

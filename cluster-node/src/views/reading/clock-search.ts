@@ -1,0 +1,35 @@
+import { type Segment, segmentFirstHlc } from '../../log/segment.ts';
+import { unlessDamaged } from '../../store/damage.ts';
+import type { KeyValueReader } from '../../store/key-value.ts';
+import { hasSoundClock, segmentAt } from '../../store/stored-log.ts';
+import type { LogEnd } from '../stored-heads.ts';
+
+/**
+ * Finds the first entry of a log with a clock value above `after`; the log must have one. Returns that clock value and
+ * the start of the entry's segment, or undefined if the search meets damage. Searches backward from the end in growing
+ * steps, because the entry is usually a recent one.
+ */
+export function firstEntryAfter(
+  reader: KeyValueReader,
+  { origin, size }: LogEnd,
+  after: bigint,
+): { readonly hlc: bigint; readonly firstSeq: number } | undefined {
+  // `earlier` is the last segment known to have no such entry, and `found` is the first one known to have one.
+  let earlier: Segment | undefined;
+  let found: Segment | undefined;
+  for (let step = 1; ; step *= 2) {
+    const low = earlier?.head.size ?? 0;
+    const high = found?.firstSeq ?? size;
+    if (low >= high) break;
+    const seq = low === 0 ? Math.max(0, high - step) : Math.floor((low + high) / 2);
+    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+    if (segment === undefined) return undefined;
+    if (segment.head.hlc > after) found = segment;
+    else earlier = segment;
+  }
+  // A check can cost a signature. If these two neighbours are sound, the other segments make no difference.
+  if (found === undefined || !hasSoundClock(found)) return undefined;
+  if (earlier !== undefined && !hasSoundClock(earlier)) return undefined;
+  const firstHlc = segmentFirstHlc(found);
+  return { hlc: firstHlc > after ? firstHlc : after + 1n, firstSeq: found.firstSeq };
+}
