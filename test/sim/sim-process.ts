@@ -19,7 +19,7 @@ import { erasureRecord } from '@grapevine/cluster-node/views/erasure/requested-e
 import type { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { clusterKeys } from './cluster-keys.ts';
 import { rulesOf, unheard } from './retention.ts';
@@ -74,6 +74,7 @@ export class SimProcess {
       this.#publisher = new Publisher({
         origin: signer.origin,
         views: disk.views,
+        agreedClock: systemClock,
         maxBodyBytes,
         step: (event) => this.#enqueue(event),
         // A timeout here would hide a replica that forgets a publish.

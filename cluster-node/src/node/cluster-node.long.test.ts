@@ -410,15 +410,15 @@ describe("an end user's erasure", () => {
   });
 });
 
-it('checks a message against the first schema if that arrives while the publish waits', async () => {
+it('checks a message against the first schema if that arrives while the publish waits', async (t) => {
   for (const write of ['publish', 'admit']) {
     const [{ node }] = await startNodes(1);
     const record = schemaRecord('operator', { pattern: 'a', version: 1, schema: { type: 'number' } });
     const { entries } = new OriginLog('other').segment([record]);
-    node.admission = {
+    t.mock.getter(node, 'admission', () => ({
       prepare: () => eventLoopRound().then(() => node.log.schemas.load(entries)),
       admit: () => undefined,
-    };
+    }));
     const request = publishRequestSchema.parse({ messages: [{ topic: 'a', body: '"text"' }] });
     const written = write === 'publish' ? node.publish('ann', request) : node.admit('ann', request.messages[0]);
     await assert.rejects(written, { code: 'SCHEMA_MISMATCH' }, write);

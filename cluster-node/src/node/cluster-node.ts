@@ -15,8 +15,9 @@ import type {
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
+import type { Head, HeadSigner, SignedHead } from '@grapevine/shared/log/head.ts';
 import { closedLogsTopic, revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import type { ProgressLog } from '@grapevine/shared/progress/progress-log.ts';
 import type { Bodies } from '../archive/bodies.ts';
@@ -27,14 +28,14 @@ import type { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { headToJson } from '../integrity/forks/signed-head.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import type { CopySource } from '../log/segment-copies.ts';
-import { MessageSchemas } from '../message-schemas/message-schemas.ts';
+import type { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import type { Admission, AdmittedDraft } from '../publishing/admission.ts';
 import { ErasureWriter } from '../publishing/erasure-writer.ts';
 import { namesJobAuthor, withoutFalseAuthor } from '../publishing/job-author.ts';
 import type { Publication, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import { requireRightDates } from '../publishing/require-right-dates.ts';
 import type { Comparison } from '../reconciliation/comparison/comparison.ts';
-import type { Roster } from '../reconciliation/members/roster.ts';
+import type { Members } from '../reconciliation/members/members.ts';
 import type { Pruning } from '../reconciliation/pruning/pruning.ts';
 import type { ClockWindow } from '../replication/core/commits/clock-window.ts';
 import type { Replica } from '../replication/core/replica.ts';
@@ -45,10 +46,11 @@ import type { WriteKind } from '../store/disk/reserve-shares.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { Versions } from '../views/erasure/erased-versions.ts';
 import type { LoggedRevocations } from '../views/records/logged-revocations.ts';
-import type { TopicSchemas } from '../views/records/topic-schemas.ts';
 import type { Views } from '../views/views.ts';
-import { OwnFitness } from './own-fitness.ts';
-import { ReplicaDriver, type ReplicaDriverParts } from './replica-driver.ts';
+import type { OwnFitness } from './own-fitness.ts';
+import type { QueueFacts } from './queue-facts.ts';
+import type { ReplicaDriver } from './replica-driver.ts';
+import type { StoreHealth } from './store-health.ts';
 
 /** What finds and repairs damage and forks in a node's logs. */
 export interface Integrity {
@@ -61,15 +63,23 @@ export interface Integrity {
   readonly progress: ProgressLog;
 }
 
-export interface ClusterNodeParts extends ReplicaDriverParts {
+export interface ClusterNodeParts {
+  readonly name: string;
+  readonly signer: HeadSigner;
+  readonly store: LogStore;
   readonly views: Views;
   readonly bodies: Bodies;
-  readonly schemas: TopicSchemas;
+  readonly disk: StoreHealth;
+  readonly schemas: MessageSchemas;
   readonly revocations: LoggedRevocations;
-  /** Called once, before the node's first step. */
-  readonly integrity: (node: ClusterNode) => Integrity;
-  /** Largest message body in bytes. */
-  readonly maxBodyBytes: number;
+  readonly driver: ReplicaDriver;
+  readonly fitness: OwnFitness;
+  readonly integrity: Integrity;
+  readonly members: Members;
+  readonly comparison: Comparison;
+  readonly pruning: Pruning;
+  readonly queues: QueueFacts;
+  readonly clock: Clock;
   /** The names of the nodes that deliver jobs, for the node's status. */
   readonly voters: readonly string[];
 }
@@ -88,12 +98,8 @@ export class ClusterNode {
   readonly replica: Replica;
   readonly fitness: OwnFitness;
   readonly integrity: Integrity;
-  /** Set by the work queues, which are opened after the node. */
-  admission: Admission | undefined;
-  /** These three need the replica. `assembleNode` sets them once the node exists, before anything else can run. */
-  roster!: Roster;
-  comparison!: Comparison;
-  pruning!: Pruning;
+  readonly comparison: Comparison;
+  readonly pruning: Pruning;
   /** The last measurement, for the node's status. */
   diskUsage: DiskUsage | undefined;
   readonly #parts: ClusterNodeParts;
@@ -102,29 +108,33 @@ export class ClusterNode {
   readonly #startedMs: number;
 
   constructor(parts: ClusterNodeParts) {
-    const { options, ports, store, views } = parts;
+    const { views, driver } = parts;
     this.#parts = parts;
     this.#startedMs = parts.clock.monotonicMs();
-    this.name = options.self.name;
-    this.origin = ports.signer.origin;
-    this.log = store;
+    this.name = parts.name;
+    this.origin = parts.signer.origin;
+    this.log = parts.store;
     this.views = views;
     this.bodies = parts.bodies;
-    this.schemas = new MessageSchemas(parts.schemas, (record, concern) => this.#writeRecord(record, concern));
+    this.schemas = parts.schemas;
+    this.driver = driver;
+    this.replica = driver.replica;
+    this.fitness = parts.fitness;
+    this.integrity = parts.integrity;
+    this.comparison = parts.comparison;
+    this.pruning = parts.pruning;
     this.revocations = new Revocations(parts.revocations, {
-      write: (record, concern) => this.#writeRecord(record, concern),
+      write: (record, concern) => this.writeRecord(record, concern),
       members: () => this.members(),
       isFarBehind: () => this.#isStalled || this.catchUp() !== null || (!this.replica.hasJoined && views.count() === 0),
       clock: parts.clock,
     });
-    const publishing = { origin: this.origin, views, maxBodyBytes: parts.maxBodyBytes, schemas: this.schemas };
-    this.driver = new ReplicaDriver(parts, publishing, (peer) => this.integrity.forks.suspect(peer));
-    this.replica = this.driver.replica;
-    this.fitness = new OwnFitness(this.driver, parts);
-    this.replica.hasDiskTrouble = () => this.fitness.diskTrouble !== undefined;
-    this.#erasures = new ErasureWriter(views, this.driver.publisher);
-    this.integrity = parts.integrity(this);
-    this.driver.start();
+    this.#erasures = new ErasureWriter(views, driver.publisher, parts.members.clock);
+  }
+
+  /** See `QueueFacts.admission`. */
+  get admission(): Admission | undefined {
+    return this.#parts.queues.admission();
   }
 
   /**
@@ -151,10 +161,11 @@ export class ClusterNode {
 
   /** Applies the rules of `publish` to a new message that is written later, with `append`. Throws like `publish`. */
   async admit(author: string, message: Draft): Promise<AdmittedDraft> {
-    await this.admission?.prepare([message]);
+    const { admission } = this;
+    await admission?.prepare([message]);
     const checked = await withoutFalseAuthor(this, message);
     if (this.schemas.loading !== undefined) await this.schemas.loading;
-    return this.driver.publisher.admit(author, checked, this.admission);
+    return this.driver.publisher.admit(author, checked, admission);
   }
 
   /**
@@ -179,6 +190,12 @@ export class ClusterNode {
    */
   append(records: readonly EntryDraft[], kind = kindByTopic(records), window?: ClockWindow): Promise<number> {
     return this.driver.publisher.append(records, kind, window);
+  }
+
+  /** Writes a schema or a revocation, and waits for its copies. Throws like `publish`. */
+  async writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
+    this.#requireWritable();
+    return this.driver.publisher.writeRecord(record, concern, kindByTopic([record]));
   }
 
   /** Resolves to true once this node has everything that `required` covers, or to false after `timeoutMs`. */
@@ -216,16 +233,17 @@ export class ClusterNode {
 
   /** Returns a member that gossip no longer lists, but that this node still waits for before it destroys anything. */
   unlistedMember(name: string): Pick<Member, 'name' | 'origin' | 'state'> | undefined {
-    const origin = this.roster.originOf(name);
+    const origin = this.#parts.members.roster.originOf(name);
     const isListed = this.replica.members().some((member) => member.name === name);
     return origin === undefined || isListed ? undefined : { name, origin, state: 'dead' };
   }
 
   /** Removes a member that is dead or has left from the member lists of all nodes, and from this node's roster. */
   async forget(name: string): Promise<void> {
+    const { roster } = this.#parts.members;
     this.driver.forget(name);
-    this.roster.forget(name);
-    await this.roster.save();
+    roster.forget(name);
+    await roster.save();
   }
 
   /** Returns the progress of the current catch-up, or null. */
@@ -248,13 +266,13 @@ export class ClusterNode {
 
   /** Signs a flushed head of any log as a C2SP checkpoint, with this node's key. */
   checkpoint(head: Head): Checkpoint {
-    return signCheckpoint(head, this.#parts.ports.signer);
+    return signCheckpoint(head, this.#parts.signer);
   }
 
   /** Signs the members and the flushed heads together with an auditor's nonce. */
   statement(nonce: string): FullStatement {
     const { node, root, heads } = this.heads();
-    return { ...signStatement(nonce, { node, root, members: this.members() }, this.#parts.ports.signer), heads };
+    return { ...signStatement(nonce, { node, root, members: this.members() }, this.#parts.signer), heads };
   }
 
   root(): RootResponse {
@@ -298,11 +316,6 @@ export class ClusterNode {
     return this.driver.stop();
   }
 
-  async #writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
-    this.#requireWritable();
-    return this.driver.publisher.writeRecord(record, concern, kindByTopic([record]));
-  }
-
   get #isStalled(): boolean {
     return this.driver.stalledMs !== undefined;
   }
@@ -316,7 +329,7 @@ export class ClusterNode {
   }
 
   #requireDisk(): void {
-    const refusal = this.#parts.disk?.refusal;
+    const refusal = this.#parts.disk.refusal;
     if (refusal !== undefined) throw new GrapevineError(refusal.code, refusal.message, { retryAfterSeconds: 1 });
   }
 

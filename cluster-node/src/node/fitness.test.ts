@@ -26,7 +26,7 @@ const cases = [
   [{ diskTrouble: 'It is full.' }, 'disk-trouble', false, true],
   [{ isAtReserve: true }, 'disk-reserve', true, true],
   [{ datesAheadMs: 1 }, 'dates-ahead', true, true],
-  [{ progress: { isSlow: true } }, 'slow', true, true],
+  [{ isSlow: true }, 'slow', true, true],
 ];
 
 test('a sound node is fit, also if nodes do not call each other', () => {

@@ -38,8 +38,8 @@ export interface FitnessFacts {
   readonly isAtReserve: boolean;
   /** By how much its next entry would be dated later than other nodes follow, in milliseconds. */
   readonly datesAheadMs: number;
-  /** Undefined if it has no work queues. */
-  readonly progress: { readonly isSlow: boolean } | undefined;
+  /** See `QueueFacts.isSlow`. */
+  readonly isSlow: boolean;
 }
 
 /** One node cannot tell whether the others are gone or it is cut off, so it does not advise to forget them. */
@@ -119,8 +119,8 @@ function writingFault({ isAtReserve, datesAheadMs }: FitnessFacts): Unfitness | 
 }
 
 /** This covers every cause that makes an owner wait, so none of them needs a reason of its own. */
-function lackOfProgress({ progress }: FitnessFacts): Unfitness | undefined {
-  if (progress?.isSlow !== true) return undefined;
+function lackOfProgress({ isSlow }: FitnessFacts): Unfitness | undefined {
+  if (!isSlow) return undefined;
   const found = 'This node takes much longer than other voters to exchange entries with a majority.';
   return lastResort('slow', found, 'check its disk, its CPU load and its network');
 }

@@ -1,12 +1,14 @@
 import { EventEmitter } from 'node:events';
 import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
 import { maxForwardMs } from '@grapevine/shared/log/hlc.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Comparison } from '../reconciliation/comparison/comparison.ts';
 import type { Members } from '../reconciliation/members/members.ts';
+import type { DiskReserve } from '../store/disk/disk-reserve.ts';
 import { type FitnessFacts, whyUnfit } from './fitness.ts';
-import type { ReplicaDriver, ReplicaDriverParts } from './replica-driver.ts';
+import type { QueueFacts } from './queue-facts.ts';
+import type { ReplicaDriver } from './replica-driver.ts';
 
-const stallReason = 'It copies no messages of other nodes until there is free space.';
 /**
  * For how long a disk counts as full after it has room again, in milliseconds. Retention frees a little every second,
  * and slots should not move back and forth as often.
@@ -15,23 +17,32 @@ const reserveHoldMs = 5_000;
 /** A clock that follows those of others stays within `maxForwardMs`. The rest allows for small corrections by NTP. */
 const maxLeadMs = maxForwardMs + 1_000;
 
+export interface OwnFitnessParts {
+  readonly driver: ReplicaDriver;
+  /** Undefined if nodes do not call each other. */
+  readonly cluster: { readonly members: Members; readonly comparison: Comparison } | undefined;
+  readonly queues: QueueFacts;
+  readonly reserve: DiskReserve;
+  readonly clock: Clock;
+}
+
 /** Looks up the facts about a running node for `whyUnfit`. */
 export class OwnFitness implements FitnessFacts {
-  /** These two are set once they exist, unless nodes do not call each other. */
-  members: Members | undefined;
-  comparison: Comparison | undefined;
-  progress: FitnessFacts['progress'];
+  readonly members: Members | undefined;
+  readonly comparison: Comparison | undefined;
   /**
    * `compared`: this node has heard from the other members, which may have changed its fitness. `clocksDiffer`: it
    * should ask them for their times.
    */
   readonly events = new EventEmitter<{ compared: []; clocksDiffer: [] }>();
   readonly #driver: ReplicaDriver;
-  readonly #parts: Pick<ReplicaDriverParts, 'disk' | 'reserve' | 'clock'>;
+  readonly #parts: OwnFitnessParts;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(driver: ReplicaDriver, parts: Pick<ReplicaDriverParts, 'disk' | 'reserve' | 'clock'>) {
-    this.#driver = driver;
+  constructor(parts: OwnFitnessParts) {
+    this.members = parts.cluster?.members;
+    this.comparison = parts.cluster?.comparison;
+    this.#driver = parts.driver;
     this.#parts = parts;
   }
 
@@ -46,8 +57,11 @@ export class OwnFitness implements FitnessFacts {
   }
 
   get diskTrouble(): string | undefined {
-    const stall = this.#driver.stalledMs === undefined ? undefined : stallReason;
-    return this.#parts.disk?.refusal?.message ?? this.#driver.replica.trouble ?? stall;
+    return this.#driver.diskTrouble;
+  }
+
+  get isSlow(): boolean {
+    return this.#parts.queues.isSlow();
   }
 
   get isAtReserve(): boolean {
@@ -60,6 +74,6 @@ export class OwnFitness implements FitnessFacts {
 
   #reviewReserve(): void {
     const { reserve, clock } = this.#parts;
-    if (reserve?.roomBytes === 0) this.#fullUntilMs = clock.monotonicMs() + reserveHoldMs;
+    if (reserve.roomBytes === 0) this.#fullUntilMs = clock.monotonicMs() + reserveHoldMs;
   }
 }

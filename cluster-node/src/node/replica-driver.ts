@@ -7,8 +7,7 @@ import type { Address } from '../network/wire/messages.ts';
 import { Publisher, type PublisherParts } from '../publishing/publisher.ts';
 import { type CatchUpEffect, CatchUpStream, type SegmentSource } from '../reconciliation/peers/catch-up-stream.ts';
 import type { ReplicaEffect, ReplicaEvent } from '../replication/core/events.ts';
-import type { CorePorts } from '../replication/core/ports.ts';
-import { Replica, type ReplicaOptions, supersededBy } from '../replication/core/replica.ts';
+import { type Replica, supersededBy } from '../replication/core/replica.ts';
 import { logNotice } from '../replication/membership-report.ts';
 import { clockSetBack } from '../replication/own-origin.ts';
 import type { DiskReserve } from '../store/disk/disk-reserve.ts';
@@ -23,6 +22,8 @@ interface NodeEvents {
   stepped: [];
   /** A member has appeared, or changed its state. */
   membersChanged: [];
+  /** The logs of a peer seem to contradict the logs of this node. */
+  forkSuspected: [peer: string];
   /** See `resumeLog`. */
   logReplaced: [origin: string, adopted: readonly CheckedSegment[]];
   /** The node has stopped writing for good, and needs a new origin. */
@@ -31,20 +32,21 @@ interface NodeEvents {
 
 /** Shorter times without room for copies come from bursts, and do not count as a stall, in milliseconds. */
 const shortestStallMs = 2_000;
+const stallReason = 'It copies no messages of other nodes until there is free space.';
 
 export interface ReplicaDriverParts {
-  readonly options: ReplicaOptions;
-  readonly ports: Omit<CorePorts, 'log' | 'verifier'>;
+  readonly replica: Replica;
+  readonly publishing: Omit<PublisherParts, 'reserve' | 'step' | 'after'>;
   readonly verifier: EarlyVerifier;
   /** Streams a peer's segments for a catch-up. */
   readonly segments: SegmentSource;
   readonly store: LogStore;
-  /** The health of the store's disk. Absent if the store has none. */
-  readonly disk?: StoreHealth;
-  /** Absent if the store has no disk. */
-  readonly reserve?: DiskReserve;
+  readonly disk: StoreHealth;
+  readonly reserve: DiskReserve;
   readonly transport: SealedTransport;
   readonly clock: Clock;
+  /** Returns the time for new entries while this machine's clock may be ahead, and otherwise undefined. */
+  readonly safeTimeMs: () => number | undefined;
   readonly logger: Logger;
   /** Makes the boot epoch of every later start greater than `epoch`. */
   readonly raiseBootEpoch: (epoch: number) => void;
@@ -56,10 +58,7 @@ export class ReplicaDriver {
   readonly publisher: Publisher;
   readonly waiters: CommitWaiters;
   readonly events = new EventEmitter<NodeEvents>();
-  /** Returns the time for new entries while this machine's clock may be ahead. Set once the members are known. */
-  safeTimeMs: () => number | undefined = () => undefined;
   readonly #parts: ReplicaDriverParts;
-  readonly #suspectFork: (peer: string) => void;
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #catchUp: CatchUpStream | undefined;
@@ -69,16 +68,10 @@ export class ReplicaDriver {
   /** Monotonic time since which this node has been behind without room for copies. */
   #stalledSinceMs: number | undefined;
 
-  /** `suspectFork` is called for a peer whose logs seem to contradict those of this node. */
-  constructor(
-    parts: ReplicaDriverParts,
-    publishing: Omit<PublisherParts, 'reserve' | 'step' | 'after'>,
-    suspectFork: (peer: string) => void,
-  ) {
-    const { options, ports, verifier, store, clock } = parts;
+  constructor(parts: ReplicaDriverParts) {
+    const { publishing, store, clock } = parts;
     this.#parts = parts;
-    this.#suspectFork = suspectFork;
-    this.replica = new Replica(options, { ...ports, verifier, log: store });
+    this.replica = parts.replica;
     this.waiters = new CommitWaiters(
       (required) => store.closedLogs.covers(this.replica.flushed.vector, required),
       clock,
@@ -102,7 +95,7 @@ export class ReplicaDriver {
     transport.onMessage((message, sender) => this.#step({ type: 'message', sender, message }));
     transport.onForeignVersion((version, sender) => this.#step({ type: 'foreign-version', sender, version }));
     transport.onOwnRequest((requestId) => this.#step({ type: 'own-request', requestId }));
-    disk?.onRecovered(() => this.#step({ type: 'store-recovered' }));
+    disk.onRecovered(() => this.#step({ type: 'store-recovered' }));
     this.#step({ type: 'wake' });
   }
 
@@ -144,6 +137,12 @@ export class ReplicaDriver {
     return ms > shortestStallMs ? ms : undefined;
   }
 
+  /** Why this node cannot write to its disk; undefined if it can. */
+  get diskTrouble(): string | undefined {
+    const stall = this.stalledMs === undefined ? undefined : stallReason;
+    return this.#parts.disk.refusal?.message ?? this.replica.trouble ?? stall;
+  }
+
   /** Returns why publishes are rejected, apart from problems with the disk. */
   rejectionReason(): string | undefined {
     if (this.#stopping) return 'This node is stopping.';
@@ -166,9 +165,9 @@ export class ReplicaDriver {
   }
 
   #step(event: ReplicaEvent): void {
-    const { clock, reserve } = this.#parts;
-    const now = { wallMs: this.safeTimeMs() ?? clock.wallMs(), monotonicMs: clock.monotonicMs() };
-    const hasRoom = reserve?.stopsCopies(this.replica.unflushedCopyBytes) !== true;
+    const { clock, reserve, safeTimeMs } = this.#parts;
+    const now = { wallMs: safeTimeMs() ?? clock.wallMs(), monotonicMs: clock.monotonicMs() };
+    const hasRoom = !reserve.stopsCopies(this.replica.unflushedCopyBytes);
     if (hasRoom !== this.#hasRoom) {
       this.#hasRoom = hasRoom;
       for (const effect of this.replica.step({ type: 'room', hasRoom }, now)) this.#apply(effect);
@@ -222,10 +221,10 @@ export class ReplicaDriver {
       case 'refused-segment':
         this.#parts.logger.warn({ sender: effect.sender, reason: effect.reason }, 'refused a segment');
         // The signature does not tell whether this is a fork, so compare the logs.
-        this.#suspectFork(effect.sender);
+        this.events.emit('forkSuspected', effect.sender);
         break;
       case 'contradicted':
-        this.#suspectFork(effect.peer);
+        this.events.emit('forkSuspected', effect.peer);
         break;
       case 'clock-set-back':
         this.retire(clockSetBack(effect.lastMs));
@@ -247,7 +246,7 @@ export class ReplicaDriver {
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
         // Problems of the disk have already been logged.
-        if (this.#parts.disk?.trouble === undefined) this.#parts.logger.error({ err: error }, 'a commit failed');
+        if (this.#parts.disk.trouble === undefined) this.#parts.logger.error({ err: error }, 'a commit failed');
         this.#step({ type: 'commit-failed', commitId, reason });
       },
     );

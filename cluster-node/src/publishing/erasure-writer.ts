@@ -1,4 +1,5 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { WriteKind } from '../store/disk/reserve-shares.ts';
@@ -19,12 +20,14 @@ const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };
 export class ErasureWriter {
   readonly #views: Views;
   readonly #publisher: Publisher;
+  readonly #agreedClock: Clock;
   /** The writes in progress, by the ids that they erase. Limited by the replica's queue. */
   readonly #writing = new Map<string, Promise<unknown>>();
 
-  constructor(views: Views, publisher: Publisher) {
+  constructor(views: Views, publisher: Publisher, agreedClock: Clock) {
     this.#views = views;
     this.#publisher = publisher;
+    this.#agreedClock = agreedClock;
   }
 
   /** See `ClusterNode.erase`. The results describe the records that erase the messages, be they new or old. */
@@ -56,7 +59,7 @@ export class ErasureWriter {
     // The erasure follows them in the same log, so every node that has it has them too.
     const records = [...ends, ...versions.map(versionsRecord)];
     await Promise.all(records.map((record) => this.#publisher.writeRecord(record, onOwnDisk, kind)));
-    const erasure = erasureRecords(this.#views, requester, messages);
+    const erasure = erasureRecords(this.#views, requester, messages, this.#agreedClock.wallMs());
     return (await this.#publisher.writeRecords(requester, erasure, onOwnDisk, kind)).results.slice(-1);
   }
 }
@@ -75,12 +78,17 @@ export function withCopies(views: Views, ids: readonly string[]): ErasedMessage[
  * Returns the records that erase `messages`. The first one is for the copies that this node does not have. A message
  * that cannot be read here has no known key, so only its id is erased.
  */
-function erasureRecords(views: Views, requester: string, messages: readonly ErasedMessage[]): EntryDraft[] {
+function erasureRecords(
+  views: Views,
+  requester: string,
+  messages: readonly ErasedMessage[],
+  nowMs: number,
+): EntryDraft[] {
   const stored = messages.flatMap(({ id }) => unlessDamaged(() => views.message(id)) ?? []);
   const keys = stored.flatMap((message) => spentKeyOf(message, 0) ?? []);
   const byId = erasureRecord(requester, messages);
   if (keys.length === 0) return [byId];
-  return [keyRecord(requester, { keys, erasedAtMs: Math.floor(views.clock.wallMs()) }), byId];
+  return [keyRecord(requester, { keys, erasedAtMs: Math.floor(nowMs) }), byId];
 }
 
 /** What an erasure takes at most for each message that it names: its part of the record, a signature and indexes. */

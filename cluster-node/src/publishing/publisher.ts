@@ -6,6 +6,7 @@ import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { estimatedBytes, requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import type { ClockWindow } from '../replication/core/commits/clock-window.ts';
 import type { PublishOrder } from '../replication/core/commits/writer.ts';
@@ -75,6 +76,8 @@ export interface PublisherParts {
   /** The origin of this node's own log. */
   readonly origin: string;
   readonly views: Views;
+  /** See `Views.earlierPublish`. */
+  readonly agreedClock: Clock;
   readonly maxBodyBytes: number;
   /** Absent if there are no schemas. */
   readonly schemas?: {
@@ -356,7 +359,9 @@ export class Publisher {
    * like `requireRepeatable`.
    */
   #stored(author: string, idempotencyKey: string | undefined, terms: Terms, index: number): KnownEntry | undefined {
-    const earlier = idempotencyKey === undefined ? undefined : this.#parts.views.earlierPublish(author, idempotencyKey);
+    const { views, agreedClock } = this.#parts;
+    const earlier =
+      idempotencyKey === undefined ? undefined : views.earlierPublish(author, idempotencyKey, agreedClock);
     if (earlier === undefined) return undefined;
     const entry = 'entry' in earlier ? earlier.entry : earlier;
     requireRepeatable(terms, entry.topic, index);

@@ -21,9 +21,14 @@ export type OwnReport = Required<
   >
 >;
 
-/** Returns all members that `replica` knows, this node first. */
+/** Returns all members that `replica` knows, this node first, with the fields that gossip provides. */
+export function listMembers(replica: Replica): readonly Member[] {
+  return replica.members().map((digest) => memberOf(digest, replica));
+}
+
+/** Like `listMembers`, with the additional fields of this node. */
 export function reportMembers(replica: Replica, own: OwnReport): readonly Member[] {
-  return replica.members().map((digest, index) => ({ ...memberOf(digest, replica), ...(index === 0 ? own : {}) }));
+  return listMembers(replica).map((member, index) => (index === 0 ? { ...member, ...own } : member));
 }
 
 /** Returns the members, and the reasons why this node cannot communicate with others. */

@@ -38,13 +38,12 @@ async function openNode() {
     );
   };
   const notes = () => [...disk.range('meta', spentNotes)];
-  return { disk, clock, log, own, add, erase, notes };
+  const idOf = ({ views }, key, author = 'ann') => views.earlierPublish(author, key, clock)?.id;
+  return { disk, clock, log, own, add, erase, notes, idOf };
 }
 
-const idOf = ({ views }, key, author = 'ann') => views.earlierPublish(author, key)?.id;
-
 test('the key of an erased message is spent for its author, until the message is eleven minutes old', async () => {
-  const { log, clock, add, erase } = await openNode();
+  const { log, clock, add, erase, idOf } = await openNode();
   const message = await add(['k']);
   await erase(message);
   clock.advance(spentMs - 1);
@@ -62,7 +61,7 @@ test('an older message leaves no note', async () => {
 });
 
 test('a key is spent as soon as the erasure is requested, and its note has neither of the two keys', async () => {
-  const { log, own, add, notes } = await openNode();
+  const { log, clock, own, add, notes, idOf } = await openNode();
   const keys = Array.from({ length: 20 }, (_, i) => `secret ${i}`);
   const messages = [];
   for (const key of keys) messages.push({ id: (await add([key])).id, topic: 'orders' });
@@ -72,12 +71,12 @@ test('a key is spent as soon as the erasure is requested, and its note has neith
     keys.map((key) => idOf(log, key)),
     messages.map(({ id }) => id),
   );
-  assert.ok(keys.every((key) => !('entry' in log.views.earlierPublish('ann', key))));
+  assert.ok(keys.every((key) => !('entry' in log.views.earlierPublish('ann', key, clock))));
   assert.ok(notes().every(([, value]) => !Buffer.from(value).includes('secret')));
 });
 
 test('a key stays spent after a restart, and after a rebuild', async () => {
-  const { disk, clock, add, erase } = await openNode();
+  const { disk, clock, add, erase, idOf } = await openNode();
   const message = await add(['k']);
   await erase(message);
   const rebuilt = new MemoryKeyValue();
@@ -87,7 +86,7 @@ test('a key stays spent after a restart, and after a rebuild', async () => {
 });
 
 test('a key stays spent after its entry is pruned', async () => {
-  const { log, clock, add, erase } = await openNode();
+  const { log, clock, add, erase, idOf } = await openNode();
   const messages = [];
   for (let i = 0; i < 4; i++) messages.push(await add(Array.from({ length: 256 }, (_, j) => `${i}/${j}`)));
   await log.maintain((batch, indexes) => indexes.flush(batch));
@@ -102,7 +101,7 @@ test('a key stays spent after its entry is pruned', async () => {
 });
 
 test('the keys of a branch that is given up are free', async () => {
-  const { log, own, add, notes } = await openNode();
+  const { log, own, add, notes, idOf } = await openNode();
   await add(['kept']);
   await add(['k']);
   await log.maintain((batch, indexes) => cutLog(batch, indexes, hash, own.id, 1));
@@ -110,7 +109,7 @@ test('the keys of a branch that is given up are free', async () => {
 });
 
 test('notes are deleted when they have ended or are damaged, in every log', async () => {
-  const { disk, log, clock, own, add, erase, notes } = await openNode();
+  const { disk, log, clock, own, add, erase, notes, idOf } = await openNode();
   const origins = [own, new OriginLog('b')];
   for (const origin of origins) await erase(await add([`old ${origin.id}`], origin));
   clock.advance(1_000);

@@ -5,18 +5,13 @@ import { Scheduler } from '../background/scheduler.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { DepthLimits } from '../queues/driver/backlog/depth-limits.ts';
-import { type OpenQueues, openQueues } from '../queues/driver/open-queues.ts';
-import { observeQueues } from '../queues/driver/queue-metrics.ts';
-import type { Members } from '../reconciliation/members/members.ts';
+import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { retireOriginKey } from '../store/data-folder/origin-key.ts';
-import { createComparison } from './create-comparison.ts';
-import { createMembers } from './create-members.ts';
-import { createPruning } from './create-pruning.ts';
+import { createNode } from './create-node.ts';
+import { createQueues, factsOf } from './create-queues.ts';
 import { joinNetwork, type NodeNetwork } from './join-network.ts';
 import type { NodePorts } from './node-ports.ts';
-import { type NodeData, openData } from './open-data.ts';
-import { startReplication } from './start-replication.ts';
+import { openData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 import { upkeepOf } from './upkeep.ts';
 
@@ -42,20 +37,16 @@ export async function assembleNode(config: Config, ports: NodePorts): Promise<As
   const data = await openData(startup);
   const network = await joinNetwork(startup, data);
   const stopping = new AbortController();
-  const node = startReplication(startup, data, network, stopping.signal);
+  // The node and its work queues need each other. Only a running node asks for these facts.
+  const queueFacts = factsOf(() => queues);
+  const { node, members } = createNode(startup, data, network, queueFacts, stopping.signal);
+  const queues = createQueues(startup, data, network, node, members);
   const ended = endWhenRetired(startup, node);
-  const members = createMembers(startup, data, network, node, stopping.signal);
-  data.store.views.clock = members.clock;
-  const comparison = createComparison(startup, data, node, members);
-  if (!config.node.gossip.insecure) {
-    node.fitness.members = members;
-    node.fitness.comparison = comparison;
-  }
-  const queues = startQueues(startup, data, network, node, members);
-  const pruning = createPruning(startup, data, node, { members, comparison });
-  node.roster = members.roster;
-  node.comparison = comparison;
-  node.pruning = pruning;
+
+  node.driver.start();
+  opened.defer(() => node.stop());
+  opened.defer(() => queues?.driver.stop());
+  network.registry.onChange((seeds) => node.driver.applySeeds(seeds));
 
   const scheduler = new Scheduler(ports.clock, ports.logger);
   opened.defer(async () => {
@@ -63,7 +54,7 @@ export async function assembleNode(config: Config, ports: NodePorts): Promise<As
     stopping.abort();
     await Promise.all([scheduler.stop(), node.integrity.repairs.stop(), data.archived?.archive.close()]);
   });
-  scheduler.start(upkeepOf(startup, { data, node, queues, members, comparison, pruning }));
+  scheduler.start(upkeepOf(startup, { data, node, queues, members }));
   const http = await serveApi(startup, network, node, queues);
   opened.defer(() => queues?.driver.handOver());
   const running = opened.move();
@@ -89,40 +80,6 @@ function endWhenRetired({ folder, logger }: Startup, node: ClusterNode): Promise
       end(`moving to a new origin: ${reason}`);
     });
   });
-}
-
-/** Returns undefined if no voters are configured. */
-function startQueues(
-  startup: Startup,
-  { store, bootEpoch }: NodeData,
-  { access }: NodeNetwork,
-  node: ClusterNode,
-  members: Members,
-): OpenQueues | undefined {
-  const { config, folder, clock, random, cpu, logger, metrics, opened } = startup;
-  const ports = { folder, clock: startup.lastingClock, random, cpu, logger };
-  const usualMs = () => members.clock.usualMs();
-  const queues = openQueues({ ...ports, usualMs, settings: config.node, node, store, bootEpoch, access });
-  if (queues === undefined) return undefined;
-  const { driver, newQueues } = queues;
-  const depthLimits = new DepthLimits({
-    origin: node.origin,
-    reading: (topic) => (driver.hasStarted ? driver.queues.known.groups.reading(topic) : []),
-    store: store.log.flushed,
-    clock,
-    onError: (error) => logger.warn({ err: error }, 'the unsettled messages of a group were not counted'),
-  });
-  node.admission = depthLimits;
-  node.driver.events.on('committed', (segments) => depthLimits.committed(segments));
-  node.driver.events.on('committed', (segments) => driver.committed(segments));
-  node.driver.events.on('committed', (segments) => newQueues.committed(segments));
-  node.driver.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
-  node.driver.events.on('stepped', () => driver.review());
-  node.driver.events.on('stepped', () => newQueues.review());
-  node.fitness.events.on('compared', () => driver.reviewNow());
-  opened.defer(() => driver.stop());
-  observeQueues(metrics, driver, queues.backlogs, depthLimits);
-  return queues;
 }
 
 /** Returns the port. */

@@ -3,6 +3,7 @@ import type { Task } from '../background/scheduler.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
+import type { ReplicaDriver } from '../node/replica-driver.ts';
 import { Comparison } from '../reconciliation/comparison/comparison.ts';
 import { observeComparison } from '../reconciliation/comparison/comparison-metrics.ts';
 import { hasHoles } from '../reconciliation/comparison/holes-in.ts';
@@ -20,7 +21,7 @@ const pauseMs = 2;
 export function createComparison(
   { folder, clock, logger, metrics }: Omit<Startup, 'config'>,
   { store, reserve, archived }: NodeData,
-  node: ClusterNode,
+  driver: ReplicaDriver,
   members: Members,
 ): Comparison {
   const { own, rules } = members.settings;
@@ -34,7 +35,7 @@ export function createComparison(
     views: store.views,
     erasures: store.erasures,
     archive: archived?.archive,
-    replica: node.replica,
+    replica: driver.replica,
     checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
     pause: () => pause(pauseMs, undefined, clock),
     setAside: (messages, kind) => file.append(messages, kind),
@@ -43,7 +44,7 @@ export function createComparison(
       if (fetched === 0) logger.warn({ peer }, 'fetching messages that this node lacks although its rules keep them');
       fetched += messages;
     },
-    retire: (reason) => node.driver.retire(reason),
+    retire: (reason) => driver.retire(reason),
     onOverdue: () => logger.warn('serving all reads again, although this node may still show erased messages'),
   });
   observeComparison(metrics, comparison, () => fetched);

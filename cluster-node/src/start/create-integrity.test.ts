@@ -12,7 +12,9 @@ import { createIntegrity } from './create-integrity.ts';
 test('a stop ends the requests to a peer that hangs, which then does not count as lacking a copy', async () => {
   const peer = { name: 'node-2', http: 'http://127.0.0.1:9', state: 'alive' };
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const node = { name: 'node-1', log, members: () => [peer], driver: { events: new EventEmitter() } };
+  const digest = { ...peer, http: { host: '127.0.0.1', port: 9 }, udp: { host: '127.0.0.1', port: 9 } };
+  const replica = { members: () => [digest], membership: { rivalOf: () => undefined }, messagesAt: () => 0 };
+  const driver = { replica, events: new EventEmitter() };
   const requests: AbortSignal[] = [];
   const fetch = async (_, { signal }) => {
     requests.push(signal);
@@ -20,13 +22,15 @@ test('a stop ends the requests to a peer that hangs, which then does not count a
     throw signal.reason;
   };
   const startup = {
-    config: { node: { scrub: {} } },
+    config: { node: { name: 'node-1', scrub: {} } },
     clock: systemClock,
     random: systemRandom,
     logger: createLogger({ name: 'test', level: 'silent' }),
   };
   const stopping = new AbortController();
-  const { forks, copies } = createIntegrity(startup, node, { signer: { sign: () => '' }, fetch }, stopping.signal);
+  const data = { store: { log }, signer: { origin: '0'.repeat(32) } };
+  const network = { access: { signer: { sign: () => '' }, fetch } };
+  const { forks, copies } = createIntegrity(startup, data, network, { driver }, stopping.signal);
   const results = Promise.allSettled([forks.compareWith(peer), Array.fromAsync(copies('a'.repeat(32), 0))]);
   await until(() => requests.length === 2);
   stopping.abort();

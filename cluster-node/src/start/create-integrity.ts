@@ -1,3 +1,4 @@
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { requireMember } from '../api/cluster/require-member.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
 import { RememberedHeads } from '../integrity/damage/remembered-heads.ts';
@@ -8,10 +9,14 @@ import { type AdoptParts, AdoptRun } from '../integrity/forks/adopt-run.ts';
 import { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
-import type { ClusterNode, Integrity } from '../node/cluster-node.ts';
-import { type PeerAccess, PeerClient } from '../reconciliation/peers/peer-client.ts';
+import type { Integrity } from '../node/cluster-node.ts';
+import type { ReplicaDriver } from '../node/replica-driver.ts';
+import type { Roster } from '../reconciliation/members/roster.ts';
+import { PeerClient } from '../reconciliation/peers/peer-client.ts';
 import { peerSegments } from '../reconciliation/peers/peer-segments.ts';
-import type { ParityCheck } from '../store/parity/parity-database.ts';
+import { listMembers } from '../replication/membership-report.ts';
+import type { NodeNetwork } from './join-network.ts';
+import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
 /**
@@ -20,18 +25,21 @@ import type { Startup } from './startup.ts';
  */
 const comparisonMs = 30_000;
 
-/** Creates what finds and repairs damage and forks in `node`. Starts nothing. `stopping` ends its requests. */
+/** Creates what finds and repairs damage and forks. `stopping` ends its requests. */
 export function createIntegrity(
   { config, folder, clock, random, logger, progress }: Startup,
-  node: ClusterNode,
-  access: PeerAccess,
+  { store, bodies, signer }: NodeData,
+  { access }: NodeNetwork,
+  { driver, roster }: { readonly driver: ReplicaDriver; readonly roster: Roster },
   stopping: AbortSignal,
-  parity: ParityCheck,
 ): Integrity {
-  const { scrub } = config.node;
-  const common = { store: node.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
+  const { name, scrub } = config.node;
+  const { log, parity } = store;
+  const { replica } = driver;
+  const members = () => listMembers(replica);
+  const common = { store: log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
   const source = peerSegments({
-    peers: () => node.members().filter(({ name }) => name !== node.name),
+    peers: () => members().filter((member) => member.name !== name),
     access,
     random,
     clock,
@@ -39,7 +47,7 @@ export function createIntegrity(
   });
   const repairer = new Repairer({ ...common, parity, source });
   const heads = new RememberedHeads(nodeHeadVerifier);
-  node.driver.events.on('committed', (segments) => {
+  driver.events.on('committed', (segments) => {
     for (const { segment } of segments) heads.add(segment.head);
   });
   const scrubber = new Scrubber({
@@ -48,42 +56,51 @@ export function createIntegrity(
     parity,
     repairer,
     options: scrub,
-    commits: () => node.replica.counts.commits,
+    commits: () => replica.counts.commits,
   });
   const forks = new ForkWatch({
     ...common,
-    node,
+    node: {
+      name,
+      log,
+      roster,
+      members,
+      head: (origin) => replica.flushed.head(origin),
+      root: () => ({ root: toHex(replica.flushed.root()) }),
+      suspect: (damage) => scrubber.suspect(damage),
+    },
     historyOf: (peer) => new PeerClient(peer, access, stopping, new TransferLimit(clock, comparisonMs)),
     intervalMs: scrub.compareMs,
     random,
     onFork: ({ origin, seq, endedMs }) => {
-      if (origin === node.origin && endedMs === null) node.driver.retire(`its log forked at entry ${seq}`);
+      if (origin === signer.origin && endedMs === null) driver.retire(`its log forked at entry ${seq}`);
     },
   });
+  driver.events.on('forkSuspected', (peer) => forks.suspect(peer));
   const adoption: AdoptParts = {
     ...common,
-    bodies: node.bodies,
+    bodies,
     source,
-    compareWith: async (peer) => forks.compareWith(requireMember(node, peer)),
+    compareWith: async (peer) => forks.compareWith(requireMember({ members }, peer)),
     overcome: (origin, seq) => forks.overcome(origin, seq),
     holder: {
       hold: (origin) => {
         scrubber.logReplaced(origin);
-        node.driver.holdLog(origin);
+        driver.holdLog(origin);
       },
       release: (origin, adopted) => {
         scrubber.logReplaced(origin);
-        node.driver.resumeLog(origin, adopted);
+        driver.resumeLog(origin, adopted);
       },
     },
     folder,
-    ownOrigin: node.origin,
+    ownOrigin: signer.origin,
     // These records keep bans and erasures in force, so a full disk takes them like a revocation.
-    write: (record) => node.driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }, 'revocation'),
+    write: (record) => driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }, 'revocation'),
   };
   const repairs = new Repairs({
     ...common,
-    node: node.name,
+    node: name,
     progress,
     parity,
     repairer,

@@ -7,7 +7,9 @@ import { maxDifferenceMs } from '../reconciliation/members/agreed-clock.ts';
 import { erasingSettingsOf } from '../reconciliation/members/erasing-settings.ts';
 import { Members } from '../reconciliation/members/members.ts';
 import { PeerClient } from '../reconciliation/peers/peer-client.ts';
+import type { Replica } from '../replication/core/replica.ts';
 import { httpUrl } from '../replication/membership-report.ts';
+import type { DataDamage } from '../store/damage.ts';
 import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
@@ -27,37 +29,43 @@ export function createMembers(
   { config, clock }: Startup,
   { store }: NodeData,
   network: NodeNetwork,
-  node: ClusterNode,
+  { replica, onDamage }: { readonly replica: Replica; readonly onDamage: (damage: DataDamage) => void },
   stopping: AbortSignal,
 ): Members {
   const { gossip } = config.node;
-  const members = new Members({
+  return new Members({
     settings: erasingSettingsOf(config),
     isInsecure: gossip.insecure,
     forgetAfterMs: gossip.forgetAfterMs,
     store: store.log,
     views: store.views,
     hash: nodeTreeHash,
-    onDamage: (damage) => node.suspect(damage),
-    replica: node.replica,
+    onDamage,
+    replica,
     clock,
     peerNamed(name) {
-      const member = node.replica.membership.reachable().find((one) => one.name === name);
+      const member = replica.membership.reachable().find((one) => one.name === name);
       if (member === undefined) return undefined;
       const limit = new TransferLimit(clock, requestMs);
       return new PeerClient({ name, http: httpUrl(member) }, network.access, stopping, limit);
     },
   });
-  // In insecure mode, anyone could send a time.
-  if (!gossip.insecure) listenForTimes(members, network, node);
-  return members;
+}
+
+/**
+ * Returns the time for new entries while this machine's clock may be ahead. A node that refuses publishes still writes
+ * what it has begun, and one timestamp in the future would move all later timestamps.
+ */
+export function safeTimeMs({ clocks: { own, agreed } }: Members, { membership }: Replica): number | undefined {
+  const isRefusing = own.wrongByMs !== undefined || (own.hasJumped && membership.reachable().length > 0);
+  return isRefusing && agreed.hasHeardOthers ? agreed.wallMs() : undefined;
 }
 
 /**
  * A datagram can prove that this node's clock is wrong. An entry or a signed request shows only that some clock is, so
  * the node asks the members, and continues meanwhile.
  */
-function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwork, node: ClusterNode): void {
+export function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwork, node: ClusterNode): void {
   const { driver, fitness, replica } = node;
   transport.exchangeTimes({
     attestedMs: () => clocks.attestedMs,
@@ -66,12 +74,6 @@ function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwor
       if (member !== undefined && clocks.hear(member.name, attestedMs)) fitness.events.emit('compared');
     },
   });
-  // A node that refuses publishes still writes what it has begun. One date in the future would move all later ones.
-  driver.safeTimeMs = () => {
-    const { own, agreed } = clocks;
-    const isRefusing = own.wrongByMs !== undefined || (own.hasJumped && replica.membership.reachable().length > 0);
-    return isRefusing && agreed.hasHeardOthers ? agreed.wallMs() : undefined;
-  };
   const hint = (): void => {
     if (clocks.hint()) fitness.events.emit('clocksDiffer');
   };

@@ -2,17 +2,15 @@ import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Task } from '../background/scheduler.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
-import type { ClusterNode } from '../node/cluster-node.ts';
-import { Pruning } from '../reconciliation/pruning/pruning.ts';
-import type { Kept } from './kept.ts';
+import type { Members } from '../reconciliation/members/members.ts';
+import { Pruning, type PruningParts } from '../reconciliation/pruning/pruning.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
 export function createPruning(
   { metrics }: Omit<Startup, 'config'>,
   { store }: NodeData,
-  node: ClusterNode,
-  others: Pick<Kept, 'members' | 'comparison'>,
+  others: Pick<PruningParts, 'replica' | 'comparison' | 'onDamage'> & { readonly members: Members },
 ): Pruning {
   const { pruneAfterSeconds, archive } = others.members.settings.own;
   const pruning = new Pruning({
@@ -21,9 +19,7 @@ export function createPruning(
     isArchiveOff: archive === undefined,
     store: store.log,
     views: store.views,
-    replica: node.replica,
     checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
-    onDamage: (damage) => node.suspect(damage),
   });
   const { counter, gauge } = scrapedMetrics(metrics);
   counter(

@@ -9,7 +9,7 @@ import {
   resultsTopic,
   revocationsTopic,
 } from '@grapevine/shared/log/internal-topics.ts';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { keyOwner } from '../../../test/fixtures/key-owner.ts';
@@ -59,7 +59,7 @@ async function openNode({ prunes = true } = {}) {
       everyMs: 1,
       isObsolete: () => true,
     },
-    replacedPlans(({ number }) => number === 1, storedKeys(log.views, assert.fail)),
+    replacedPlans(({ number }) => number === 1, storedKeys(log.views, systemClock, assert.fail)),
   ]);
   const node = {
     log,

@@ -14,19 +14,19 @@ import { erasing, type Kept } from './kept.ts';
  * do not get the configuration, so they cannot depend on an option that the members do not compare.
  */
 export function erasingByRule(kept: Kept, metrics: Registry, onProgress: OnProgress): Task[] {
-  const { node, members, comparison, pruning } = kept;
+  const { node, members } = kept;
   const tasks = [
     ...expiringMessages(kept, metrics, onProgress),
     ...expiringRecords(kept),
     // The rules say which leftovers go without a vote, and without being set aside.
-    removingLeftovers(comparison, node),
-    pruningEntries(pruning),
+    removingLeftovers(node.comparison, node),
+    pruningEntries(node.pruning),
   ];
   return tasks.map((task) => onlyWhile(() => members.settings.mayErase, task));
 }
 
 function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress): Task[] {
-  const { node, queues, members, comparison } = kept;
+  const { node, queues, members } = kept;
   const { rules } = members.settings;
   const retention = new Retention({
     ...erasing(kept),
@@ -34,16 +34,16 @@ function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress)
     onProgress,
     work: queues?.checkedWork,
     // A comparison needs the node to catch up first, for which only these rules may be able to make room.
-    mayHaveLeftovers: (reader) => node.driver.stalledMs === undefined && comparison.mayHaveLeftovers(reader),
+    mayHaveLeftovers: (reader) => node.driver.stalledMs === undefined && node.comparison.mayHaveLeftovers(reader),
   });
   observeRetention(metrics, retention);
   return rules.all.length > 0 ? [retention] : [];
 }
 
 function expiringRecords(kept: Kept): Task[] {
-  const { queues, members, pruning } = kept;
+  const { node, queues, members } = kept;
   const { pruneAfterSeconds } = members.settings.own;
-  const grace = pruneAfterSeconds === undefined ? undefined : { ms: pruneAfterSeconds * 1_000, history: pruning };
+  const grace = pruneAfterSeconds === undefined ? undefined : { ms: pruneAfterSeconds * 1_000, history: node.pruning };
   // The voters need not be asked: this node knows all groups that were waiting for a message of the common history.
   const work = queues?.work;
   return createSweepers({ ...erasing(kept), grace, work }, members.settings.rules, queues?.records);

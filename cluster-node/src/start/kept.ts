@@ -1,9 +1,7 @@
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
-import type { Comparison } from '../reconciliation/comparison/comparison.ts';
 import type { Members } from '../reconciliation/members/members.ts';
-import type { Pruning } from '../reconciliation/pruning/pruning.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { NodeData } from './open-data.ts';
 
@@ -13,8 +11,6 @@ export interface Kept {
   readonly node: ClusterNode;
   readonly queues: OpenQueues | undefined;
   readonly members: Members;
-  readonly comparison: Comparison;
-  readonly pruning: Pruning;
 }
 
 /** What all tasks need that destroy data. Their clock is never ahead of those of most members. */

@@ -20,7 +20,8 @@ import type { Startup } from './startup.ts';
 /** Returns all that a node does in the background, apart from gossip and the delivery of jobs. */
 export function upkeepOf(startup: Startup, kept: Kept): Task[] {
   const { config, logger, metrics, progress } = startup;
-  const { data, node, members, comparison } = kept;
+  const { data, node, members } = kept;
+  const { comparison } = node;
   const { store } = data;
   const { closedLogs } = store.log;
   return [

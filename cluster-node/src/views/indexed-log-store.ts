@@ -65,7 +65,7 @@ export class IndexedLogStore implements LogStore {
     this.erasedVersions = new ErasedVersions(data);
     this.closedLogs = new ClosedLogs((origin) => sizeOf(data, origin));
     const heads = new StoredHeads(data, this.closedLogs);
-    this.views = new Views(data, this.#indexes, this.#segments, this.erasures, this.closedLogs, heads, clock);
+    this.views = new Views(data, this.#indexes, this.#segments, this.erasures, this.closedLogs, heads);
     this.#writes = new WriteQueue(data, {
       projected: (batch) => {
         // An empty batch counts as flushed even while the database is closed, when the reads below would throw.

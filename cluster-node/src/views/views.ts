@@ -43,8 +43,6 @@ export class Views {
   readonly #erasures: RequestedErasures;
   readonly #closedLogs: ClosedLogs;
   readonly #heads: StoredHeads;
-  /** Says when spent idempotency keys end. A running node sets a clock that is never ahead of most members. */
-  clock: Clock;
   /** The store announces each flushed write here. */
   readonly topicListeners = new TopicListeners();
 
@@ -55,7 +53,6 @@ export class Views {
     erasures: RequestedErasures,
     closedLogs: ClosedLogs,
     heads: StoredHeads,
-    clock: Clock,
   ) {
     this.#reader = reader;
     this.#indexes = indexes;
@@ -65,7 +62,6 @@ export class Views {
     this.#erasures = erasures;
     this.#closedLogs = closedLogs;
     this.#heads = heads;
-    this.clock = clock;
   }
 
   /** Number of flushed entries per origin. Like all vectors here, it names closed logs together: see `ClosedLogs`. */
@@ -239,14 +235,14 @@ export class Views {
   /**
    * What a publish with this author and idempotency key would repeat: the message that owns the key, which is the one
    * with the smallest `(hlc, origin, seq)`, or else the note of one that is erased. Undefined if the key is free.
-   * Throws `DataDamage`.
+   * `agreedClock` says when a spent key ends, so it must not be ahead of most members. Throws `DataDamage`.
    */
-  earlierPublish(author: string, key: string): StoredEntry | SpentKey | undefined {
+  earlierPublish(author: string, key: string, agreedClock: Clock): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);
     const places = this.#indexes.keys.find(this.#reader, keyHash);
     const erased = this.#erasures.keys.find(this.#reader, keyHash);
     if (places.length + erased.length === 0) return undefined;
-    const nowMs = this.clock.wallMs();
+    const nowMs = agreedClock.wallMs();
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     const stored = owner && this.#entries.stored(owner.entry.origin, owner.entry.seq);
     if (stored !== undefined && !this.#erasures.has(stored.id))

@@ -24,8 +24,8 @@ export const clockMutants: readonly Mutant[] = [
   mutant(
     'notices a pause only at its next roll call',
     [['pausedHost']],
-    'start/create-members.ts',
-    'if (!gossip.insecure) listenForTimes',
+    'start/create-node.ts',
+    'if (!insecure) listenForTimes',
     'if (false) listenForTimes',
   ),
   mutant(

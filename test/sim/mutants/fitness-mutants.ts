@@ -64,7 +64,7 @@ export const fitnessMutants: readonly Mutant[] = [
     [['ownWrites']],
     never('api/messages/publish-handlers.ts', 'consistency !== undefined'),
   ),
-  mutant('keeps its slots while it is slow', [['slowDisk']], fitness('progress?.isSlow !== true', 'true')),
+  mutant('keeps its slots while it is slow', [['slowDisk']], fitness('!isSlow', 'true')),
   mutant(
     'stops deciding for the backlog of a member that returns',
     [['narrowLink']],

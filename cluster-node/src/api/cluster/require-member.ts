@@ -3,7 +3,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 
 /** Returns the member with this name, in any state. Throws `NOT_FOUND` if this node does not know it. */
-export function requireMember(service: ClusterNode, name: string): Member {
+export function requireMember(service: Pick<ClusterNode, 'members'>, name: string): Member {
   const members = service.members();
   const found = members.find((member) => member.name === name);
   if (found !== undefined) return found;

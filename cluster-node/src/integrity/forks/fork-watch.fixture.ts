@@ -15,6 +15,7 @@ import { headToJson } from './signed-head.ts';
 
 export interface WatchedNode {
   readonly members: () => readonly Member[];
+  /** Default: the names of `members`. */
   readonly roster?: { readonly names: readonly string[] };
   readonly onFork?: (fork: Fork) => void;
   readonly onDamage?: (damage: DataDamage) => void;
@@ -34,7 +35,11 @@ export function createForkWatch(
     log: store,
     head,
     members,
-    roster,
+    roster: roster ?? {
+      get names() {
+        return members().map(({ name }) => name);
+      },
+    },
     root: () => ({ ...root, root: rootOf(store) }),
     suspect: onDamage,
   };

@@ -29,7 +29,7 @@ interface WatchedNode {
   readonly name: string;
   readonly log: Pick<LogStore, 'tree'>;
   /** The other members, including those that are down. */
-  readonly roster: { readonly names: readonly string[] } | undefined;
+  readonly roster: { readonly names: readonly string[] };
   head(origin: string): SignedHead | undefined;
   members(): readonly Member[];
   root(): { readonly root: string };
@@ -155,8 +155,8 @@ export class ForkWatch implements Task {
    */
   async #endWithRemovedPeers(): Promise<void> {
     const { node, store, logger } = this.#parts;
-    const names = this.counts.open === 0 ? undefined : node.roster?.names;
-    if (names === undefined) return;
+    if (this.counts.open === 0) return;
+    const { names } = node.roster;
     const isResolved = ({ peer }: Fork): boolean => !names.includes(peer);
     try {
       if (openForks(store.flushed).some(isResolved)) await this.#end(isResolved);

@@ -5,6 +5,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 import type { NodeStore } from '../../node/node-store.ts';
+import type { AgreedClock } from '../../reconciliation/members/agreed-clock.ts';
 import { type PeerAccess, PeerClient } from '../../reconciliation/peers/peer-client.ts';
 import { httpUrl } from '../../replication/membership-report.ts';
 import type { ExpiringRecords } from '../../retention/record-eraser.ts';
@@ -35,8 +36,7 @@ export interface OpenQueuesParts {
   readonly store: NodeStore;
   readonly bootEpoch: number;
   readonly access: PeerAccess;
-  /** The wall-clock time that most members show, in milliseconds. */
-  readonly usualMs: () => number;
+  readonly agreedClock: AgreedClock;
   readonly folder: DataFolder;
   /** Its monotonic time has to count while the machine is suspended. */
   readonly clock: Clock;
@@ -93,7 +93,7 @@ export function openQueues({
   const { closedLogs } = store.log;
   const recent = new RecentMessages((id) => store.erasures.has(id));
   store.erasures.onForgotten = () => recent.clear();
-  const keys = storedKeys(views, queueNode.suspect);
+  const keys = storedKeys(views, parts.agreedClock, queueNode.suspect);
   const readEntry: EntryReader = (origin, firstSeq, seq) => views.entryInSegment(origin, firstSeq, seq)?.entry;
   const readCopies: CopyReader = (entry) => views.copiesOfEntry(entry).map((copy) => copy.entry);
   const reader = new MessagePositions(store.log.flushed, readEntry, recent, queueNode.suspect, readCopies);
@@ -113,7 +113,7 @@ export function openQueues({
     results: new StoredResults({ store: store.log.flushed, views, onDamage: queueNode.suspect }),
     recent,
     keys,
-    usualMs: parts.usualMs,
+    usualMs: () => parts.agreedClock.usualMs(),
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };
       const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(request);
@@ -125,9 +125,6 @@ export function openQueues({
     cpu: parts.cpu,
     logger: parts.logger,
   });
-  node.fitness.progress = driver.progress;
-  node.replica.isSlow = () => driver.progress.isSlow;
-  node.replica.recognizedSlots = (origin) => (driver.hasStarted ? driver.queues.recognizedSlots(origin) : 0n);
   const work = new Expiry(driver, views);
   const checking = { work, flushed: queueNode.flushed, clock };
   const checked = new CheckedWork({ ...checking, survey: () => driver.voters.survey() });

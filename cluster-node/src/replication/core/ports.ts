@@ -12,6 +12,16 @@ export interface Now {
   readonly monotonicMs: number;
 }
 
+/** What the rest of a node reports to the peers by gossip. */
+export interface NodeReports {
+  /** See `Nudge.recognizedSlots`. */
+  recognizedSlots(origin: string): bigint;
+  /** Whether the work queues find this node too slow. Callers should then use other nodes, as during a catch-up. */
+  isSlow(): boolean;
+  /** Only the node's store notices a write that hangs. */
+  hasDiskTrouble(): boolean;
+}
+
 /** The dependencies of the core. All are deterministic except `random`, which can be seeded. */
 export interface CorePorts {
   readonly log: LogReader;
@@ -19,4 +29,6 @@ export interface CorePorts {
   readonly verifier: HeadVerifier;
   readonly signer: HeadSigner;
   readonly random: Random;
+  /** Absent if a replica is simulated without a node. */
+  readonly reports?: NodeReports;
 }

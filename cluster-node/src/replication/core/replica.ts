@@ -65,12 +65,6 @@ export class Replica {
     commits: 0,
   };
   readonly flushed: FlushedLog;
-  /** The work queues replace this; see `Nudge.recognizedSlots`. */
-  recognizedSlots: (origin: string) => bigint = () => 0n;
-  /** Whether the work queues find this node too slow. Callers should then use others, as during a catch-up. */
-  isSlow = (): boolean => false;
-  /** The node replaces this, because only its store notices a write that hangs. */
-  hasDiskTrouble = (): boolean => false;
   readonly #log: LogReader;
   readonly #erasures: ErasureGuard;
   readonly #tips: LogTips;
@@ -103,7 +97,7 @@ export class Replica {
   #effects: ReplicaEffect[] = [];
 
   constructor(options: ReplicaOptions, ports: CorePorts) {
-    const { log, hash, verifier, signer, random } = ports;
+    const { log, hash, verifier, signer, random, reports } = ports;
     this.#log = log;
     this.#keepsOrigin = options.keepsOrigin === true;
     this.flushed = new FlushedLog(hash, log.heads(), log.closedLogs);
@@ -134,10 +128,10 @@ export class Replica {
       // While the disk fails, received segments would be lost and have to be sent again.
       refusing: (nowMs) => this.#catchUp.isBringing(nowMs) || this.#isPaused,
       isBesideStream: (origin) => this.#catchUp.isBusyWithOtherLogs(origin) && !this.#isPaused,
-      recognizedSlots: (origin) => this.recognizedSlots(origin),
+      recognizedSlots: (origin) => reports?.recognizedSlots(origin) ?? 0n,
       isStreaming: () => this.#catchUp.busy,
-      isSlow: () => this.isSlow(),
-      hasDiskTrouble: () => this.hasDiskTrouble(),
+      isSlow: () => reports?.isSlow() === true,
+      hasDiskTrouble: () => reports?.hasDiskTrouble() === true,
       // Without encryption, anyone could make this node send requests to any address by claiming to be a member there.
       catchUp: (peer, sizes, nowMs) => !options.seedsOnly && this.#catchUp.begin(peer, sizes, signer.origin, nowMs),
     });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
@@ -124,8 +124,7 @@ test('the erasure of several messages gives each key its own message', async () 
   const record = keyRecord('ann', { keys: messages.map((message) => spentKeyOf(message, 0)), erasedAtMs: startMs });
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   await log.commit([new OriginLog('b').segment([record])]);
-  log.views.clock = new ManualClock(startMs);
-  assert.equal(log.views.earlierPublish('ann', 'l').id, messages[1].id);
+  assert.equal(log.views.earlierPublish('ann', 'l', new ManualClock(startMs)).id, messages[1].id);
 });
 
 test('the record of a key is pruned only after its late copies are erased', async () => {
@@ -160,10 +159,8 @@ test('a node that has only the erasure of a message knows its key for as long as
   const message = new OriginLog('a').segment([secret], after(0));
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   await log.commit([erasureOf(new OriginLog('b'), message, 2_000)]);
-  log.views.clock = new ManualClock(startMs + spentMs - 1);
-  assert.equal(log.views.earlierPublish('ann', 'k').id, stored(message).id);
-  log.views.clock = new ManualClock(startMs + spentMs);
-  assert.equal(log.views.earlierPublish('ann', 'k'), undefined);
+  assert.equal(log.views.earlierPublish('ann', 'k', new ManualClock(startMs + spentMs - 1)).id, stored(message).id);
+  assert.equal(log.views.earlierPublish('ann', 'k', new ManualClock(startMs + spentMs)), undefined);
 });
 
 test('an erasure that is written again after a fork spares a message that has used the key since', async () => {
@@ -176,7 +173,7 @@ test('an erasure that is written again after a fork spares a message that has us
 });
 
 /** Writes the erasures of a store's node to the log `own`, and notes how they count for the disk's reserve. */
-function writerOf({ log }, own) {
+function writerOf({ log }, own, agreedClock = systemClock) {
   const kinds = [];
   const publisher = {
     reserveWait: () => undefined,
@@ -187,7 +184,7 @@ function writerOf({ log }, own) {
       return { results: [] };
     },
   };
-  const writer = new ErasureWriter(log.views, publisher);
+  const writer = new ErasureWriter(log.views, publisher, agreedClock);
   return { kinds, erase: (requester, ids) => writer.erase(requester, ids, { acks: 1, timeoutMs: 0 }, []) };
 }
 
@@ -208,9 +205,8 @@ test('an erasure covers copies up to the time of most members, whatever the cloc
   const [ahead, absent, other] = ['a', 'b', 'c'].map((name) => new OriginLog(name));
   const message = new OriginLog('d').segment([secret], after(0));
   const store = await MemoryLogStore.open(nodeTreeHash);
-  store.log.views.clock = new ManualClock(startMs + 2 * spentMs);
   await store.log.commit([message, ahead.segment([{ topic: 'news' }], after(5 * spentMs))]);
-  await writerOf(store, ahead).erase('ann', [stored(message).id]);
+  await writerOf(store, ahead, new ManualClock(startMs + 2 * spentMs)).erase('ann', [stored(message).id]);
   await store.log.commit([absent.segment([secret], after(2 * spentMs - 1))]);
   await store.log.commit([other.segment([{ ...secret, body: 'new' }], after(2 * spentMs))]);
   assert.deepEqual(bodiesIn(store), ['new']);

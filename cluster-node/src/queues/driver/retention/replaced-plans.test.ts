@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { archivingNode } from '../../../archive/archiving-node.fixture.ts';
 import { MemoryArchive } from '../../../archive/memory-archive.fixture.ts';
@@ -24,7 +24,7 @@ for (const [size, bytes] of Object.entries({ small: 100, large: 100_000 })) {
     await new RecordEraser({
       ...parts,
       clock,
-      records: replacedPlans(() => true, storedKeys(log.views, assert.fail)),
+      records: replacedPlans(() => true, storedKeys(log.views, systemClock, assert.fail)),
     }).run();
     await run(5_000);
     assert.deepEqual([archive.has('planned text'), archive.has('other text')], [false, true]);
