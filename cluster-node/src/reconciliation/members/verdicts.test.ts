@@ -1,4 +1,6 @@
-/** The verdicts destroy data, so these tests try every vote that each of the two peers in a cluster of three can give. */
+/**
+ * The verdicts destroy data, so these tests try every vote that each of the two peers in a cluster of three can give.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
