@@ -1,6 +1,6 @@
 import { test } from 'node:test';
+import { fuzzRest, patienceMs } from '@grapevine/test/fuzz/rest/fuzz-rest.ts';
 import { startMobile } from './mobile.fixture.ts';
-import { fuzzRest, patienceMs } from './testing/fuzz-rest.ts';
 
 test('random valid and invalid requests get responses that the document describes, and no 5xx', async () => {
   const mobile = await startMobile(3, patienceMs);

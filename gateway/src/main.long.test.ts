@@ -3,9 +3,14 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { longDrain, readyPorts, refusesConnections, startProcess } from './testing/gateway-process.ts';
-import { startRecordingUpstream } from './testing/recording-upstream.ts';
-import { signWithHmac } from './testing/running-gateway.ts';
+import {
+  longDrain,
+  readyPorts,
+  refusesConnections,
+  startProcess,
+} from '@grapevine/test/gateway/support/gateway-process.ts';
+import { startRecordingUpstream } from '@grapevine/test/gateway/support/recording-upstream.ts';
+import { signWithHmac } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 test('it reports when it is ready, serves, and exits with 0 on SIGTERM after finishing the requests in flight', async () => {
   const upstream = await startRecordingUpstream();

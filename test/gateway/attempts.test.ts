@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { decodeJwt } from 'jose';
 import { until } from '../fixtures/until.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 /** Starts a gateway whose upstream `name` has two instances. */
 async function start(t, name: string, settings = {}) {

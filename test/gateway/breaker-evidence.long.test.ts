@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { timeBreakersBy } from '../fixtures/library-timers.ts';
 import { until } from '../fixtures/until.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 const routes = [
   { name: 'orders', path: '/orders', upstream: 'shop', scopes: 'authenticated' },

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { rename, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { readyPorts, startWorkers } from '@grapevine/gateway/testing/gateway-process.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
+import { readyPorts, startWorkers } from './support/gateway-process.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { signWithHmac } from './support/running-gateway.ts';
 
 test('cells come and go without a restart, and streams end with their cell', async () => {
   await using resources = new AsyncDisposableStack();

@@ -8,13 +8,6 @@ import { parseApiKeys } from '@grapevine/gateway/identify/api-keys.ts';
 import { noRevocations } from '@grapevine/gateway/identify/revocations/revocations.ts';
 import { fixedTokenKeys } from '@grapevine/gateway/identify/tokens/fixed-token-keys.fixture.ts';
 import { parseKeySet } from '@grapevine/gateway/identify/tokens/key-set.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import {
-  edgePassphrase,
-  hmacKey,
-  type RunningGateway,
-  startRunningGateway,
-} from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
@@ -25,6 +18,8 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { decodeJwt, SignJWT } from 'jose';
 import { type TemporaryFolder, temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { edgePassphrase, hmacKey, type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 type Cell = Awaited<ReturnType<typeof startCell>>;
 

@@ -7,9 +7,6 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { linkHeader, linkPath, windowSize } from '@grapevine/shared/contracts/edge/link.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -18,6 +15,9 @@ import { GatewayLink } from '../../bff-web/src/subscriptions/gateway-link.ts';
 import { SocketWriter } from '../../bff-web/src/subscriptions/socket-writer.ts';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
 import { until } from '../fixtures/until.ts';
+import { sendRaw, statuses } from './support/raw-connection.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
+import { slowPoints } from './support/slow-points.ts';
 
 const maxMessageBytes = 1_000_000;
 

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { engines, startRunningGateway } from './support/running-gateway.ts';
 
 const text = 'a line of text\n'.repeat(200);
 const date = 'Mon, 01 Jan 2024 00:00:00 GMT';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { checkConfig } from '@grapevine/shared/config/load.ts';
+import { ask } from './support/ask.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 const friend = 'https://app.example';
 const preflight = { 'access-control-request-method': 'PUT', 'access-control-request-headers': 'authorization' };

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { parse } from 'yaml';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { DnsServer } from '../fixtures/servers/dns-server.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 const guide = await readFile(new URL('../../docs/operate/deploys.md', import.meta.url), 'utf8');
 const [rolling, blueGreen, canary] = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text]) => text);

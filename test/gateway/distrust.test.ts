@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { test } from 'node:test';
-import { edgeKeys, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
@@ -9,6 +8,7 @@ import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '../fixtures/until.ts';
+import { edgeKeys, startRunningGateway } from './support/running-gateway.ts';
 
 /** Accepts callers as a BFF does, by `clock`. */
 async function startVerifyingUpstream(clock: ManualClock, keys = edgeKeys): Promise<AsyncDisposable & { url: string }> {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, request as httpRequest } from 'node:http';
 import { test } from 'node:test';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import { longDrain, readyPorts, startWorkers } from '@grapevine/gateway/testing/gateway-process.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
+import { echoWebSocket } from './support/echo-websockets.ts';
+import { longDrain, readyPorts, startWorkers } from './support/gateway-process.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { signWithHmac } from './support/running-gateway.ts';
 
 const patientMs = 60_000;
 /** 500 requests per second: five every ten milliseconds, however long the responses take. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { hmacKey, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { SignJWT } from 'jose';
+import { type RecordingUpstream, startRecordingUpstream } from './support/recording-upstream.ts';
+import { hmacKey, type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 let gateway: RunningGateway;
 let shop: RecordingUpstream;

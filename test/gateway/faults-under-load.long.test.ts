@@ -1,11 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type RecordingUpstream,
-  type RequestHandler,
-  startRecordingUpstream,
-} from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { type RecordingUpstream, type RequestHandler, startRecordingUpstream } from './support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 /** Whether a request is idempotent by its method, by its key, or not at all. */
 type Kind = 'read' | 'keyed' | 'once';

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
 import { WebSocket } from 'ws';
 import { start } from './own-routes.fixture.ts';
+import { ask } from './support/ask.ts';
+import { echoWebSocket } from './support/echo-websockets.ts';
+import { Http2Client } from './support/http2-client.ts';
 
 const asking = (path = '/check') => ({ forwardAuth: { upstream: 'mobile', path, timeoutMs: 60_000 } });
 const json = { 'content-type': 'application/json' };

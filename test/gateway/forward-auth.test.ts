@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
 import { WebSocket } from 'ws';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
 import { until } from '../fixtures/until.ts';
 import { problemsOf, start } from './own-routes.fixture.ts';
+import { ask } from './support/ask.ts';
+import { echoWebSocket } from './support/echo-websockets.ts';
+import { Http2Client } from './support/http2-client.ts';
 
 const asking = (options = {}) => ({
   forwardAuth: { upstream: 'mobile', path: '/check', timeoutMs: 60_000, ...options },

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { test } from 'node:test';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 const switching = 'HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 test('the access log names the guards of a request', async (t) => {
   const open = { upstream: 'web', scopes: 'public' };

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
+import { ask } from './support/ask.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 test('the public port tells load balancers whether the gateway accepts requests', async () => {
   const ipAccess = { allow: ['192.0.2.1'] };

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, test } from 'node:test';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 /** Load balancers keep idle connections for up to 600 s. */
 const longestAtBalancers = 600;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { describe, test } from 'node:test';
-import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { start } from './own-routes.fixture.ts';
+import { engines, startRunningGateway } from './support/running-gateway.ts';
 
 /** gunicorn closes a connection after this time without a request, and does not announce that. */
 const serverIdleMs = 2_000;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { liveBytes } from '@grapevine/gateway/testing/soak/heap-watch.ts';
-import { MixedTraffic } from '@grapevine/gateway/testing/soak/mixed-traffic.ts';
+import { liveBytes } from './soak/heap-watch.ts';
+import { MixedTraffic } from './soak/mixed-traffic.ts';
 
 const requestsPerRound = 2_500;
 /**

@@ -1,8 +1,8 @@
 /** protected-resources/ has generated cases, with a server that obeys overrides. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
 import { start } from './own-routes.fixture.ts';
+import { ask } from './support/ask.ts';
 
 const names = ['x-http-method-override', 'x-http-method', 'x-method-override'];
 const deletion = { 'x-http-method-override': 'DELETE' };

@@ -3,8 +3,6 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { type TestContext, test } from 'node:test';
 import { openCredentials } from '@grapevine/gateway/identify/open-credentials.ts';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { hmacKey, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -12,6 +10,8 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { parse } from 'yaml';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { ask } from './support/ask.ts';
+import { hmacKey, startRunningGateway } from './support/running-gateway.ts';
 
 const [anon, admin] = [makeApiKey(systemRandom), makeApiKey(systemRandom)];
 

@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import { get } from 'node:http';
 import type { TestContext } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { checkConfig } from '@grapevine/shared/config/load.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
+import { slowPoints } from './support/slow-points.ts';
 
 type Routes = readonly Readonly<Record<string, unknown>>[];
 

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { type TestContext, test } from 'node:test';
-import { readyPorts, startWorkers } from '@grapevine/gateway/testing/gateway-process.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { CertificateAuthority } from '../fixtures/certificates.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
+import { readyPorts, startWorkers } from './support/gateway-process.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 const checks = { healthPath: '/health', healthCheck: { intervalMs: 100, timeoutMs: 30_000, unhealthyAfter: 1 } };
 const routes = [{ name: 'shop', path: '/shop/**', upstream: 'shop', scopes: 'public' }];

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { type RawResponse, sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
+import { type RawResponse, sendRaw, statuses } from './support/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 let gateway: RunningGateway;
 let authorized: string;

@@ -8,20 +8,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import {
-  type GatewayProcess,
-  readyPorts,
-  startWorkers,
-  workerPids,
-} from '@grapevine/gateway/testing/gateway-process.ts';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { SignJWT } from 'jose';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
 import { startOpenIdProvider } from '../fixtures/servers/openid-provider.ts';
 import { until } from '../fixtures/until.ts';
+import { echoWebSocket } from './support/echo-websockets.ts';
+import { type GatewayProcess, readyPorts, startWorkers, workerPids } from './support/gateway-process.ts';
+import { type RecordingUpstream, startRecordingUpstream } from './support/recording-upstream.ts';
+import { signWithHmac } from './support/running-gateway.ts';
 
 /** Processes start and file changes are noticed in these tests, also on busy machines. */
 const patientMs = 180_000;

@@ -1,16 +1,12 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, test } from 'node:test';
-import {
-  type RecordingUpstream,
-  type RequestHandler,
-  startRecordingUpstream,
-} from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { timeBreakersBy } from '../fixtures/library-timers.ts';
 import { until } from '../fixtures/until.ts';
+import { type RecordingUpstream, type RequestHandler, startRecordingUpstream } from './support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 const ok: RequestHandler = (request, response) => void request.resume().once('end', () => response.end('ok'));
 const breakOff: RequestHandler = (request) => void request.resume().once('end', () => request.socket.destroy());

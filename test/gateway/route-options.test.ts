@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { lostOptions } from '@grapevine/gateway/reload/lost-options.ts';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { engines } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configChanges } from '@grapevine/shared/config/changes.ts';
 import { authWarnings } from '@grapevine/shared/config/gateway/auth-warnings.ts';
 import { checkConfig } from '@grapevine/shared/config/load.ts';
 import { problemsOf, start } from './own-routes.fixture.ts';
+import { ask } from './support/ask.ts';
+import { engines } from './support/running-gateway.ts';
 
 test('a standalone gateway has only the upstreams and routes that are written', () => {
   assert.match(problemsOf([{ path: '/', upstream: 'mobile' }]), /no upstream mobile; expected one of web$/);

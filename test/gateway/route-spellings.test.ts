@@ -1,8 +1,8 @@
 /** A stricter route cannot be avoided by spelling its path differently. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { sendRaw, statuses } from './support/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 const route = (name, path, scopes, more = {}) => ({ name, path, upstream: 'web', scopes, ...more });
 let gateway: RunningGateway;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
+import { sendRaw, statuses } from './support/raw-connection.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
+import { slowPoints } from './support/slow-points.ts';
 
 const scopes = { read: 'messages:read', write: 'messages:write' };
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { startRunningGateway } from './support/running-gateway.ts';
 
 /** Starts three instances that respond with their number, and two gateways that list them in different orders. */
 async function start(t, sticky) {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
 import { problemsOf, start } from './own-routes.fixture.ts';
+import { ask } from './support/ask.ts';
 
 const headers = { host: 'app.test', authorization: 'AWS4 a', 'x-api-key': 'b', 'x-amz-meta-user_id': 'c' };
 const keptBy = (gateway) => Object.keys(headers).filter((name) => gateway.last().headers[name] === headers[name]);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { timeBreakersBy } from '../fixtures/library-timers.ts';
 import { until } from '../fixtures/until.ts';
+import { startRecordingUpstream } from './support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 const breaker = { failureRatio: 0.5, volume: 4, windowMs: 10_000, resetMs: 800 };
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
 import { startVanishingHost, type VanishingHost } from '../fixtures/vanishing-host.ts';
+import { type RecordingUpstream, startRecordingUpstream } from './support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 /** Far longer than a test may take: anything that ends sooner was detected. */
 const never = 600_000;

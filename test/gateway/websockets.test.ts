@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../fixtures/until.ts';
+import { echoWebSocket } from './support/echo-websockets.ts';
+import { sendRaw, statuses } from './support/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from './support/running-gateway.ts';
 
 let gateway: RunningGateway;
 const open: WebSocket[] = [];

@@ -3,7 +3,9 @@ import { once } from 'node:events';
 import { Agent, createServer, request as httpRequest } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
+import { isAlive } from '../fixtures/is-alive.ts';
+import { until } from '../fixtures/until.ts';
+import { echoWebSocket } from './support/echo-websockets.ts';
 import {
   type GatewayProcess,
   longDrain,
@@ -11,11 +13,9 @@ import {
   refusesConnections,
   startWorkers,
   workerPids,
-} from '@grapevine/gateway/testing/gateway-process.ts';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
-import { isAlive } from '../fixtures/is-alive.ts';
-import { until } from '../fixtures/until.ts';
+} from './support/gateway-process.ts';
+import { type RecordingUpstream, startRecordingUpstream } from './support/recording-upstream.ts';
+import { signWithHmac } from './support/running-gateway.ts';
 
 /** Processes start and stop in these tests, also on busy machines. */
 const patientMs = 60_000;

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { root } from './test-files.ts';
 
 const report = 'test/output/lcov.info';
-const notProduct = ['**/*.test.ts', '**/*.fixture.ts', '**/testing/**', '**/generated/**'];
+const notProduct = ['**/*.test.ts', '**/*.fixture.ts', '**/generated/**'];
 
 /**
  * Runs test files in Node's own runner, which prints the lines of the product that they never reach. Returns whether

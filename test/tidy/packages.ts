@@ -56,10 +56,7 @@ function packagesUsedBy(workspace: string, tree: SourceTree): ReadonlyMap<string
   const used = new Map<string, string>();
   for (const file of tree.values()) {
     // Tests can use packages of the test workspace, such as fast-check.
-    if (
-      workspaceOf(file.path) !== workspace ||
-      (workspace !== 'test' && /\.(test|fixture)\.ts$|\/testing\//.test(file.path))
-    )
+    if (workspaceOf(file.path) !== workspace || (workspace !== 'test' && /\.(test|fixture)\.ts$/.test(file.path)))
       continue;
     // Code also uses a package if it reads one of its files.
     const resolved = file.text.split('\n').flatMap((text, i) => {

@@ -45,7 +45,7 @@ export function workspaceOf(path: string): string {
 
 /** Whether a file is code of the running system, not of tests. */
 export function isProduct(path: string): boolean {
-  return /^[\w-]+\/(console\/)?src\/.*\.tsx?$/.test(path) && !/\.(test|fixture)\.ts$|\/testing\//.test(path);
+  return /^[\w-]+\/(console\/)?src\/.*\.tsx?$/.test(path) && !/\.(test|fixture)\.ts$/.test(path);
 }
 
 function sourceFile(path: string, content: string, paths: ReadonlySet<string>): SourceFile {

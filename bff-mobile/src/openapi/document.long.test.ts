@@ -4,11 +4,11 @@ import { after, before, test } from 'node:test';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { checkResponse } from '@grapevine/test/fuzz/rest/described-response.ts';
 import { commonErrors } from '../contract/errors.ts';
 import type { Endpoint } from '../endpoint.ts';
 import { endpoints as allEndpoints } from '../endpoints.ts';
 import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
-import { checkResponse } from '../testing/described-response.ts';
 import { openApiDocument } from './document.ts';
 
 /** A form with the name in the query has the handler and the responses of the other one. */

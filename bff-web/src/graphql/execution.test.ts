@@ -5,9 +5,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import { execute } from '@grapevine/bff-core/graphql/execution/execute.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
+import { arbitraryRequest } from '@grapevine/test/fuzz/graphql/arbitrary-documents.ts';
 import * as graphql from 'graphql';
 import { schema as realSchema } from '../schema/schema.ts';
-import { arbitraryRequest } from '../testing/arbitrary-documents.ts';
 
 const scalars = { Int: 1, Float: 1.5, Boolean: true };
 

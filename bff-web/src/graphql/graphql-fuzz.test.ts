@@ -1,5 +1,5 @@
 import { test } from 'node:test';
-import { fuzzGraphQL, nodeTimeoutMs } from '../testing/fuzz-graphql.ts';
+import { fuzzGraphQL, nodeTimeoutMs } from '@grapevine/test/fuzz/graphql/fuzz-graphql.ts';
 import { startWeb } from '../web.fixture.ts';
 
 test('random valid and broken documents get responses that match the schema, and no 5xx', async () => {

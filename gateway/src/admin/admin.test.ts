@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { after, before, test } from 'node:test';
 import { release } from '@grapevine/shared/process/release.ts';
-import { sendRaw, statuses } from '../testing/raw-connection.ts';
-import { type RunningGateway, startRunningGateway } from '../testing/running-gateway.ts';
+import { sendRaw, statuses } from '@grapevine/test/gateway/support/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 let gateway: RunningGateway;
 before(async () => {

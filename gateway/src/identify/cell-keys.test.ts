@@ -6,7 +6,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { edgeKeys } from '../testing/running-gateway.ts';
+import { edgeKeys } from '@grapevine/test/gateway/support/running-gateway.ts';
 import { CellKeys } from './cell-keys.ts';
 
 test("a file that was refused for another cell's passphrase applies once that cell has given it up", async () => {

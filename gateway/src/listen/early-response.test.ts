@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
-import { sendRaw, statuses } from '../testing/raw-connection.ts';
-import { type RunningGateway, startRunningGateway } from '../testing/running-gateway.ts';
+import { sendRaw, statuses } from '@grapevine/test/gateway/support/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 let gateway: RunningGateway;
 let authorized: string;

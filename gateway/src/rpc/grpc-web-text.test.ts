@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRunningGateway } from '../testing/running-gateway.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 test('a stream of gRPC-Web in Base64 is cut off when its token expires', async (context) => {
   const gateway = await startRunningGateway();

@@ -5,10 +5,16 @@ import { after, before, test } from 'node:test';
 import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import {
+  EchoClient,
+  type EchoServer,
+  echoMethod,
+  startEchoServer,
+  trailersOf,
+} from '@grapevine/test/gateway/support/echo-calls.ts';
+import { Http2Client } from '@grapevine/test/gateway/support/http2-client.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 import { status } from '@grpc/grpc-js';
-import { EchoClient, type EchoServer, echoMethod, startEchoServer, trailersOf } from '../testing/echo-calls.ts';
-import { Http2Client } from '../testing/http2-client.ts';
-import { type RunningGateway, startRunningGateway } from '../testing/running-gateway.ts';
 
 const scopes = { read: 'messages:read', write: 'messages:write' };
 let upstream: EchoServer;

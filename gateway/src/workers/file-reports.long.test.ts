@@ -5,7 +5,7 @@ import { filesHeader } from '@grapevine/shared/contracts/cluster/health-headers.
 import { fingerprintsOfFile } from '@grapevine/shared/files/fingerprint.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { readyPorts, startWorkers } from '../testing/gateway-process.ts';
+import { readyPorts, startWorkers } from '@grapevine/test/gateway/support/gateway-process.ts';
 
 const patientMs = 60_000;
 

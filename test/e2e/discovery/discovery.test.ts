@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { rename, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { DnsServer } from '../../fixtures/servers/dns-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RecordingUpstream, startRecordingUpstream } from '../../gateway/support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from '../../gateway/support/running-gateway.ts';
 
 /** Files settle and questions are asked again in these tests, on machines that are busy. */
 const patientMs = 60_000;

@@ -5,10 +5,10 @@ import { readFileSync } from 'node:fs';
 import { after, afterEach, before, test } from 'node:test';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { CertificateAuthority } from '../../fixtures/certificates.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RunningGateway, startRunningGateway } from '../../gateway/support/running-gateway.ts';
 
 const folder = await temporaryFolder();
 after(() => folder[Symbol.asyncDispose]());

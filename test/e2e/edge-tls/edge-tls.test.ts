@@ -5,10 +5,10 @@ import { text } from 'node:stream/consumers';
 import { after, afterEach, before, test } from 'node:test';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { CertificateAuthority } from '../../fixtures/certificates.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RunningGateway, startRunningGateway } from '../../gateway/support/running-gateway.ts';
 
 /** Files settle in these tests, on machines that are busy. */
 const patientMs = 60_000;

@@ -4,11 +4,11 @@ import { hash, randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { Agent } from 'undici';
 import { CertificateAuthority } from '../../fixtures/certificates.ts';
 import { CookieJar } from '../../fixtures/cookie-jar.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { startRunningGateway } from '../../gateway/support/running-gateway.ts';
 import { startDocumentedNginx } from '../reverse-proxy/documented-nginx.ts';
 import { callApi, startGlewlwyd } from './glewlwyd-server.ts';
 

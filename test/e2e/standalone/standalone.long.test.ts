@@ -8,8 +8,6 @@ import { createServer } from 'node:http';
 import { Agent, get } from 'node:https';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { createLocalJWKSet, exportJWK, generateKeyPair, jwtVerify, SignJWT } from 'jose';
 import { WebSocketServer } from 'ws';
 import { parse, stringify } from 'yaml';
@@ -19,6 +17,8 @@ import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { startPebble } from '../../fixtures/servers/pebble.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { ask } from '../../gateway/support/ask.ts';
+import { startRecordingUpstream } from '../../gateway/support/recording-upstream.ts';
 import { program, startGateway } from './gateway-command.ts';
 
 const run = async (cwd, ...args) =>

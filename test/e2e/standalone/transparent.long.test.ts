@@ -8,11 +8,11 @@ import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { endWithThisProcess } from '../../fixtures/started-processes.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { ask } from '../../gateway/support/ask.ts';
 import { startGateway } from './gateway-command.ts';
 
 const content = randomBytes(20_000_000);

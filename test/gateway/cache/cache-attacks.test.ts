@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { ask, type FullResponse } from '@grapevine/gateway/testing/ask.ts';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { ask, type FullResponse } from '../support/ask.ts';
+import { sendRaw, statuses } from '../support/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const rate = { perSecond: 10_000_000, burst: 10_000_000 };
 const cached = { upstream: 'web', cache: true };

@@ -3,15 +3,15 @@
  * gateway and a real upstream.
  */
 import { after, before, describe, test } from 'node:test';
-import { ageing } from '@grapevine/gateway/testing/cache-cases/ageing.ts';
-import { type CacheCase, play } from '@grapevine/gateway/testing/cache-cases/cache-case.ts';
-import { credentials } from '@grapevine/gateway/testing/cache-cases/credentials.ts';
-import { invalidating } from '@grapevine/gateway/testing/cache-cases/invalidating.ts';
-import { requesting } from '@grapevine/gateway/testing/cache-cases/requesting.ts';
-import { storing } from '@grapevine/gateway/testing/cache-cases/storing.ts';
-import { validating } from '@grapevine/gateway/testing/cache-cases/validating.ts';
-import { varying } from '@grapevine/gateway/testing/cache-cases/varying.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
+import { ageing } from './cases/ageing.ts';
+import { type CacheCase, play } from './cases/cache-case.ts';
+import { credentials } from './cases/credentials.ts';
+import { invalidating } from './cases/invalidating.ts';
+import { requesting } from './cases/requesting.ts';
+import { storing } from './cases/storing.ts';
+import { validating } from './cases/validating.ts';
+import { varying } from './cases/varying.ts';
 
 const cases: Readonly<Record<string, readonly CacheCase[]>> = {
   storing,

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { request as httpRequest, type ServerResponse } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
-import { ask, type FullResponse } from '@grapevine/gateway/testing/ask.ts';
-import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
-import type { RequestHandler } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { ask, type FullResponse } from '../support/ask.ts';
+import { sendRaw } from '../support/raw-connection.ts';
+import type { RequestHandler } from '../support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 /** Generous, for busy machines. */
 const patientMs = 30_000;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import type { RequestHandler } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { sendRaw, statuses } from '../support/raw-connection.ts';
+import type { RequestHandler } from '../support/recording-upstream.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const ok: RequestHandler = (request, response) => {
   request.resume().once('end', () => response.end('ok'));

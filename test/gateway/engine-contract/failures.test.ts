@@ -3,12 +3,12 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { z } from 'zod';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RecordingUpstream, startRecordingUpstream } from '../support/recording-upstream.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 /**
  * Errors of a connection on which a request was sent. Most of them also occur for connections that were never opened.

@@ -4,10 +4,10 @@ import { type IncomingMessage, request } from 'node:http';
 import { connect } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
 import { headersByName } from '@grapevine/gateway/http/headers-by-name.ts';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { allEngines, startEngineGateway } from '@grapevine/gateway/testing/engine-gateway.ts';
-import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { ask } from '../support/ask.ts';
+import { allEngines, startEngineGateway } from '../support/engine-gateway.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const date = 'Sun, 06 Nov 2044 08:49:37 GMT';
 const earlier = 'Sat, 05 Nov 2044 08:49:37 GMT';

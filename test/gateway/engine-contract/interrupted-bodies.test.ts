@@ -5,13 +5,13 @@ import { constants, type ServerHttp2Stream } from 'node:http2';
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
-import { ask } from '@grapevine/gateway/testing/ask.ts';
-import { allEngines, type EngineGateway, startEngineGateway } from '@grapevine/gateway/testing/engine-gateway.ts';
-import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
-import { frame, frameTypes, headersFrame, openFrames } from '@grapevine/gateway/testing/http2-frames.ts';
-import type { RequestHandler } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { until } from '../../fixtures/until.ts';
+import { ask } from '../support/ask.ts';
+import { allEngines, type EngineGateway, startEngineGateway } from '../support/engine-gateway.ts';
+import { Http2Client } from '../support/http2-client.ts';
+import { frame, frameTypes, headersFrame, openFrames } from '../support/http2-frames.ts';
+import type { RequestHandler } from '../support/recording-upstream.ts';
 
 const put = { ':method': 'PUT', ':scheme': 'http', ':authority': 'localhost', ':path': '/x' };
 const reset = (code: number): Buffer => frame(frameTypes.reset, Buffer.from([0, 0, 0, code]), 1);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { get } from 'node:http';
 import { test } from 'node:test';
-import { allEngines, startEngineGateway } from '@grapevine/gateway/testing/engine-gateway.ts';
-import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
+import { allEngines, startEngineGateway } from '../support/engine-gateway.ts';
+import { Http2Client } from '../support/http2-client.ts';
 
 const cookies = Array.from({ length: 12 }, (_, index) => `part${index}=${'x'.repeat(4_000)}`);
 

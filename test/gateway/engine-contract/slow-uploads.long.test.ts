@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { connect } from 'node:http2';
 import { test } from 'node:test';
-import { engines, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { engines, startRunningGateway } from '../support/running-gateway.ts';
 
 const requestTimeoutMs = 2_000;
 

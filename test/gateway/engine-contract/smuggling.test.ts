@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
-import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { sendRaw, statuses } from '../support/raw-connection.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 /** An upstream that records the received bytes, and treats each end of a head or body as a request to respond to. */
 const upstream = createServer();

@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { CertificateAuthority } from '../../fixtures/certificates.ts';
+import { echoWebSocket } from '../support/echo-websockets.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-tls-upstreams-'));
 const trusted = getCACertificates();

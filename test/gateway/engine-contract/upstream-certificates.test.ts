@@ -4,13 +4,13 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { engines, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import type { TlsFiles } from '@grapevine/shared/http/mutual-tls.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { CertificateAuthority } from '../../fixtures/certificates.ts';
 import { recordingLog } from '../../fixtures/recording-log.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

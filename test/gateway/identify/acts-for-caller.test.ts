@@ -7,12 +7,12 @@ import { parseRevocations } from '@grapevine/gateway/identify/revocations/revoca
 import { ServiceIdentitySigner } from '@grapevine/gateway/identify/service-identity.ts';
 import { fixedTokenKeys } from '@grapevine/gateway/identify/tokens/fixed-token-keys.fixture.ts';
 import { parseKeySet } from '@grapevine/gateway/identify/tokens/key-set.ts';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { edgeKeys, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { apiKeyHash } from '@grapevine/shared/identity/api-key.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { decodeJwt } from 'jose';
+import { type RecordingUpstream, startRecordingUpstream } from '../support/recording-upstream.ts';
+import { edgeKeys, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const { privateKey, publicKey } = generateKeyPairSync('ed25519');
 const apiKey = `gvk_0123456789abcdef_${'s'.repeat(43)}`;

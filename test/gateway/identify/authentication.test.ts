@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import {
-  hmacKey,
-  type RunningGateway,
-  startRunningGateway,
-  type TokenOptions,
-} from '@grapevine/gateway/testing/running-gateway.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { SignJWT, UnsecuredJWT } from 'jose';
+import { hmacKey, type RunningGateway, startRunningGateway, type TokenOptions } from '../support/running-gateway.ts';
 
 let gateway: RunningGateway;
 before(async () => {

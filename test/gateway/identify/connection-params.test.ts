@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { WebSocket } from 'ws';
 import { initWith, openWaiting } from '../../fixtures/graphql-socket.ts';
 import { until } from '../../fixtures/until.ts';
+import { echoWebSocket } from '../support/echo-websockets.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
+import { slowPoints } from '../support/slow-points.ts';
 
 async function start(t, settings = {}, points = undefined) {
   const gateway = await startRunningGateway(settings, undefined, undefined, points);

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { type OpenCredentials, openCredentials } from '@grapevine/gateway/identify/open-credentials.ts';
-import { hmacKey, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
@@ -12,6 +11,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { decodeJwt } from 'jose';
 import { pino } from 'pino';
+import { hmacKey, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-credentials-'));
 const files = {

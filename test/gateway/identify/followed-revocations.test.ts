@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { rename, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { readyPorts, startWorkers } from '@grapevine/gateway/testing/gateway-process.ts';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { signWithHmac, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { readyPorts, startWorkers } from '../support/gateway-process.ts';
+import { startRecordingUpstream } from '../support/recording-upstream.ts';
+import { signWithHmac, startRunningGateway } from '../support/running-gateway.ts';
 
 const nowhere = [`http://127.0.0.1:${await lastingPort()}`];
 const own = { name: 'own', path: '/own', upstream: 'web', scopes: 'messages:read' };

@@ -6,13 +6,13 @@ import { after, before, test } from 'node:test';
 import { parseApiKeys } from '@grapevine/gateway/identify/api-keys.ts';
 import { type OpenCredentials, openCredentials } from '@grapevine/gateway/identify/open-credentials.ts';
 import { TokenVerifier } from '@grapevine/gateway/identify/tokens/token-verifier.ts';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SignJWT } from 'jose';
 import { pino } from 'pino';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { type RecordingUpstream, startRecordingUpstream } from '../support/recording-upstream.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const newKey = (): KeyObject => generateKeyPairSync('ed25519').privateKey;
 const keys = { main: newKey(), partner: newKey(), sso: newKey(), legacy: newKey() };

@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { publicIdentityKeys, ServiceIdentitySigner } from '@grapevine/gateway/identify/service-identity.ts';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { edgeKeys, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { allUpstreams } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
@@ -12,6 +10,8 @@ import { identityVerifier } from '@grapevine/shared/server-library/identity-veri
 import { decodeProtectedHeader } from 'jose';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RecordingUpstream, startRecordingUpstream } from '../support/recording-upstream.ts';
+import { edgeKeys, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const ada = { subject: 'ada', scopes: [] };
 let shop: RecordingUpstream;

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { CookieJar } from '../../fixtures/cookie-jar.ts';
 import { startOpenIdProvider } from '../../fixtures/servers/openid-provider.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const publicUrl = 'https://chat.example.org';
 const resources = new AsyncDisposableStack();

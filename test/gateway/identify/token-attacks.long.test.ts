@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { after, before, test } from 'node:test';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { exportJWK, type JWTHeaderParameters, SignJWT } from 'jose';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 let gateway: RunningGateway;
 before(async () => {

@@ -1,8 +1,8 @@
 /** Requests that once cost the gateway far more than their length. The tests count work, not time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { openWaiting } from '../../fixtures/graphql-socket.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
 
 async function start(t, settings = {}) {
   const gateway = await startRunningGateway(settings);

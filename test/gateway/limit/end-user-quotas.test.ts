@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { until } from '../../fixtures/until.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
+import { slowPoints } from '../support/slow-points.ts';
 
 for (const [option, accept] of [
   ['maxInFlight', 'application/json'],

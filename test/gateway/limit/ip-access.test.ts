@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { clientAddress } from '@grapevine/gateway/limit/client-address.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { AddressList } from '@grapevine/shared/http/address-list.ts';
 import { until } from '../../fixtures/until.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
 
 test('a list contains addresses and networks of both families, in any notation', () => {
   const list = new AddressList(['10.0.0.0/8', '192.0.2.7', '2001:db8::/32', '::1', 'fe80::/10']);

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
-import { frame, frameTypes, headersFrame, openFrames } from '@grapevine/gateway/testing/http2-frames.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { Http2Client } from '../support/http2-client.ts';
+import { frame, frameTypes, headersFrame, openFrames } from '../support/http2-frames.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
 
 async function start(t: TestContext, settings: object = { ipAccess: { trustedProxies: ['127.0.0.1'] } }) {
   const gateway = await startRunningGateway({ ...settings });

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
-import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
 import { until } from '../../fixtures/until.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
+import { slowPoints } from '../support/slow-points.ts';
 
 /** The rates do not refill during a test, unless `points` does. */
 async function withGateway(

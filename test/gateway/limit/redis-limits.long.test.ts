@@ -1,15 +1,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import {
-  type GatewayProcess,
-  readyPorts,
-  startProcess,
-  startWorkers,
-} from '@grapevine/gateway/testing/gateway-process.ts';
-import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
 import { RedisServer } from '../../fixtures/servers/redis-server.ts';
 import { until } from '../../fixtures/until.ts';
+import { type GatewayProcess, readyPorts, startProcess, startWorkers } from '../support/gateway-process.ts';
+import { type RecordingUpstream, startRecordingUpstream } from '../support/recording-upstream.ts';
+import { signWithHmac } from '../support/running-gateway.ts';
 
 const patientMs = 60_000;
 /** Never limits the tests: `burst` at once, and almost nothing afterwards. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { slowPoints } from '@grapevine/gateway/testing/slow-points.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
+import { slowPoints } from '../support/slow-points.ts';
 
 const address = { perSecond: 10, burst: 10 };
 

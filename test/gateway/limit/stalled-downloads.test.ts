@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
 
 const [hoarder, other] = ['192.0.2.1', '192.0.2.2'];
 const chunk = Buffer.alloc(64 * 1024);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { until } from '../../fixtures/until.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
 
 /** Starts a gateway behind a proxy. Of its 40 places for streams, a principal must leave 4 free, and an address 2. */
 async function start(t: TestContext) {

@@ -1,5 +1,5 @@
 /** The service that generated routes ask by `forwardAuth`. */
-import type { RequestHandler } from '@grapevine/gateway/testing/recording-upstream.ts';
+import type { RequestHandler } from '../support/recording-upstream.ts';
 
 /** The path `/members` admits only requests with this cookie. The path `/everyone` admits all. */
 export const memberCookie = 'member=yes';

@@ -1,6 +1,6 @@
 import { Agent } from 'node:http';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
+import { startRunningGateway } from '../support/running-gateway.ts';
 import { admitOrRefuse, memberCookie } from './auth-service.ts';
 import { type TestRequest, write } from './cases/requests.ts';
 import { exchange, type Outcome } from './exchange.ts';

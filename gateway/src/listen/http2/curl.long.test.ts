@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
-import { type RunningGateway, startRunningGateway } from '../../testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 let gateway: RunningGateway;
 let authorization: string;

@@ -4,10 +4,10 @@ import { constants } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { longDrain, readyPorts, startWorkers } from '../../testing/gateway-process.ts';
-import { Http2Client } from '../../testing/http2-client.ts';
-import { startRecordingUpstream } from '../../testing/recording-upstream.ts';
-import { signWithHmac } from '../../testing/running-gateway.ts';
+import { longDrain, readyPorts, startWorkers } from '@grapevine/test/gateway/support/gateway-process.ts';
+import { Http2Client } from '@grapevine/test/gateway/support/http2-client.ts';
+import { startRecordingUpstream } from '@grapevine/test/gateway/support/recording-upstream.ts';
+import { signWithHmac } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 const patientMs = 60_000;
 /** Response time of the upstream, so that some requests are always in flight. */

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { IncomingHttpHeaders, IncomingHttpStatusHeader } from 'node:http2';
 import { after, before, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Http2Client } from '../../testing/http2-client.ts';
-import { type RunningGateway, startRunningGateway } from '../../testing/running-gateway.ts';
+import { Http2Client } from '@grapevine/test/gateway/support/http2-client.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 let gateway: RunningGateway;
 let authorization: string;

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { echoMethod, startEchoServer } from '../../testing/echo-calls.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { echoMethod, startEchoServer } from '@grapevine/test/gateway/support/echo-calls.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 for (const scheme of ['http', 'https']) {
   test(`an idle call by ${scheme} stays open while its client responds to PINGs`, async (t) => {

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { constants } from 'node:http2';
 import { after, afterEach, before, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Http2Client } from '../../testing/http2-client.ts';
-import { frame, frameTypes, headersFrame, openFrames } from '../../testing/http2-frames.ts';
-import { type RunningGateway, startRunningGateway } from '../../testing/running-gateway.ts';
+import { Http2Client } from '@grapevine/test/gateway/support/http2-client.ts';
+import { frame, frameTypes, headersFrame, openFrames } from '@grapevine/test/gateway/support/http2-frames.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 const calm = constants.NGHTTP2_ENHANCE_YOUR_CALM;
 let gateway: RunningGateway;

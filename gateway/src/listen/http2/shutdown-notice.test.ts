@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { frameTypes } from '../../testing/http2-frames.ts';
+import { frameTypes } from '@grapevine/test/gateway/support/http2-frames.ts';
 import { sendShutdownNotice } from './shutdown-notice.ts';
 
 test('the notice is sent only while no other bytes wait for the client', async (context) => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { sendRaw, statuses } from '../../testing/raw-connection.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { sendRaw, statuses } from '@grapevine/test/gateway/support/raw-connection.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 async function startGateway(t) {
   const gateway = await startRunningGateway();

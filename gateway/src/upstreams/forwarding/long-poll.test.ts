@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 const scopes = { read: 'messages:read', write: 'messages:write' };
 const routes = [

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:http2';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 
 /** An empty message of gRPC. */
 const message = Buffer.alloc(5);

@@ -5,10 +5,10 @@ import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { startRecordingUpstream } from '@grapevine/test/gateway/support/recording-upstream.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { pino } from 'pino';
-import { startRecordingUpstream } from '../../testing/recording-upstream.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
 import { UpstreamFleet } from '../choice/upstream-fleet.ts';
 
 async function start(t, upstreams) {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 import { UpstreamInstance } from './upstream-instance.ts';
 
 /** An empty message of gRPC. */

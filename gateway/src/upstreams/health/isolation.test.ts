@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { startRecordingUpstream } from '../../testing/recording-upstream.ts';
-import { startRunningGateway } from '../../testing/running-gateway.ts';
+import { startRecordingUpstream } from '@grapevine/test/gateway/support/recording-upstream.ts';
+import { startRunningGateway } from '@grapevine/test/gateway/support/running-gateway.ts';
 import { isIsolated } from './isolation.ts';
 
 const of = (reached, known) => ({ reached, known });

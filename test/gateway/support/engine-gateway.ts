@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer as createHttp1Server } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
-import type { Engine } from '../upstreams/engines/upstream.ts';
-import type { InstanceStatus } from '../upstreams/health/upstream-instance.ts';
+import type { UpstreamStatus } from '@grapevine/gateway/upstreams/choice/upstream-pool.ts';
+import type { Engine } from '@grapevine/gateway/upstreams/engines/upstream.ts';
+import type { InstanceStatus } from '@grapevine/gateway/upstreams/health/upstream-instance.ts';
 import type { RequestHandler } from './recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from './running-gateway.ts';
 

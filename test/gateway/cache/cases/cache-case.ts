@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { OutgoingHttpHeaders } from 'node:http';
-import { ask } from '../ask.ts';
-import type { RunningGateway } from '../running-gateway.ts';
+import { ask } from '../../support/ask.ts';
+import type { RunningGateway } from '../../support/running-gateway.ts';
 
 /** The upstream's response. It gets a `Date` by the gateway's clock, unless the case sets its own, or null for none. */
 export interface CaseResponse {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import type { z } from 'zod';
-import { commonErrors, describedProblemSchema } from '../contract/errors.ts';
-import type { Endpoint } from '../endpoint.ts';
+import { commonErrors, describedProblemSchema } from '../../../bff-mobile/src/contract/errors.ts';
+import type { Endpoint } from '../../../bff-mobile/src/endpoint.ts';
 
 /** Fails unless the document describes this response of `operation`. */
 export async function checkResponse(operation: Endpoint, response: Response): Promise<void> {

@@ -1,4 +1,12 @@
 import { createHash, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import type { GatewayDependencies } from '@grapevine/gateway/dependencies.ts';
+import type { OpenCredentials } from '@grapevine/gateway/identify/open-credentials.ts';
+import { noRevocations } from '@grapevine/gateway/identify/revocations/revocations.ts';
+import { fixedTokenKeys } from '@grapevine/gateway/identify/tokens/fixed-token-keys.fixture.ts';
+import { parseKeySet } from '@grapevine/gateway/identify/tokens/key-set.ts';
+import { memoryPoints } from '@grapevine/gateway/limit/point-store.ts';
+import { startSingleProcess } from '@grapevine/gateway/single-process.ts';
+import type { Engine } from '@grapevine/gateway/upstreams/engines/upstream.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
@@ -8,14 +16,6 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { Registry } from '@prometheus-io/client';
 import { SignJWT } from 'jose';
-import type { GatewayDependencies } from '../dependencies.ts';
-import type { OpenCredentials } from '../identify/open-credentials.ts';
-import { noRevocations } from '../identify/revocations/revocations.ts';
-import { fixedTokenKeys } from '../identify/tokens/fixed-token-keys.fixture.ts';
-import { parseKeySet } from '../identify/tokens/key-set.ts';
-import { memoryPoints } from '../limit/point-store.ts';
-import { startSingleProcess } from '../single-process.ts';
-import type { Engine } from '../upstreams/engines/upstream.ts';
 import { type RecordingUpstream, startRecordingUpstream } from './recording-upstream.ts';
 
 type GatewayInput = NonNullable<Parameters<typeof configSchema.parse>[0]>;

@@ -1,5 +1,5 @@
 /** Random requests for an OpenAPI document: valid ones, ones at the limits, and invalid ones. */
-import fc from '@grapevine/test/fixtures/fast-check.ts';
+import fc from '../../fixtures/fast-check.ts';
 
 /** The part of JSON Schema that the document uses. */
 export interface JsonSchema {

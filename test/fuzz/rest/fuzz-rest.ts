@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { z } from 'zod';
-import { endpoints } from '../endpoints.ts';
-import type { MobileUnderTest } from '../mobile.fixture.ts';
-import { openApiDocument } from '../openapi/document.ts';
+import { endpoints } from '../../../bff-mobile/src/endpoints.ts';
+import type { MobileUnderTest } from '../../../bff-mobile/src/mobile.fixture.ts';
+import { openApiDocument } from '../../../bff-mobile/src/openapi/document.ts';
+import fc from '../../fixtures/fast-check.ts';
 import { arbitraryRequest, type JsonSchema, type OperationObject, type ParameterObject } from './arbitrary-requests.ts';
 import { checkResponse } from './described-response.ts';
 

@@ -1,5 +1,5 @@
 /** Generates valid GraphQL documents with all kinds of arguments, and broken ones. */
-import fc from '@grapevine/test/fixtures/fast-check.ts';
+
 import {
   type GraphQLArgument,
   type GraphQLField,
@@ -17,6 +17,7 @@ import {
   isObjectType,
   isRequiredArgument,
 } from 'graphql';
+import fc from '../../fixtures/fast-check.ts';
 
 /** A request body with values for the variables of its document. */
 export interface ArbitraryRequest {

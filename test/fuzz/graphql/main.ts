@@ -1,6 +1,6 @@
 /** Sends random GraphQL documents to a BFF with real nodes in memory: `--runs 100000 --seed 7`. */
 import { parseArgs } from 'node:util';
-import { startWeb } from '../web.fixture.ts';
+import { startWeb } from '../../../bff-web/src/web.fixture.ts';
 import { fuzzGraphQL, nodeTimeoutMs } from './fuzz-graphql.ts';
 
 const { values } = parseArgs({

@@ -1,6 +1,6 @@
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
-import { ask } from '../ask.ts';
-import { type RunningGateway, startRunningGateway } from '../running-gateway.ts';
+import { ask } from '../support/ask.ts';
+import { type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
 const rate = { perSecond: 10_000_000, burst: 10_000_000 };
 const scopes = { read: 'messages:read', write: 'messages:write' };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { type GraphQLFormattedError, parse } from 'graphql';
-import { schema } from '../schema/schema.ts';
-import type { WebUnderTest } from '../web.fixture.ts';
+import { schema } from '../../../bff-web/src/schema/schema.ts';
+import type { WebUnderTest } from '../../../bff-web/src/web.fixture.ts';
+import fc from '../../fixtures/fast-check.ts';
 import { type ArbitraryRequest, arbitraryRequest, brokenRequest } from './arbitrary-documents.ts';
 import { checkData, checkErrors } from './fitting-response.ts';
 

@@ -1,5 +1,5 @@
 /**
- * A long test: `node gateway/src/testing/soak/main.ts --minutes 10`. Ends with status 1 when the gateway's memory grows
+ * A long test: `node test/gateway/soak/main.ts --minutes 10`. Ends with status 1 when the gateway's memory grows
  * under mixed traffic from new callers.
  */
 import process from 'node:process';

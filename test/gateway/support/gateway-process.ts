@@ -5,9 +5,9 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
-import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { z } from 'zod';
 import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
+import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { hmacKey } from './running-gateway.ts';
 
 const main = checkoutProgram('gateway/src/main');

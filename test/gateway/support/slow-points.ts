@@ -1,5 +1,5 @@
+import { CountedPoints, type PointSource } from '@grapevine/gateway/limit/point-store.ts';
 import { RateLimiterMemory } from 'rate-limiter-flexible';
-import { CountedPoints, type PointSource } from '../limit/point-store.ts';
 
 /** One hour of real time counts as one second, so that no rate refills during a test, however long it takes. */
 const slowdown = 3_600;

@@ -1,6 +1,6 @@
 /** Sends random requests to a BFF with real nodes in memory. `--runs 10000 --seed 7` sends 10,000 to each operation. */
 import { parseArgs } from 'node:util';
-import { startMobile } from '../mobile.fixture.ts';
+import { startMobile } from '../../../bff-mobile/src/mobile.fixture.ts';
 import { fuzzRest, patienceMs } from './fuzz-rest.ts';
 
 const { values } = parseArgs({
