@@ -3,7 +3,6 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type HeadVerifier, originLength } from '@grapevine/shared/log/head.ts';
 import { half, type NodeId } from '@grapevine/shared/merkle/geometry.ts';
-import { hashIn, locate, TileReader, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
@@ -20,6 +19,7 @@ import {
   segmentFirstSeq,
   segmentHeadSize,
 } from '../log/segment.ts';
+import { hashIn, locate, TileReader, tileWidth } from '../log/tiles.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';

@@ -1,9 +1,9 @@
 /** Changes to a stored tree other than appending leaves. */
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { leavesOfTile, locate, tileWidth, withHash, withoutNodesBetween } from '@grapevine/shared/merkle/tiles.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeRun } from '../log/grown-tree.ts';
 import type { Gap } from '../log/segment.ts';
+import { leavesOfTile, locate, tileWidth, withHash, withoutNodesBetween } from '../log/tiles.ts';
 import type { Batch } from './batch.ts';
 import { sizeOf } from './head-record.ts';
 import { tileKey } from './keys.ts';

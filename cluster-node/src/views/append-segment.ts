@@ -1,7 +1,7 @@
-import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { joinGaps, treeAfterGap } from '../log/gap.ts';
 import { isGap } from '../log/segment.ts';
+import { TileWriter } from '../log/tiles.ts';
 import { unlessMalformed } from '../log/unless-malformed.ts';
 import { withRecords } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';

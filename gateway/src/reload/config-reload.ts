@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig, invalidConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -9,6 +8,7 @@ import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { Counter, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
 import { type Issuer, issuersOf, qualified } from '../identify/tokens/issuers.ts';
+import { type ConfigChange, configChanges } from './config-changes.ts';
 import { logWarnings } from './log-warnings.ts';
 import { isSet, lostOptions, missing, type WrittenConfig } from './lost-options.ts';
 import { logOpenedPaths } from './opened-paths.ts';

@@ -1,5 +1,5 @@
-import type { ConfigChange } from '@grapevine/shared/config/changes.ts';
 import type { CheckedConfig, ConfigProblem } from '@grapevine/shared/config/load.ts';
+import type { ConfigChange } from './config-changes.ts';
 
 /**
  * Options that decide who may call, how often, and where requests go. A running gateway never resets them to their

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { configChanges } from './changes.ts';
+import { configChanges } from '@grapevine/gateway/reload/config-changes.ts';
 import { loadConfig } from './load.ts';
 import { configWarnings } from './warnings.ts';
 

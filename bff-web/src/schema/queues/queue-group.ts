@@ -3,12 +3,12 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import type { FieldRules } from '@grapevine/bff-core/graphql/field-rules.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { failingShare, isFailing } from '@grapevine/shared/contracts/queues/failing-share.ts';
 import type { Group, GroupActivity, ListPart, WorkerReport } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { builder } from '../builder.ts';
 import { readSize, readTopicCursor, topicCursor } from '../page-arguments.ts';
+import { failingShare, isFailing } from './failing-share.ts';
 import { settingFields } from './group-settings.ts';
 
 const QueueWorkerType = builder.objectRef<WorkerReport>('QueueWorker').implement({

@@ -1,8 +1,8 @@
 /** Removes the newest entries of a log. A node does so only when it replaces its branch of a forked log. */
 
-import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { isGap, type Segment } from '../../log/segment.ts';
+import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '../../log/tiles.ts';
 import { rewindProgress } from '../../retention/progress.ts';
 import type { Batch } from '../../store/batch.ts';
 import { damaged } from '../../store/damage.ts';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { emptyRoot, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { segmentFirstHlc } from '../../log/segment.ts';
+import { hashesInTile, leavesOfTile } from '../../log/tiles.ts';
 import { unlessDamaged } from '../../store/damage.ts';
 import { readHead, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';

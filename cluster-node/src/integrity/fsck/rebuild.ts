@@ -2,10 +2,11 @@
  * Rebuilds a node's data from its segments: Merkle trees, lost heads, all views, and the ordinals, which are the short
  * numbers that stand for origins in this node's indexes.
  */
-import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
+
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { maxSegmentRecords } from '../../log/segment.ts';
+import { hashesInTile, leavesOfTile } from '../../log/tiles.ts';
 import { Batch } from '../../store/batch.ts';
 import { readStored, unlessDamaged } from '../../store/damage.ts';
 import { archiveNotes } from '../../store/erasure-notes/archived-remains.ts';

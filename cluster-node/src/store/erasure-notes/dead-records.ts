@@ -1,7 +1,7 @@
 /** Removes the records of pruned entries from the indexes of ids and of idempotency keys. */
 
-import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
 import type { Gap } from '../../log/segment.ts';
+import { hashIn, locate } from '../../log/tiles.ts';
 import type { Batch } from '../batch.ts';
 import { type Indexes, indexNumbers, keysIndex, recentMessages } from '../indexes/indexes.ts';
 import type { StoredPlace } from '../indexes/place-record.ts';

@@ -12,7 +12,7 @@
  */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { wordsOf } from '@grapevine/shared/merkle/words.ts';
+import { wordsOf } from '../../log/words.ts';
 import type { Batch } from '../batch.ts';
 import { unlessDamaged } from '../damage.ts';
 import type { KeyValueReader } from '../key-value.ts';

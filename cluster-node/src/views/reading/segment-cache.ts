@@ -1,8 +1,8 @@
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { decodeRecord, entryBytesAt, isGap, leafOf, type Segment, type SegmentRecord } from '../../log/segment.ts';
+import { hashIn, locate } from '../../log/tiles.ts';
 import { unlessMalformed } from '../../log/unless-malformed.ts';
 import { damaged, readStored } from '../../store/damage.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';

@@ -1,4 +1,4 @@
-import type { GroupActivity } from './queue-api.ts';
+import type { GroupActivity } from '@grapevine/shared/contracts/queues/queue-api.ts';
 
 /** Fewer failed attempts in a minute say little about a group, whatever their share. */
 const minFailed = 5;

@@ -4,10 +4,10 @@
  * grows at its end, and its number of leaves determines its length. A full tile has 64+32+16+8+4+2 = 126 hashes: 4,032
  * bytes, one page.
  */
-import { DecodeError } from '../encoding/decode-error.ts';
-import { pooledBytes } from '../encoding/pooled-bytes.ts';
-import { hashLength } from './tree-hash.ts';
-import type { NodeReader } from './tree-reader.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
+import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { wordsOf } from './words.ts';
 
 /** 32-bit words in one hash. */

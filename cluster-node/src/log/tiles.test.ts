@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
+import { referenceRoot } from '@grapevine/shared/merkle/reference-tree.fixture.ts';
+import { nobleTreeHash as hash, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { Frontier } from './frontier.ts';
-import { referenceRoot } from './reference-tree.fixture.ts';
 import { hashesInTile, locate, maxTileHashes, TileReader, TileWriter } from './tiles.ts';
-import { nobleTreeHash as hash, hashLength } from './tree-hash.ts';
-import { rootAt } from './tree-reader.ts';
 
 /** Stores tiles in memory. */
 class Tiles {

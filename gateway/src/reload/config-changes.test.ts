@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { configChanges } from './changes.ts';
+import { configChanges } from './config-changes.ts';
 
 test('equal configurations differ in nothing', () => {
   const config = { gateway: { port: 1, routes: [{ name: 'a', path: '/a' }], list: [1, 2] } };
