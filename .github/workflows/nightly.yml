@@ -36,7 +36,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/machine
-      - run: node_modules/.bin/node test/e2e/several-machines/main.ts --faults . --part ${{ matrix.part }}/3
+      - run: node_modules/.bin/node test/e2e/operations/several-machines/main.ts --faults . --part ${{ matrix.part }}/3
 
   simulation:
     runs-on: ubuntu-latest

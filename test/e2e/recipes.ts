@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { root } from '../runner/test-files.ts';
+import { tokenOf } from './auth/revocation/credentials.ts';
 import type { Cluster } from './cluster.ts';
-import { tokenOf } from './revocation/credentials.ts';
 
 export interface Recipe {
   readonly code: string;

@@ -15,14 +15,14 @@ export interface TestFiles {
 
 /** The folders of test/ whose files take longest. Started last, they would leave a core idle. */
 const longest = [
-  'e2e/matrix',
-  'e2e/subscriptions',
-  'e2e/previous-release',
-  'e2e/console',
-  'e2e/conditional-publish',
-  'e2e/examples',
-  'e2e/packages-at-work',
-  'e2e/grapevine-client',
+  'e2e/auth/matrix',
+  'e2e/messaging/subscriptions',
+  'e2e/operations/previous-release',
+  'e2e/operations/console',
+  'e2e/messaging/conditional-publish',
+  'e2e/start/examples',
+  'e2e/start/packages-at-work',
+  'e2e/messaging/grapevine-client',
   'sim',
   'contracts',
 ];
@@ -30,10 +30,10 @@ const longest = [
 /** Beside other files, these take several times as long, and come near their deadlines or budgets. */
 const saturating = [
   'test/cost/cost.long.test.ts',
-  'test/e2e/http2/http2.long.test.ts',
-  'test/e2e/neighbours/neighbours.long.test.ts',
-  'test/e2e/previous-release/from-0.7.0.long.test.ts',
-  'test/e2e/several-machines/several-machines.long.test.ts',
+  'test/e2e/gateway/http2.long.test.ts',
+  'test/e2e/gateway/neighbours/neighbours.long.test.ts',
+  'test/e2e/operations/previous-release/from-0.7.0.long.test.ts',
+  'test/e2e/operations/several-machines/several-machines.long.test.ts',
 ];
 
 /**
@@ -42,7 +42,7 @@ const saturating = [
  */
 const coreBound = [
   'test/sim/whole/whole.long.test.ts',
-  'test/e2e/package/package.long.test.ts',
+  'test/e2e/start/package/package.long.test.ts',
   'test/sim/pruning/forks.long.test.ts',
   'test/sim/whole/progress.long.test.ts',
   'test/sim/pruning/pruning.long.test.ts',

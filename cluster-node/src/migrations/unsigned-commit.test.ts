@@ -16,7 +16,7 @@ import { test } from 'node:test';
 import { brotliDecompressSync } from 'node:zlib';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { filesWith } from '@grapevine/test/e2e/erasure/texts-in-files.ts';
+import { filesWith } from '@grapevine/test/e2e/messaging/erasure/texts-in-files.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { pino } from 'pino';

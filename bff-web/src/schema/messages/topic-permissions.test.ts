@@ -117,7 +117,7 @@ test('a topic that the caller may not read looks like one that does not exist', 
 test('no subscription sends messages of a topic that the caller may not read', async () => {
   const names = Object.keys(schema.getSubscriptionType().getFields());
   const known = ['clusterChanged', 'messageAdded', 'messageErased', 'messageSeen', ...Object.keys(live.subscription)];
-  // Who sees a job is tested with real queues, in test/e2e/end-users.
+  // Who sees a job is tested with real queues, in test/e2e/auth/end-users.
   known.push('jobUpdates', 'oldestMessage');
   assert.deepEqual(new Set(names), new Set(known), 'add new ones here');
   const follow = async (query, who) => {

@@ -1,0 +1,22 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { ProxyProcess } from '../../../bench/proxies/contenders.ts';
+import { startNginx } from '../../../bench/proxies/nginx.ts';
+import { root } from '../../../runner/test-files.ts';
+
+/** Starts nginx with the configuration in docs/operate/reverse-proxy.md, in front of `gateway`. */
+export async function startDocumentedNginx(
+  folder: string,
+  { certFile, keyFile }: { readonly certFile: string; readonly keyFile: string },
+  gateway: string,
+): Promise<ProxyProcess> {
+  const page = await readFile(join(root, 'docs/operate/reverse-proxy.md'), 'utf8');
+  const [, documented = ''] = /```nginx\n(.*?)```/s.exec(page) ?? [];
+  return startNginx('nginx', folder, (port) => [
+    documented
+      .replace('443', `127.0.0.1:${port}`)
+      .replace('/etc/ssl/grapevine.pem', certFile)
+      .replace('/etc/ssl/grapevine.key', keyFile)
+      .replaceAll('127.0.0.1:8080', new URL(gateway).host),
+  ]);
+}

@@ -1,0 +1,16 @@
+/** The examples of docs/build/testing.md, each with the file name and the command that the page gives for it. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { codeBlocks } from '../../../fixtures/code-blocks.ts';
+import { root } from '../../../runner/test-files.ts';
+
+const page = 'docs/build/testing.md';
+
+/** The latest versions that run on Node 20. Only the long test of the package installs them. */
+export const testRunners = ['vitest@4.1.12', 'jest@30.5.2'];
+
+export function testingExamples(): { file: string; command: string; code: string }[] {
+  const instructions = readFileSync(join(root, page), 'utf8').matchAll(/ave this as `(.*?)`, and run `(.*?)`/g);
+  const codes = codeBlocks(page, 'js');
+  return [...instructions].map(([, file = '', command = ''], i) => ({ file, command, code: codes[i] ?? '' }));
+}
