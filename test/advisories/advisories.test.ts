@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { openAdvisories } from './advisories.ts';
 
 const advisory = (name, severity, id) => ({ name, severity, title: 'A fault', url: `https://example.org/${id}` });

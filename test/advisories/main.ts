@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { openAdvisories } from './advisories.ts';
 
 // npm ends with 1 for every advisory, also for those with an exception.

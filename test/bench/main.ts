@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { thisMachine } from '../../cli/src/load/report/machine.ts';
-import { warnOfMissingPrograms } from '../programs/missing-programs.ts';
+import { warnOfMissingPrograms } from '../../tools/programs/missing-programs.ts';
 import { append } from './append.ts';
 import { badInstance } from './bad-instance.ts';
 import { chatMix } from './chat-mix.ts';

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
+import { root } from '../../tools/runner/test-files.ts';
 import { releasedCheckout } from '../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
-import { root } from '../runner/test-files.ts';
 import type { Benchmark, Contender } from './harness.ts';
 import { benchKey } from './proxies/bearers.ts';
 import type { ProxyProcess } from './proxies/contenders.ts';

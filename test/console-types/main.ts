@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { documents } from '../../bff-web/console/src/api/documents.ts';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { operationTypes, operationTypesPath } from './operation-types.ts';
 
 writeFileSync(join(root, operationTypesPath), await operationTypes(documents));

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { documents } from '../../bff-web/console/src/api/documents.ts';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { operationTypes, operationTypesPath } from './operation-types.ts';
 
 test('the types of the console are those of its documents and the schema', async () => {

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { plugin } from '@graphql-codegen/typescript-operations';
 import { buildSchema, type DocumentNode, type GraphQLSchema, Kind, parse, validate, visit } from 'graphql';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 
 export const operationTypesPath = 'bff-web/console/src/api/generated/operations.ts';
 

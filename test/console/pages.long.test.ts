@@ -5,8 +5,8 @@ import { before, test } from 'node:test';
 import { Script } from 'node:vm';
 import { Window } from 'happy-dom';
 import { build } from 'rolldown';
+import { root } from '../../tools/runner/test-files.ts';
 import { until } from '../fixtures/until.ts';
-import { root } from '../runner/test-files.ts';
 
 /** The interval at which pages read their data again. */
 const pollMs = 5_000;

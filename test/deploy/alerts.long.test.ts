@@ -5,8 +5,8 @@ import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
+import { root } from '../../tools/runner/test-files.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
-import { root } from '../runner/test-files.ts';
 import { dashboardExpressions } from './expressions.ts';
 
 const deploy = join(root, 'deploy');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { exposedLabels } from './exposition.ts';
 import { readAlerts, unknownNames } from './expressions.ts';
 

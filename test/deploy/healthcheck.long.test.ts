@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process';
 import process from 'node:process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { root } from '../../tools/runner/test-files.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
-import { root } from '../runner/test-files.ts';
 
 /** The check asks the default ports, so it runs in namespaces of its own, as in a container. */
 const container = ['--user', '--map-root-user', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
-import { root } from '../runner/test-files.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 

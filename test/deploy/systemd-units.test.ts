@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 
 for (const unit of globSync('deploy/systemd/*.service', { cwd: root })) {
   test(`${unit} sends the reason of a failed start to the journal`, () => {

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 
 const workflows = ['.github/workflows/ci.yml', '.github/workflows/nightly.yml'];
 

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { root } from '../runner/test-files.ts';
+import { root } from '../../tools/runner/test-files.ts';
 import { tokenOf } from './auth/revocation/credentials.ts';
 import type { Cluster } from './cluster.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import { startDefaultCluster } from '../publish-path/default-cluster.ts';
 import type { JobSystem } from './loads.ts';
 

@@ -3,9 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { root } from '../../../tools/runner/test-files.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { until } from '../../fixtures/until.ts';
-import { root } from '../../runner/test-files.ts';
 import { processTree } from '../process-cost.ts';
 
 /** Where `npm run install:programs` unpacks RabbitMQ and Erlang, unless their packages are installed. */

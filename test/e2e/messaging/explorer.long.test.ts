@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { root } from '../../../tools/runner/test-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
-import { root } from '../../runner/test-files.ts';
 import { request } from '../clients.ts';
 import { startCluster, stopCluster } from '../cluster.ts';
 import { startBrowser } from '../operations/console/browser.ts';

@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { page as libraryPage } from '@grapevine/client/documents/texts.ts';
 import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import { pageReadsAt } from '../../bench/chat-mix/page-reads.ts';
 import { bearerToken, type TokenKey } from '../../bench/proxies/bearers.ts';
 import { sharedKeyIn, withoutRateLimits } from '../../bench/publish-path/default-cluster.ts';
@@ -17,7 +18,6 @@ import { messagesPath } from '../../bench/publish-path/requests.ts';
 import { releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { root } from '../../runner/test-files.ts';
 import { MixedCluster } from '../operations/previous-release/mixed-cluster.ts';
 import { bffs, nodes } from '../operations/previous-release/rolling-upgrade.ts';
 

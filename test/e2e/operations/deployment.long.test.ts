@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { parseEnv, promisify } from 'node:util';
+import { root } from '../../../tools/runner/test-files.ts';
 import { readContainers, readImageVariables } from '../../deploy/manifests.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { DnsServer } from '../../fixtures/servers/dns-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { root } from '../../runner/test-files.ts';
 import { request } from '../clients.ts';
 import { grapevine, spawnGrapevine } from '../command.ts';
 

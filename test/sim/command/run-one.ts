@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ProgressLine, type ProgressStream } from '../../../cli/src/terminal/progress-line.ts';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import { checkActs } from '../acts/all-acts.ts';
 import type { Broken } from '../check/violation.ts';
 import { drawPlan } from '../plan/draw-plan.ts';

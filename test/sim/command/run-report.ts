@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import { type Convergence, clusterSizes, measureConvergence } from '../report/convergence.ts';
 import { reportPage, reportPlot } from '../report/report-page.ts';
 

@@ -1,7 +1,7 @@
 import { type ExecFileException, execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import type { PlanOverrides } from '../plan/draw-plan.ts';
 import type { Mutant, SimulationCatch, SweepCatch, WholeCatch } from './mutant.ts';
 import { installUrl, requireFits } from './patch.ts';

@@ -5,7 +5,7 @@
 import { registerHooks } from 'node:module';
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import { applyPatches, patchesOf } from './patch.ts';
 
 const patches = patchesOf(import.meta.url);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import { hunt } from './hunt.ts';
 import { mutants } from './mutants.ts';
 import { applyPatches, mutantNamed, requireFits } from './patch.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../runner/test-files.ts';
+import { root } from '../../../tools/runner/test-files.ts';
 import type { Mutant, Patch } from './mutant.ts';
 import { mutants } from './mutants.ts';
 

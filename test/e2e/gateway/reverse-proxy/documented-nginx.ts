@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { root } from '../../../../tools/runner/test-files.ts';
 import type { ProxyProcess } from '../../../bench/proxies/contenders.ts';
 import { startNginx } from '../../../bench/proxies/nginx.ts';
-import { root } from '../../../runner/test-files.ts';
 
 /** Starts nginx with the configuration in docs/operate/reverse-proxy.md, in front of `gateway`. */
 export async function startDocumentedNginx(

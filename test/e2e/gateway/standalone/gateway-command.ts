@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { TestContext } from 'node:test';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { endWithThisProcess } from '../../../fixtures/started-processes.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 
 export const program = join(root, 'bin/grapevine.js');
 

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import ts from 'typescript';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
-import { root } from '../../../runner/test-files.ts';
 
 /** The sources take the place of the package. */
 const sources = {

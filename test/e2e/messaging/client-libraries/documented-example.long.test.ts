@@ -6,10 +6,10 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { MobileClient } from '../../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../../cluster.ts';
 

@@ -7,11 +7,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '@grapevine/client/connect.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { ProxyNetwork } from '../../../../cli/src/load/target/proxy-network.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { withoutRateLimits } from '../../../bench/publish-path/default-cluster.ts';
 import { pauseProcess } from '../../../fixtures/pause-process.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { tokenOf } from '../../auth/revocation/credentials.ts';
 import { MixedCluster } from '../../operations/previous-release/mixed-cluster.ts';
 

@@ -18,10 +18,10 @@ import {
 } from '@grapevine/client/connect.ts';
 import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { connect as connectInNode } from '../../../../bin/package/client-for-node.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { type Cluster, startCluster, stopCluster } from '../../cluster.ts';
 import { grapevine as grapevineCommand } from '../../command.ts';
 import { openStreams } from '../subscriptions/kill-serving-nodes.ts';

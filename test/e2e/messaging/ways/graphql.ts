@@ -19,7 +19,7 @@ import {
   isNonNullType,
 } from 'graphql';
 import { WebSocket } from 'ws';
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { errorOf } from '../../clients.ts';
 import { itemErrorSchema } from './rest.ts';
 import { type Call, type Door, type Entry, type Reply, replyOfStream, type Values, type Way } from './way.ts';

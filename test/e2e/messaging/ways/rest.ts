@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { errorOf } from '../../clients.ts';
 import type { Call, Door, Entry, Reply, Values, Way } from './way.ts';
 

@@ -13,7 +13,7 @@ import {
 import { ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { ErrorDetailSchema } from '@grapevine/bff-service/generated/grapevine/v1/error_pb.ts';
 import { z } from 'zod';
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { type Call, type Door, type Entry, type Reply, replyOfStream, type Values, type Way } from './way.ts';
 
 const folder = join(root, 'bff-service/src/generated/grapevine/v1');

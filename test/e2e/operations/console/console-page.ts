@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import type { Cluster } from '../../cluster.ts';
 
 /** Timeout for anything to appear, in milliseconds: the machine may be busy with other tests. */

@@ -12,13 +12,13 @@ import { runCommand } from '../../../../cli/src/commands/command.fixture.ts';
 import { thisMachine } from '../../../../cli/src/load/report/machine.ts';
 import { runLoad } from '../../../../cli/src/load/run-load.ts';
 import { fairWeather } from '../../../../cli/src/load/target/proxy-network.ts';
+import { everyProcess, metricsPage } from '../../../../tools/docs/metrics-page.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { exposedLabels } from '../../../deploy/exposition.ts';
 import { alertExpressions, dashboardExpressions, unknownNames } from '../../../deploy/expressions.ts';
-import { everyProcess, metricsPage } from '../../../docs/metrics-page.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { request } from '../../clients.ts';
 import { grapevine } from '../../command.ts';
 import { scrape } from '../../metrics.ts';
@@ -102,7 +102,7 @@ test('what alerts, dashboard and docs say of metrics is what the processes expos
   const unknown = expressions.flatMap((one) => unknownNames(one, exposed).map((name) => `${one.place}: ${name}`));
   assert.deepEqual(unknown, []);
   const written = await readFile(join(root, 'docs/reference/metrics.md'), 'utf8');
-  assert.ok(written === metricsPage(texts), 'docs/reference/metrics.md is out of date; run: node test/docs/main.ts');
+  assert.ok(written === metricsPage(texts), 'docs/reference/metrics.md is out of date; run: node tools/docs/main.ts');
 });
 
 test('a threshold that is missed ends the command with 1, whatever else is well', async () => {

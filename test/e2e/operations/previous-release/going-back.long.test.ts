@@ -6,9 +6,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { releasedCheckout } from '../../../fixtures/released-checkout.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { grapevine } from '../../command.ts';
 import { untilRootsEqual } from '../../node-api.ts';
 import { untilBffsRespond } from './features.ts';

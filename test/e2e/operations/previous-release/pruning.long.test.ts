@@ -3,10 +3,10 @@ import { cp, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { releasedCheckout } from '../../../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { untilRootsEqual } from '../../node-api.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 

@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { releasedCheckout } from '../../../fixtures/released-checkout.ts';
-import { root } from '../../../runner/test-files.ts';
 import { request } from '../../clients.ts';
 import { untilRootsEqual } from '../../node-api.ts';
 import { untilBffsRespond, useLibrary } from './features.ts';

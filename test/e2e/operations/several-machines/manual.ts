@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { snippetsOf } from '../../start/readme/snippets.ts';
 
 /** The sections that the rehearsal runs, by their pages in docs/operate. */

@@ -3,7 +3,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import manifest from '../../../../package.json' with { type: 'json' };
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { freshEnvironment } from '../../start/readme/npm-start.ts';
 import { Shell } from '../../start/readme/shell.ts';
 import { createMachines } from './machines.ts';

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import axe from 'axe-core';
 import type { Browser, Locator, Page, ViewportSize, WebSocketRoute } from 'playwright-core';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 
 /** For a browser and a cluster on a busy machine, in milliseconds. */
 const timeoutMs = 90_000;

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { freeBasePort } from '../../../fixtures/free-base-port.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { startBrowser } from '../../operations/console/browser.ts';
 import { ChatUser } from './chat-user.ts';
 

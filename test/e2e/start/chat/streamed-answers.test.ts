@@ -3,9 +3,9 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { joinChunks } from '../../../../docs/examples/chat/page/assistant/join-chunks.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
 import fc from '../../../fixtures/fast-check.ts';
-import { root } from '../../../runner/test-files.ts';
 
 test('the recipe shows the code of the example', () => {
   const unindented = (text) => text.replace(/^ +/gm, '');

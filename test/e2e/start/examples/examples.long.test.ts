@@ -10,9 +10,9 @@ import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync } from 'node:zlib';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
-import { root } from '../../../runner/test-files.ts';
 import { MobileClient } from '../../clients.ts';
 import { type Examples, messagesOf, showsStatus, startExamples, timeout, write } from './example-site.ts';
 

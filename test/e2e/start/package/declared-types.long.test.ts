@@ -7,10 +7,10 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { writeDeclarations } from '../../../../bin/package/libraries.ts';
 import manifest from '../../../../package.json' with { type: 'json' };
-import { examplesProgram } from '../../../docs/library-examples.ts';
+import { examplesProgram } from '../../../../tools/docs/library-examples.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
-import { root } from '../../../runner/test-files.ts';
 import { typedProgram, untypedProgram } from './typed-programs.ts';
 
 const compilers = { 5: 'test/node_modules/typescript/bin/tsc', 7: 'node_modules/typescript/bin/tsc' };

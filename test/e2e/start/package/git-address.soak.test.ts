@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
-import { root } from '../../../runner/test-files.ts';
 import { HostMachine } from './host-project.ts';
 
 test('the git address installs the same package, which also runs in one process', async () => {

@@ -8,9 +8,9 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { freeBasePort } from '../../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
-import { root } from '../../../runner/test-files.ts';
 import { freshEnvironment } from '../readme/npm-start.ts';
 
 /** Uses the libraries: publishes, subscribes, reads and verifies. */

@@ -1,8 +1,8 @@
 /** The examples of docs/build/testing.md, each with the file name and the command that the page gives for it. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { root } from '../../../../tools/runner/test-files.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
-import { root } from '../../../runner/test-files.ts';
 
 const page = 'docs/build/testing.md';
 

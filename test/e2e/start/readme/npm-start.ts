@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { root } from '../../../runner/test-files.ts';
+import { root } from '../../../../tools/runner/test-files.ts';
 
 /**
  * The environment of a new terminal, without the variables of the npm that runs the tests and without its Node on PATH.

@@ -77,7 +77,7 @@ export function checkFolderLayers(tree: SourceTree): string[] {
     if (!isProduct(path)) continue;
     const folder = folderOf(path);
     if (folder?.layer === -1) {
-      problems.push(`${path}: ${folder.name} is in no layer; add it to test/tidy/folder-layers.ts`);
+      problems.push(`${path}: ${folder.name} is in no layer; add it to tools/tidy/folder-layers.ts`);
       continue;
     }
     for (const { target = '', line } of imports) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { temporaryFolder } from '../../test/fixtures/temporary-folder.ts';
 import { root } from './test-files.ts';
 import { TestProcess } from './test-process.ts';
 

@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getCallSites } from 'node:util';
-import { portLocks } from '../fixtures/port-locks.ts';
+import { portLocks } from '../../test/fixtures/port-locks.ts';
 import { describeOpen, hasten, isOwnTimeout, mayStillOpen, type Resource } from './resources.ts';
 
 /** Reaches past Node's own calls to the code that opened something. Each frame costs about 3 µs. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { temporaryFolder } from '../../test/fixtures/temporary-folder.ts';
 import { changedFolders } from './watch.ts';
 
 test('names the folders of saved sources, and none that the project ignores', async () => {

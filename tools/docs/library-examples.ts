@@ -1,16 +1,19 @@
 /** Makes a program of the examples in the reference of the library, so that a compiler can check them. */
 
-/** What the examples take for granted, besides the functions and classes of the library. */
+/**
+ * What the examples take for granted, besides the functions and classes of the library. The double quotes keep the
+ * check of dependencies from taking these imports for this file's.
+ */
 const surroundings = `
-import type * as Client from 'grapevine/client';
-import type { Encryption } from 'grapevine/encryption';
-import type { TestServer } from 'grapevine/testing';
-import type { AuditReport, AuditSource } from 'grapevine/verifier';
-import { randomBytes } from 'node:crypto';
-import { after } from 'node:test';
-import { ApolloLink, Observable } from '@apollo/client';
-import { subscriptionExchange } from '@urql/core';
-import { createClient } from 'graphql-ws';
+import type * as Client from "grapevine/client";
+import type { Encryption } from "grapevine/encryption";
+import type { TestServer } from "grapevine/testing";
+import type { AuditReport, AuditSource } from "grapevine/verifier";
+import { randomBytes } from "node:crypto";
+import { after } from "node:test";
+import { ApolloLink, Observable } from "@apollo/client";
+import { subscriptionExchange } from "@urql/core";
+import { createClient } from "graphql-ws";
 declare const grapevine: Grapevine, outbox: Client.Outbox, presence: Client.Presence<{ status: string }>;
 declare const queue: Client.Queue, job: Client.JobHandle, letter: Client.DeadLetter, user: Client.User;
 declare const message: Client.Message, page: Client.Page, copies: Map<string, Client.Message>, order: object;

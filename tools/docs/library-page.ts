@@ -44,7 +44,7 @@ const introduction = `# Library
 
 Everything that the package exports. A \`signal\` among the options of a call is an \`AbortSignal\` that ends it.
 
-\`node test/docs/main.ts\` generates this page from the declarations and their comments.`;
+\`node tools/docs/main.ts\` generates this page from the declarations and their comments.`;
 
 /** In the order of the page. */
 const groups = ['Functions', 'Classes', 'Objects that calls return', 'Errors', 'Types'] as const;

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { releasedCheckout, releases } from '../fixtures/released-checkout.ts';
+import { releasedCheckout, releases } from '../../test/fixtures/released-checkout.ts';
 import { root } from './test-files.ts';
 
 /**

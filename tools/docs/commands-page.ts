@@ -11,7 +11,7 @@ const introduction = `# Commands
 With the package installed, run \`npx grapevine COMMAND\`; in a checkout, \`bin/grapevine.js COMMAND\`. \`--help\` after a command prints its part of this page,
 and \`grapevine --version\` the release and its commit.
 
-\`node test/docs/main.ts\` generates this page from the definitions in \`cli/src/commands\`.`;
+\`node tools/docs/main.ts\` generates this page from the definitions in \`cli/src/commands\`.`;
 
 /** The options with which many commands find their cluster. They are described once. */
 const targetFlags = ['--data-dir', '--url', '--token'];

@@ -8,7 +8,7 @@ import { errorsPage } from './errors-page.ts';
 
 test('docs/reference/errors.md is what the catalogue says', () => {
   const written = readFileSync(join(root, 'docs/reference/errors.md'), 'utf8');
-  assert.ok(written === errorsPage(), 'docs/reference/errors.md is out of date; run: node test/docs/main.ts');
+  assert.ok(written === errorsPage(), 'docs/reference/errors.md is out of date; run: node tools/docs/main.ts');
 });
 
 test('codes and texts have their form, and fit into a table', () => {

@@ -1,5 +1,5 @@
-import { describedMetrics, type MetricDescription } from '../deploy/exposition.ts';
-import { lastingPort } from '../fixtures/lasting-port.ts';
+import { describedMetrics, type MetricDescription } from '../../test/deploy/exposition.ts';
+import { lastingPort } from '../../test/fixtures/lasting-port.ts';
 import { listOf } from './markdown.ts';
 
 const introduction = `# Metrics
@@ -11,7 +11,7 @@ topic. Only \`grapevine_limited_principal_refusals\` names principals, for the c
 
 A metric whose name ends in \`_total\` is a counter. The others are gauges, unless they are marked as histograms.
 
-\`node test/docs/main.ts\` generates this page from a running cluster. A metric that several kinds of processes have is listed once, under a heading that names them.
+\`node tools/docs/main.ts\` generates this page from a running cluster. A metric that several kinds of processes have is listed once, under a heading that names them.
 `;
 
 /** What the processes of one kind are called, by the name in `cluster.json`. */

@@ -14,7 +14,7 @@ const namedPage = /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
 export function checkLinks(tree: SourceTree, root: string): string[] {
   const problems: string[] = [];
   for (const file of tree.values()) {
-    if (file.path.startsWith('test/tidy') || file.path === libraryReadme) continue;
+    if (file.path.startsWith('tools/tidy') || file.path === libraryReadme) continue;
     for (const link of linksOf(file)) {
       const [path = '', anchor] = link.split('#');
       const page = path.endsWith('.md') ? tree.get(path) : undefined;

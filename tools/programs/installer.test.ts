@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { temporaryFolder } from '../../test/fixtures/temporary-folder.ts';
 import { Installer } from './installer.ts';
 
 const program = (name, source, rest = {}) => ({ name, use: 'a test', purposes: ['long tests'], source, ...rest });

@@ -33,7 +33,7 @@ const rules: readonly Rule[] = [
 export function checkText(tree: SourceTree): string[] {
   const problems: string[] = [];
   for (const { path, text } of tree.values()) {
-    if (path.startsWith('test/tidy')) continue;
+    if (path.startsWith('tools/tidy')) continue;
     for (const [index, line] of text.split('\n').entries()) {
       for (const { pattern, files, instead } of rules) {
         const found = files.test(path) ? pattern.exec(line) : null;

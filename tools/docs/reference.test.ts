@@ -17,7 +17,7 @@ for (const [name, page] of Object.entries(pages)) {
   const path = `docs/reference/${name}.md`;
   test(`${path} is what the source says`, () => {
     const written = readFileSync(join(root, path), 'utf8');
-    assert.ok(written === page, `${path} is out of date; run: node test/docs/main.ts`);
+    assert.ok(written === page, `${path} is out of date; run: node tools/docs/main.ts`);
   });
 }
 

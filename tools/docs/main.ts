@@ -1,12 +1,12 @@
 /**
- * `node test/docs/main.ts`: writes the pages of docs/ that are printed from code, and from what a cluster says of
+ * `node tools/docs/main.ts`: writes the pages of docs/ that are printed from code, and from what a cluster says of
  * itself.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { startCluster, stopCluster } from '../e2e/cluster.ts';
-import { scrape } from '../e2e/metrics.ts';
-import { temporaryFolder } from '../fixtures/temporary-folder.ts';
+import { startCluster, stopCluster } from '../../test/e2e/cluster.ts';
+import { scrape } from '../../test/e2e/metrics.ts';
+import { temporaryFolder } from '../../test/fixtures/temporary-folder.ts';
 import { root } from '../runner/test-files.ts';
 import { commandsPage } from './commands-page.ts';
 import { configurationPage } from './configuration-page.ts';

@@ -32,7 +32,7 @@ gateway:
 - [\`grapevine config check\`](commands.md#grapevine-config-check) lists all problems of a file, and [\`grapevine config schema\`](commands.md#grapevine-config-schema) prints a
   JSON Schema for editors.
 
-\`node test/docs/main.ts\` generates this page from the schemas in \`shared/src/config\`.`;
+\`node tools/docs/main.ts\` generates this page from the schemas in \`shared/src/config\`.`;
 
 /** A longer default, such as the built-in routes, does not fit into a table. In characters. */
 const longestDefault = 500;

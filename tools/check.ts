@@ -2,5 +2,5 @@
 import { runTestFiles } from './runner/run-files.ts';
 import { runStaticChecks } from './runner/static-checks.ts';
 
-const tallies = await Promise.all([runStaticChecks(), runTestFiles([[['test/tidy.test.ts']]], 60_000)]);
+const tallies = await Promise.all([runStaticChecks(), runTestFiles([[['tools/tidy.test.ts']]], 60_000)]);
 process.exitCode = tallies.some(({ failures }) => failures.length > 0) ? 1 : 0;

@@ -76,7 +76,7 @@ function choiceBy(words: readonly string[]): (file: string) => boolean {
   const hasWord = (file: string): boolean => words.length === 0 || words.some((word) => file.includes(word));
   if (!values.changed) return hasWord;
   // The project's rules concern every file, although their test imports none.
-  const affected = affectedFiles(readSourceTree(root), changedFiles(root)).add('test/tidy.test.ts');
+  const affected = affectedFiles(readSourceTree(root), changedFiles(root)).add('tools/tidy.test.ts');
   return (file) => affected.has(file) && hasWord(file);
 }
 
