@@ -60,7 +60,7 @@ export class TileReader implements NodeReader {
   }
 
   /**
-   * Returns the hash as a view of the tile. Throws `DecodeError` if the tile lacks it or has an invalid length.
+   * Returns the hash as a view of the tile. Throws `DecodeError` if the tile does not have it or has an invalid length.
    */
   node(level: number, index: number): Uint8Array {
     const { group, tile, offset } = locate(level, index);

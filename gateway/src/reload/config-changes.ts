@@ -9,7 +9,7 @@ export interface ConfigChange {
 }
 
 const hidden = '[redacted]';
-/** Matches options that contain a secret, but not those that name a file with one. */
+/** Matches options that contain a secret, but not options that name a file with a secret. */
 const secretOptions = /(password|passphrase|secret|token|apiKey)s?$/i;
 /** Headers that the gateway sends to upstreams, or expects of clients, can contain credentials. */
 const secretHeaders = /\.requestHeaders\.set\.|\.headers\.(?!accept\.(equals|contains)\.$).+\.(equals|contains)\./;

@@ -10,14 +10,17 @@ export type SendDocument = (document: string, variables: object) => Promise<Read
 /** Each proof takes an alias, of which bff-web allows 30 by default. */
 const proofsPerDocument = 16;
 
-/** Returns a prover whose times are those of `elapsedMs`. */
+/** Returns a prover that measures time with `elapsedMs`. */
 export function graphqlProver(send: SendDocument): AgreementProver {
   return new AgreementProver(sourceOf(send), { nonce: randomNonce, nowMs: elapsedMs });
 }
 
 let last = { elapsedMs: 0, monotonicMs: performance.now(), wallMs: Date.now() };
 
-/** The monotonic clock can stop while the machine sleeps, and the wall clock can go back. The faster one counts. */
+/**
+ * The monotonic clock can stop while the machine sleeps, and the wall clock can go back. So each step is taken from the
+ * clock that has advanced more.
+ */
 export function elapsedMs(): number {
   const monotonicMs = performance.now();
   const wallMs = Date.now();
@@ -52,7 +55,7 @@ function sourceOf(send: SendDocument): AgreementSource {
   };
 }
 
-/** The values are variables, so that bff-web compiles only one document for each number of proofs. */
+/** The values are variables, so that bff-web compiles only one document per number of proofs. */
 async function readProofs(send: SendDocument, requests: readonly ProofRequest[]): Promise<unknown[]> {
   const declared = requests.map((_, i) => `$node${i}: String!, $origin${i}: ID!, $from${i}: Float!, $to${i}: Float!`);
   const fields = requests.map(

@@ -22,7 +22,7 @@ export function namedKeyPairs(options: unknown): KeyPairs {
   return pairs;
 }
 
-/** Returns the pairs whose content would stop a start. Passes over those with a file that cannot be read. */
+/** Returns the pairs whose content would stop a start. Skips pairs with a file that cannot be read. */
 export async function invalidKeyPairs(pairs: KeyPairs): Promise<InvalidKeyPair[]> {
   const invalid: InvalidKeyPair[] = [];
   for (const [name, paths] of pairs) {

@@ -107,7 +107,7 @@ function placeIn(
   const option = `${path.map(String).join('.')}.`;
   const isInFile = isMap(yaml.document.getIn(path, true));
   for (const [overridden, variable] of [...overrides].reverse()) {
-    // A variable sets everything below its path, and creates the sections above it that the file lacks.
+    // A variable sets everything below its path, and creates the sections above it that the file does not have.
     if (option.startsWith(`${overridden}.`) || (!isInFile && overridden.startsWith(option))) return variable;
   }
   if (file === undefined) return 'configuration';
@@ -151,13 +151,15 @@ function applyEnvironment(sections: unknown, environment: ConfigSources['environ
   let tree = sections;
   const overrides = new Map<string, string>();
   const problems: ConfigProblem[] = [];
-  // The variable of a section has a shorter name than those of its options, which override it.
+  // Shorter names come first, so that the variable of an option overrides the variable of its section.
   for (const [variable, text] of Object.entries(environment).sort(([a], [b]) => a.length - b.length)) {
-    // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain single ones only.
+    // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain only single
+    // underscores.
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
     const path = pathIn(tree, variable.slice(environmentPrefix.length).split('__').map(camelCase));
     const { value, problems: mistakes } = parseVariable(path.at(-1) ?? '', text);
-    // YAML reserves some first characters, such as @ and %, but keeps such a text as it is.
+    // YAML reserves some first characters, such as @ and %, and reports them as mistakes. But it returns such a text
+    // unchanged, so the text is accepted.
     if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
     tree = withOption(tree, path, value);
     overrides.set(path.join('.'), variable);
@@ -188,7 +190,8 @@ function camelCase(words: string): string {
 /** Copies the sections on `path`, because aliases in the file can share them with other options. */
 function withOption(section: unknown, [name, ...below]: readonly string[], value: unknown): unknown {
   if (name === undefined) return value;
-  // No list has more than 10,000 items. Any other name replaces the list, like every value that is no section.
+  // No list has more than 10,000 items. A name that is not such an index replaces the list by a section, as it does
+  // with any other value that is no section.
   const isItem = Array.isArray(section) && /^(0|[1-9]\d{0,3})$/.test(name);
   const isSection = typeof section === 'object' && section !== null && !Array.isArray(section);
   const members = new Map<string, unknown>(isItem || isSection ? Object.entries(section as object) : []);

@@ -11,7 +11,7 @@ export function isFileOption(name: string): boolean {
   return /^[a-z][A-Za-z]*File$/.test(name);
 }
 
-/** Returns the files that `options` name, including those of sources with `kind: file`. */
+/** Returns the files that `options` name, including the files of sources with `kind: file`. */
 export function namedFiles(options: unknown, names: readonly string[] = []): NamedFile[] {
   if (typeof options !== 'object' || options === null) return [];
   const isFileSource = 'kind' in options && options.kind === 'file';

@@ -7,7 +7,7 @@ import type { GatewayConfig } from './schema.ts';
 /** Standard claims that name a user. Names such as `role` and `roles` are both in use, so they are not compared. */
 const userClaims = ['sub', 'email', 'preferred_username'];
 
-/** Any word is valid as a scope of the operator's own or as a claim, so a misspelt one silently locks callers out. */
+/** Any word is valid as a custom scope or as a claim, so a misspelt word silently locks callers out. */
 export function misspellings(gateway: GatewayConfig): string[] {
   const { claims, issuers } = gateway.auth;
   return [
@@ -38,7 +38,7 @@ function* inGrants(option: string, { everyone, grants }: ClaimsConfig): Generato
     ...Object.values(grants).flatMap((byValue) => Object.values(byValue).flat()),
   ])) {
     const meant = meantScope(scope, scopes);
-    // Without its topics, the advice would grant all of them.
+    // The advice keeps the scope's topics. Without them, it would grant all topics.
     const advice = [meant, ...scope.split(':').slice(2)].join(':');
     if (meant !== undefined)
       yield `${option} grants ${scope}, which counts as a scope of your own. Did you mean ${advice}?`;
@@ -62,7 +62,7 @@ function meantClaim(name: string): string | undefined {
   return ['subject', 'principal'].includes(plain) ? 'sub' : userClaims.find((one) => isAlmost(plain, one));
 }
 
-/** Whether two texts are equal, except for one character or two swapped ones. */
+/** Whether two texts are equal, except for one character or two swapped characters. */
 function isAlmost(a: string, b: string): boolean {
   if (a !== '' && a[0] === b[0]) return isAlmost(a.slice(1), b.slice(1));
   const swapped = a.charAt(1) + a.charAt(0) + a.slice(2);

@@ -111,7 +111,8 @@ export type RetentionRule = z.output<typeof retentionRule>;
 const nodeName = z.string().regex(/^[a-z0-9-]{1,63}$/);
 
 /**
- * More would make every settlement slower. Even numbers are for changes: they tolerate no more failures than one less.
+ * More would make every settlement slower. An even number is useful only while the voters are being changed: four
+ * voters tolerate no more failures than three.
  */
 const maxVoters = 7;
 
@@ -197,7 +198,7 @@ export const node = z
       ),
   })
   .superRefine(({ registry: { kind }, seeds }, context) => {
-    // Other kinds ignore the seeds, even invalid ones.
+    // Other kinds ignore the seeds, even invalid seeds.
     if (kind !== 'static') return;
     for (const [index, seed] of seeds.entries()) {
       try {

@@ -42,7 +42,7 @@ function plainValue(text: string): number | boolean | undefined {
   return text === 'true' ? true : text === 'false' ? false : undefined;
 }
 
-/** Replaces the issue of each union by those of its alternatives, with their whole paths. */
+/** Replaces the issue of each union by the issues of its alternatives, with their whole paths. */
 function withAlternatives(issues: readonly z.core.$ZodIssue[], above: readonly PropertyKey[] = []): z.core.$ZodIssue[] {
   return issues.flatMap((issue): z.core.$ZodIssue[] => {
     const path = [...above, ...issue.path];

@@ -10,7 +10,7 @@ export const plannedProcessesSchema = z
     z.object({
       role: z.enum(['gateway', 'bff-web', 'bff-mobile', 'bff-service', 'node', 'webhooks', 'bridge']),
       host: z.string(),
-      /** Of a node. */
+      /** The name of a node. */
       name: z.string().optional(),
       /** Where it serves `/healthz` and `/metrics`. Absent if other hosts cannot reach that. */
       url: baseUrl.optional(),

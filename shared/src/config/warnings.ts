@@ -8,7 +8,7 @@ import { describeMisplaced, missingFiles, type NamedFile } from './missing-files
 import { misspellings } from './misspellings.ts';
 import type { Config } from './schema.ts';
 
-/** Returns what is valid but probably a mistake. `options`: those that were written, without defaults. */
+/** Returns what is valid but probably a mistake. `options`: the options that were written, without defaults. */
 export function configWarnings(config: Config, options: unknown, sources: ConfigSources): readonly string[] {
   return [
     ...gatewayWarnings(config.gateway),
@@ -71,7 +71,7 @@ function missingPruning({ retention, pruneAfterSeconds }: Config['node']): strin
   ];
 }
 
-/** Warns of variables that look like options but are ignored: only those with two underscores in a row set options. */
+/** Warns of variables that look like options but are ignored: only names with two underscores in a row set options. */
 function ignoredVariables(config: Config, environment: ConfigSources['environment']): string[] {
   const sections = Object.keys(config).map((name) => `GRAPEVINE_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}_`);
   // For a service `grapevine-gateway`, Kubernetes sets GRAPEVINE_GATEWAY_PORT=tcp://…, …_PORT_8080_TCP, …_SERVICE_HOST

@@ -7,12 +7,12 @@
 export const consistencyHeader = 'grapevine-consistency';
 
 /**
- * Makes the gateway accept its session cookie. The value is the tag of the user as whom the page means to act, or
- * `any`.
+ * Makes the gateway accept its session cookie. The value is the tag of the user that the page expects to be signed in,
+ * or `any`.
  */
 export const sessionHeader = 'grapevine-session';
 
-/** With the value `true`, no item of an outbox overtakes one whose queue is full. */
+/** With the value `true`, no item of an outbox overtakes an item whose queue is full. */
 export const inOrderHeader = 'grapevine-in-order';
 
 /** With the value `true`, the items of an outbox are stored together or not at all. */
@@ -43,18 +43,18 @@ export const costHeader = 'grapevine-cost';
 export const failureHeader = 'grapevine-failure';
 
 /**
- * Marks an error that affects only a part of an API and that every instance would return, such as those of one work
+ * Marks an error that affects only a part of an API and that every instance would return, such as an error of one work
  * queue. The gateway does not count it against the instance.
  */
 export const partialFailureHeader = 'grapevine-partial-failure';
 /**
- * Its value if nothing has failed, and only this caller has to slow down. The gateway does not retry the request, and
- * counts it like a 429.
+ * The value of `partialFailureHeader` if nothing has failed, and only this caller has to slow down. The gateway does
+ * not retry the request, and counts it like a 429.
  */
 export const backpressure = 'backpressure';
 /**
- * Its value if the instance, or a node behind it, has shed the request. The gateway counts it neither for nor against
- * the instance, and may try another one.
+ * The value of `partialFailureHeader` if the instance, or a node behind it, has shed the request. The gateway counts it
+ * neither for nor against the instance, and may try another instance.
  */
 export const shed = 'shed';
 
@@ -77,8 +77,8 @@ export const watermarksHeader = 'grapevine-watermarks';
 export const forwardHeader = 'grapevine-forward-to';
 
 /**
- * Marks a response of a node that lacks spare CPU time. The BFF then attributes delays to load, and keeps publishing at
- * that node. Nodes of 0.7.0 do not send it.
+ * Marks a response of a node that has no spare CPU time. The BFF then attributes delays to load, and keeps publishing
+ * at that node. Nodes of 0.7.0 do not send it.
  */
 export const busyHeader = 'grapevine-busy';
 

@@ -4,8 +4,8 @@
  */
 export const limits = {
   /**
-   * Default limit for a message body, in bytes of UTF-8. Small entries share segments of up to 64 KiB; a larger one
-   * gets its own.
+   * Default limit for a message body, in bytes of UTF-8. Small entries share segments of up to 64 KiB; a larger entry
+   * gets its own segment.
    */
   messageBodyBytes: 256 * 1024,
   /** Messages in one publish request: as many as one segment can hold. */
@@ -15,14 +15,14 @@ export const limits = {
   defaultPageSize: 20,
   /** Messages that one count reaches: more than a badge shows, and as much work for a node as a page. */
   countedMessages: 1_000,
-  /** The highest count of unread messages. A badge has room for two digits, and `useUnread` stops there too. */
+  /** The highest count of unread messages. A badge has space for two digits, and `useUnread` stops there too. */
   unreadMessages: 99,
   /** Topics in one request for unread counts: the rooms of a long list. Each costs one call to a node. */
   unreadTopics: 100,
   /** Ids in one batch read: the URL stays below half of Node's 16 KiB header limit. */
   idsPerRead: 100,
   /**
-   * Erased messages in the cluster from which end users can erase no more. Every node keeps them in memory, about
+   * Once the cluster has this many erased messages, end users can erase no more. Every node keeps them in memory, about
    * 300 bytes each: for ever, or for `node.pruneAfterSeconds`.
    */
   erasedForEndUsers: 2_000_000,
@@ -30,7 +30,7 @@ export const limits = {
   erasedByEndUser: 20_000,
   /** The shortest lease of a group. Workers extend it after a third, and each extension is written to the log. */
   minLeaseMs: 3_000,
-  /** The longest lease of a group. The jobs of a worker that has died wait so long. */
+  /** The longest lease of a group. The jobs of a worker that has died wait this long. */
   maxLeaseMs: 3_600_000,
   /** Nodes that one publish can wait for. */
   acks: 64,
@@ -56,25 +56,25 @@ export const limits = {
   /** Jobs in one period of a rate limit. The owner of the group remembers the time of each. */
   rateJobs: 100_000,
   /**
-   * Longest period of a rate limit, in milliseconds. The count is in memory, which a longer one would rarely outlast.
+   * Longest period of a rate limit, in milliseconds. The count is in memory, and would rarely survive a longer period.
    */
   ratePeriodMs: 86_400_000,
-  /** Highest `maxDepth` of a group. A node counts so many messages in about a second. */
+  /** Highest `maxDepth` of a group. A node counts this many messages in about a second. */
   depth: 1_000_000,
-  /** Attempts that a group can make before a message counts as dead. */
+  /** Attempts that a group can make before a message is treated as dead. */
   attempts: 1_000,
   /** Characters of the reason for which a job failed. Every node keeps it until the job is settled. */
   failureReason: 200,
   /** Characters of the stack trace of a failed attempt: about 30 frames. Every node keeps it for as long as the job. */
   failureStack: 4_000,
-  /** Dead letters that one summary covers. A node reads so many small ones in a few seconds. */
+  /** Dead letters that one summary covers. A node reads this many small dead letters in a few seconds. */
   summarizedLetters: 100_000,
   /** Bytes of JSON in the result of a job. Every node keeps it for as long as the job, and 100 share one write. */
   resultBytes: 64 * 1024,
   /** Bytes of JSON in the progress of a job. The owner of its group keeps it in memory. */
   progressBytes: 1024,
   /**
-   * Longest delay before a job is retried, in milliseconds: as long as the last one in the schedule of Standard
+   * Longest delay before a job is retried, in milliseconds: as long as the last delay in the schedule of Standard
    * Webhooks.
    */
   retryDelayMs: 86_400_000,

@@ -60,7 +60,7 @@ export const messagesResponseSchema = z.object({
   /**
    * These three fields are only for callers that send `grapevine-watermarks`; see `watermarks.ts`. A message's cursor
    * is its position followed by `watermarks`. `lateCursors` are complete cursors for the first messages of the page, if
-   * these arrived late. `end` is the cursor to continue from after the page.
+   * these messages arrived late. `end` is the cursor to continue from after the page.
    */
   watermarks: z.string().optional(),
   lateCursors: z.array(z.string()).optional(),
@@ -170,7 +170,7 @@ export const forkSchema = z.object({
   origin: originSchema,
   /** The first entry that differs. */
   seq: sizeSchema,
-  /** The size at which the two logs were compared: that of the shorter one. */
+  /** The size at which the two logs were compared: the size of the shorter log. */
   size: sizeSchema,
   own: forkSideSchema,
   other: forkSideSchema,
@@ -193,7 +193,7 @@ export type MemberState = z.infer<typeof memberStateSchema>;
 export const catchUpSchema = z.object({
   /** Name of the peer. */
   from: z.string(),
-  /** Messages received so far, and (`of`) how many the node lacked when the stream began. */
+  /** Messages received so far, and (`of`) how many the node was missing when the stream began. */
   entries: sizeSchema,
   of: sizeSchema,
   /** Average since the stream began. */
@@ -229,7 +229,7 @@ const memberSchema = z.object({
    * Null if no catch-up is running. Like the following fields, it is present only in the responding node's own record.
    */
   catchUp: catchUpSchema.nullable().optional(),
-  /** The steps of long work that are under way, such as those of a repair. */
+  /** The steps of long work that are under way, such as the steps of a repair. */
   progress: z.array(estimateSchema).optional(),
   /** Start time in milliseconds since 1970, by the node's current clock. */
   startedMs: z.int().optional(),
@@ -245,7 +245,7 @@ const memberSchema = z.object({
   brokenObjects: z.array(z.string()).optional(),
   /** Why the node rejects publishes, such as a full disk; null if it accepts them. */
   trouble: z.string().nullable().optional(),
-  /** Open forks between the node's logs and those of other nodes. */
+  /** Open forks between the node's logs and the logs of other nodes. */
   forks: z.int().min(0).optional(),
   /** Absent while the database cannot be read. */
   disk: diskUsageSchema.optional(),
@@ -276,14 +276,14 @@ export const erasedMessageSchema = z.object({ id: hashSchema, topic: z.string() 
 export type ErasedMessage = z.infer<typeof erasedMessageSchema>;
 
 /**
- * The data of an event `erased`. `until` covers the erasure, which the event's own token does not if others follow
- * immediately.
+ * The data of an event `erased`. `until` covers the erasure, which the event's own token does not if other erasures
+ * follow immediately.
  */
 export const erasureEventSchema = erasedMessageSchema.extend({ until: tokenSchema });
 
 /**
- * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only
- * if messages were lost with a node, or the node is far behind.
+ * How long a node waits for what a reader of a state already has, in milliseconds. The wait times out only if messages
+ * were lost with a node, or the node is far behind.
  */
 export const stateWaitMs = 5_000;
 
@@ -300,7 +300,7 @@ export type SyncResponse = z.infer<typeof syncResponseSchema>;
 
 /**
  * The operation `changes` returns `text/event-stream`. The first event `changes` is sent immediately and has no topics;
- * each further one lists the topics that changed since the previous event. `token` covers everything that the node has;
+ * each later event lists the topics that changed since the previous event. `token` covers everything that the node has;
  * a topic without messages has count 0. The stream cannot be resumed: a new connection starts at the current state.
  */
 export const changesEventSchema = z.object({
@@ -308,7 +308,8 @@ export const changesEventSchema = z.object({
   topics: z.array(topicSchema.pick({ name: true, count: true, digest: true })),
   /**
    * Whether a read with `token` finds every other topic as it was at the previous event. That is not so after an
-   * erasure, which can hide a message before the digest of its topic changes. Nodes of release 0.7.0 never say it.
+   * erasure, which can hide a message before the digest of its topic changes. Nodes of release 0.7.0 never send this
+   * field.
    */
   isComplete: z.boolean().optional(),
 });

@@ -4,14 +4,14 @@ import type { ErrorCode } from '../errors/catalogue.ts';
 import type { Scope } from './scopes.ts';
 
 /**
- * Which node gets a call. If that node fails, the call continues at another one as far as `repeatable` allows.
+ * Which node gets a call. If that node fails, the call continues at another node as far as `repeatable` allows.
  * - `any`: the less loaded of two live nodes.
- * - `named`: only the one that the caller names.
- * - `lastWriter`: the one that has just accepted a write of this process to the topic, so that clients see what they
+ * - `named`: only the node that the caller names.
+ * - `lastWriter`: the node that has just accepted a write of this process to the topic, so that clients see what they
  *   wrote.
- * - `withData`: further nodes after `NOT_FOUND`, because the first one may not have received the data yet.
+ * - `withData`: more nodes after `NOT_FOUND`, because the first node may not have received the data yet.
  * - `lastWriterWithData`: first like `lastWriter`, and then like `withData`.
- * - `withQueues`: one that has work queues.
+ * - `withQueues`: a node that has work queues.
  * - `owner`: the owner of the group, or of the group that has the name of the message's topic.
  */
 type NodeChoice = 'any' | 'named' | 'lastWriter' | 'withData' | 'lastWriterWithData' | 'withQueues' | 'owner';
@@ -47,10 +47,10 @@ export interface Command extends Resource {
   /**
    * Whether a call may be sent again if its outcome is unknown.
    * - `withKeys`: if every message has an idempotency key.
-   * - `afterFailure`: but not while the first attempt may still take effect at a node that has only paused.
+   * - `afterFailure`: yes, but not while the first attempt may still take effect at a node that has only paused.
    */
   readonly repeatable: boolean | 'withKeys' | 'afterFailure';
-  /** Marks a command that would undo later ones if it came late. A node drops it if its caller has given up. */
+  /** Marks a command that would undo later commands if it came late. A node drops it if its caller has given up. */
   readonly overwrites?: true;
   /** Marks a read whose request does not fit into a URL. It counts against the quotas of an end user like a GET. */
   readonly onlyReads?: true;
@@ -71,7 +71,7 @@ type Input<Of, Part extends string> =
 type Output<Of, Part extends string> =
   Of extends Record<Part, infer Schema extends z.ZodType> ? z.output<Schema> : unknown;
 
-/** Callers give the values of a query instead of their texts, and may leave out those with a default. */
+/** Callers give the values of a query instead of their texts, and may leave out parameters with a default. */
 type QueryValues<Texts, Values> = {
   readonly [Name in keyof Texts]: Readonly<Values[Name & keyof Values]> | (Texts[Name] & undefined);
 };

@@ -1,7 +1,7 @@
 /**
  * Every operation of a node's API. The node's routes, the calls of the cluster client, and the scopes of BFFs and
- * gateway derive from this table. Nodes reject unknown parameters and members, so a new one needs a new operation or a
- * header while the previous release may run.
+ * gateway derive from this table. Nodes reject unknown parameters and members, so while the previous release may run, a
+ * new parameter needs a new operation or a header.
  */
 
 import { z } from 'zod';
@@ -174,7 +174,9 @@ const messageOperations = {
   readMessage: { ...ofMessage, path: '/v1/messages/:id', response: messageSchema },
   /** Proves that a message is in its origin's signed log. The proof of an erased message has no entry. */
   proveMessage: { ...ofMessage, path: '/v1/messages/:id/proof', response: messageProofSchema },
-  /** Messages that `since` does not cover, in order for each origin. Without `since`, it starts with the first ones. */
+  /**
+   * Messages that `since` does not cover, in order for each origin. Without `since`, it starts with the first messages.
+   */
   sync: {
     method: 'GET',
     path: '/v1/sync',
@@ -191,7 +193,7 @@ const messageOperations = {
     response: api.syncResponseSchema,
     node: 'any',
   },
-  /** Events with messages as they are committed, or with erasures. Without `since`, it starts with new ones. */
+  /** Events with messages as they are committed, or with erasures. Without `since`, it starts with new events. */
   stream: {
     method: 'GET',
     path: '/v1/stream',
@@ -209,8 +211,8 @@ const messageOperations = {
    */
   changes: { method: 'GET', path: '/v1/changes', scope: 'messages:read', node: 'any' },
   /**
-   * Erases the bodies of messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first one that
-   * the node lacks.
+   * Erases the bodies of messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first message
+   * that the node does not have.
    */
   erase: {
     method: 'POST',
@@ -262,7 +264,7 @@ const schemaOperations = {
     query: consistentQuery,
     response: schemas.schemasResponseSchema,
   },
-  /** The schema for a pattern, or the one that applies to a topic. Throws `NOT_FOUND`. */
+  /** The schema for a pattern, or the schema that applies to a topic. Throws `NOT_FOUND`. */
   readSchema: {
     ...ofSchema,
     method: 'GET',
@@ -302,11 +304,9 @@ const groupReaders = ['queues:work', 'cluster:inspect'] as const;
 const diagnosisRead = { ...groupCommand, scope: groupReaders, onlyReads: true } as const;
 const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.optional() });
 
-/** A node whose work queues are off responds to these with `NOT_FOUND`. */
+/** A node whose work queues are off responds to these operations with `NOT_FOUND`. */
 export const queueOperations = {
-  /**
-   * Requests of several workers, each of which is served like a `work` for one further job that does not wait for it.
-   */
+  /** Requests of several workers. Each is served like a `work` that leases one more job, without waiting for it. */
   workBatch: {
     method: 'POST',
     path: '/v1/works',
@@ -319,7 +319,7 @@ export const queueOperations = {
     node: 'named',
   },
   /**
-   * Settles jobs, and then leases the next ones. A busy worker needs only this request. The wait for the first job also
+   * Settles jobs, and then leases the next jobs. A busy worker needs only this request. The wait for the first job also
    * delays the results.
    */
   work: {
@@ -352,7 +352,7 @@ export const queueOperations = {
     body: queues.extendRequestSchema,
     response: queues.extendResponseSchema,
   },
-  /** Shows the readers of jobs how far these are. Reports about jobs that the worker no longer has are ignored. */
+  /** Records the progress of jobs for their readers. Reports about jobs that the worker no longer has are ignored. */
   reportProgress: {
     ...groupCommand,
     path: '/v1/queues/:group/progress',
@@ -428,7 +428,7 @@ export const queueOperations = {
     body: control.oneJobSchema,
     response: diagnosis.failedAttemptsSchema,
   },
-  /** The jobs whose ending is recorded: dead and cancelled ones, and those that keep their result. */
+  /** The jobs whose ending is recorded: dead and cancelled jobs, and jobs that keep their result. */
   listFinishedJobs: {
     ...ofGroup,
     method: 'GET',
@@ -461,8 +461,8 @@ export const queueOperations = {
     node: 'withQueues',
   },
   /**
-   * For nodes that claim groups. A vote only reports what is on the voter's disk, so it needs no more than other reads
-   * of its state.
+   * For nodes that claim groups. A vote only reports what is on the voter's disk, so it needs only the same scope as
+   * other reads of the voter's state.
    */
   vote: {
     method: 'POST',
@@ -478,7 +478,7 @@ export const queueOperations = {
 } as const satisfies Record<string, Operation>;
 
 const ofNode = { method: 'GET', scope: 'cluster:read', node: 'named' } as const;
-/** These throw `NOT_FOUND` if the node has fewer entries of the origin than the request refers to. */
+/** These operations throw `NOT_FOUND` if the node has fewer entries of the origin than the request refers to. */
 const ofLog = { ...ofNode, params: { id: (id: string) => parseInput(originSchema, id, 'origin') } };
 const adminCommand = { method: 'POST', scope: 'cluster:admin', repeatable: true, node: 'named' } as const;
 
@@ -565,7 +565,7 @@ const clusterOperations = {
     query: z.strictObject({ peer: nodeNameSchema }),
     response: api.comparisonSchema,
   },
-  /** The evidence of all forks that the node has recorded, open ones first. */
+  /** The evidence of all forks that the node has recorded, open forks first. */
   forks: { ...ofNode, path: '/v1/forks', response: api.forksResponseSchema },
   /** Makes the node check its stored data immediately and repair damage. */
   repair: {
@@ -632,7 +632,9 @@ const revocationOperations = {
   },
 } as const satisfies Record<string, Operation>;
 
-/** Signals and presence. BFFs call these for all their clients, so they require their scopes for all topics. */
+/**
+ * Signals and presence. BFFs call these operations for all their clients, so they require their scopes for all topics.
+ */
 const relayOperations = {
   relay: {
     method: 'POST',
@@ -681,8 +683,8 @@ export function scopesOf(name: OperationName): readonly Scope[] {
 }
 
 /**
- * Returns what a node's pace for an operation depends on: only its `cpu`, also its `disk`, or also a `majority` of the
- * voters. BFFs keep the three kinds apart, so that trouble with one kind does not hold up the others.
+ * Returns what the speed of an operation at a node depends on: only its `cpu`, also its `disk`, or also a `majority` of
+ * the voters. BFFs keep the three kinds apart, so that trouble with one kind does not hold up the others.
  */
 export function bottleneckOf(name: OperationName): 'cpu' | 'disk' | 'majority' {
   const operation: Operation = operations[name];

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { expected } from './input/expected.ts';
 import { matchesTopic, topicPatternSchema } from './messages/topic-pattern.ts';
 
-/** Permissions of principals. A route requires one of these. */
+/** Permissions of principals. A route requires one of these scopes. */
 export const scopes = [
   'messages:read',
   'messages:write',
@@ -48,7 +48,9 @@ export interface Grant {
   readonly pattern: string;
 }
 
-/** The name of a scope has one colon. Topics may have any number, so all that follows the second is the pattern. */
+/**
+ * The name of a scope has one colon. Topics may have any number, so all that follows the second colon is the pattern.
+ */
 const grantSyntax = /^([^:]+:[^:]+)(?::(.+))?$/s;
 
 /** Returns undefined if `text` is not a granted scope. */
@@ -79,12 +81,13 @@ export const grantedScopeSchema = z
 export function includesScope(granted: readonly GrantedScope[], wanted: GrantedScope): boolean {
   if (granted.includes(wanted)) return true;
   const { scope, pattern } = parseScope(wanted);
-  // A pattern that matches the text of another selects all of that one's topics: `a*` matches `ab*`, and `ab` does not.
+  // A pattern that matches the text of another selects all topics of the other pattern: `a*` matches `ab*`, and `ab`
+  // does not.
   return granted.map((one) => parseScope(one)).some((one) => one.scope === scope && matchesTopic(one.pattern, pattern));
 }
 
 /**
- * Returns the scopes without duplicates and without limited ones that are also granted without a limit, in a fixed
+ * Returns the scopes without duplicates and without limited scopes that are also granted without a limit, in a fixed
  * order, so that principals with the same permissions have equal lists.
  */
 export function distinctScopes(granted: readonly GrantedScope[]): readonly GrantedScope[] {

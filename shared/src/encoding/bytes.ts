@@ -95,8 +95,8 @@ export class ByteReader {
 
   u48(): number {
     const high = this.u16();
-    // A product with `two32` is a floating-point number, even if it is 0. V8 would then allocate one for each sequence
-    // number in every object.
+    // A product with `two32` is a floating-point number, even if it is 0. V8 would then allocate such a number for each
+    // sequence number in every object.
     return high === 0 ? this.u32() : high * two32 + this.u32();
   }
 

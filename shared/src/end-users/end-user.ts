@@ -11,7 +11,7 @@ interface Principal {
 const known = new WeakMap<object, boolean>();
 
 /**
- * Whether the quotas of end users apply to a principal: it can at most read, post and share keys. One that
+ * Whether the quotas of end users apply to a principal: it can at most read, post and share keys. A principal that
  * reads all topics and can do nothing else is a service, such as an exporter.
  */
 export function isEndUser(identity: Principal): boolean {

@@ -1,6 +1,6 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 
-/** The part of what the other principals leave that one principal may hold. The rest stays free for newcomers. */
+/** One principal may hold this share of what the other principals leave. The rest stays free for newcomers. */
 const maxShare = 0.9;
 
 /**

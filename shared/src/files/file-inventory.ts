@@ -24,17 +24,17 @@ class FileInventory {
   readonly processId = randomUUID();
   /** Every `WatchedFiles` is in here while it is open. */
   readonly watched = new Set<Watched>();
-  /** When the certificates end that this process shows, by the options that name them; infinite without TLS. */
+  /** When the certificates that this process shows expire, by the options that name them; infinite without TLS. */
   readonly certificateExpiries = new Map<string, number>();
   /** `runService` replaces this. It must not reject. */
   readNextStart = async (): Promise<NextStart> => ({ rejected: [], files: [], settings: [] });
-  /** The name under which this process has last started a node. The configuration may have had another one before. */
+  /** The name under which this process has last started a node. The configuration may have had another name before. */
   startedNodeName: string | undefined;
   #checking: Promise<NextStart> | undefined;
   #reporting: Promise<FileReport> | undefined;
   #rejected: readonly RejectedFile[] = [];
 
-  /** Returns what the previous check has found, and starts another one. So a disk that hangs holds up no caller. */
+  /** Returns what the previous check has found, and starts another check. So a disk that hangs holds up no caller. */
   pollRejected(): readonly RejectedFile[] {
     void this.#sharedCheck();
     return this.#rejected;
@@ -92,9 +92,9 @@ async function culpritsOf({ texts }: Watched): Promise<RejectedFile[]> {
   return flawed.length > 0 ? flawed : [{ path: paths.join(' or '), flaw: 'invalid' }];
 }
 
-/** Uses `ctime`, because rsync keeps the `mtime` of the original. A missing file counts as very old. */
+/** Uses `ctime`, because rsync keeps the `mtime` of the original. A missing file is treated as very old. */
 async function ageOf(path: string): Promise<number> {
   const found = await stat(path).catch(() => undefined);
-  // A file from the future must not count as new until the clock has reached it.
+  // A file from the future must not be treated as new until the clock has reached it.
   return Math.round(Math.abs(Date.now() - (found?.ctimeMs ?? 0)));
 }

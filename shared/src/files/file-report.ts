@@ -13,7 +13,10 @@ const sharedOptionSchema = z.object({
   option: z.string(),
   /** The file that the option names. For a setting, it is the configuration file. */
   path: z.string(),
-  /** A key file has one for each passphrase, and the one that seals comes first. Anything else has only one. */
+  /**
+   * A key file has one fingerprint per passphrase, and the passphrase that seals comes first. Anything else has only
+   * one fingerprint.
+   */
   fingerprints: z.array(z.string()),
   /** The time since the file has changed, by the clock of its own host. */
   ageMs: z.number(),
@@ -22,7 +25,7 @@ const sharedOptionSchema = z.object({
 export type SharedOption = z.infer<typeof sharedOptionSchema>;
 
 export const fileReportSchema = z.object({
-  /** A random text, by which a process recognizes itself among those that it asks. */
+  /** A random text, by which a process recognizes itself among the processes that it asks. */
   processId: z.string(),
   rejected: z.array(rejectedFileSchema),
   files: z.array(sharedOptionSchema),

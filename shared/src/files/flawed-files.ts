@@ -1,7 +1,7 @@
 import { access, constants, stat } from 'node:fs/promises';
 import type { RejectedFile } from './file-report.ts';
 
-/** Returns those of `paths` that are missing, empty or unreadable. */
+/** Returns the files among `paths` that are missing, empty or unreadable. */
 export async function flawedFiles(paths: readonly string[]): Promise<RejectedFile[]> {
   return (await Promise.all([...new Set(paths)].map(check))).flat();
 }

@@ -45,8 +45,8 @@ const unusualSpaceMessage = 'found a no-break space or a similar character; use 
 
 /**
  * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error, it
- * reports valid YAML that silently gives another value than the one that was typed. Numbers under the keys in
- * `textKeys` stay texts. Never throws.
+ * reports valid YAML that silently gives another value than its author typed. Numbers under the keys in `textKeys` stay
+ * texts. Never throws.
  */
 export function parseYaml(text: string, textKeys: readonly string[] = []): ParsedYaml {
   const lineCounter = new LineCounter();
@@ -62,7 +62,7 @@ export function parseYaml(text: string, textKeys: readonly string[] = []): Parse
     const { line, col } = lineCounter.linePos(offset);
     return { line, column: col };
   };
-  // After a syntax error, the parser can report every further word of the text.
+  // After a syntax error, the parser can report every later word of the text.
   const mistakes = [...document.errors.slice(0, 1), ...document.warnings].map((error) => {
     const { offset, message } = mistakeOf(error, text);
     const space = unusualSpaceNear(error, text);

@@ -8,7 +8,7 @@ interface Owner {
 
 /**
  * Writes `text` to `path`, readable only by this user (mode 600). Readers see either the old or the new content, never
- * a part. With `owner`, the file belongs to that user instead, if this one may give files away.
+ * a part. With `owner`, the file belongs to that user instead, if the current user may give files away.
  */
 export async function writePrivateFile(path: string, text: string, owner?: Owner): Promise<void> {
   // Another command may be writing the same file, and an existing file would keep its mode.

@@ -55,7 +55,7 @@ export const maxFileBytes = 1024 * 1024;
 /**
  * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the
  * previous value stays and the reason is logged. They are then read again until they can be used. Through the
- * `fileInventory`, `status` learns of refused files, and compares the others between hosts.
+ * `fileInventory`, `status` learns of refused files, and compares the other files between hosts.
  */
 export class WatchedFiles<Value> implements Stoppable {
   readonly name: string;
@@ -65,16 +65,18 @@ export class WatchedFiles<Value> implements Stoppable {
   #value: Value;
   #texts: readonly string[];
   #reloading: Promise<void> | undefined;
-  /** Whether another reading was requested after the last one began. */
+  /** Whether another reading was requested after the last reading began. */
   #mustRead = false;
   /** Why the last reading failed; undefined if it succeeded. */
   #refusal: string | undefined;
-  /** The refusal that need not be reported again: neither have the files changed since, nor has anybody asked. */
+  /**
+   * The refusal that need not be reported again: the files have not changed since, and nobody has asked for a reload.
+   */
   #reported: string | undefined;
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
-  /** Starts a further reading, because polling misses a second change that has the same timestamp as the first. */
+  /** Starts one more reading, because polling misses a second change that has the same timestamp as the first. */
   #timer: NodeJS.Timeout | undefined;
 
   private constructor(options: WatchedFilesOptions<Value>, versions: string, texts: readonly string[], value: Value) {
@@ -107,7 +109,7 @@ export class WatchedFiles<Value> implements Stoppable {
     return new Map(this.#options.paths.map((path, i) => [path, this.#texts[i] ?? '']));
   }
 
-  /** Whether the files cannot be read or are invalid, so that `value` is that of their previous content. */
+  /** Whether the files cannot be read or are invalid, so that `value` comes from their previous content. */
   get isRefused(): boolean {
     return this.#refusal !== undefined;
   }
@@ -135,7 +137,7 @@ export class WatchedFiles<Value> implements Stoppable {
     for (const path of this.#options.paths) unwatchFile(path, this.#check);
   }
 
-  /** Does nothing if the change has been read already: with that of another file, or by `reload`. */
+  /** Does nothing if the change has been read already: together with the change of another file, or by `reload`. */
   readonly #check = async (): Promise<void> => {
     const versions = await versionsOf(this.#options.paths);
     await this.#reloading;
@@ -213,7 +215,9 @@ async function firstValue<Value>(
   }
 }
 
-/** Returns a text that changes with the files. It also changes if one is replaced, or the target of a symbolic link. */
+/**
+ * Returns a text that changes with the files. It also changes if a file or the target of a symbolic link is replaced.
+ */
 async function versionsOf(paths: readonly string[]): Promise<string> {
   const versions = paths.map(async (path) => {
     try {

@@ -26,13 +26,13 @@ export interface ClusterFacts extends ReadGroups {
   readonly services: readonly ServiceFacts[] | undefined;
   readonly gateways: readonly GatewayFacts[];
   readonly processes: readonly ProcessFacts[];
-  /** Undefined if bff-web has not compared them. */
+  /** Undefined if bff-web has not compared the hosts. */
   readonly hosts?: HostFacts | undefined;
   /** Names that two running processes use. Undefined if bff-web has not reported them. */
   readonly contestedNames?: readonly string[] | undefined;
   /** Names of nodes and URLs of services. Undefined if they have not been read. */
   readonly overloaded?: readonly string[] | undefined;
-  /** Those of planned nodes and BFFs. Undefined if they have not been read. */
+  /** The certificates of planned nodes and BFFs. Undefined if they have not been read. */
   readonly certificates?: readonly HostCertificate[] | undefined;
   /** What the caller has run into while it read these facts. */
   readonly failures?: readonly Problem[];
@@ -50,13 +50,16 @@ export interface Health extends HostFindings {
   readonly replicas: ReplicaState;
   /** The sentence about the worst problem, if there is one. */
   readonly cause: string | undefined;
-  /** The worst one of the problems and of what is unknown. Undefined if all is proven, checked and healthy. */
+  /**
+   * The worst severity of the problems, and of the parts that were not checked. Undefined if all is proven, checked and
+   * healthy.
+   */
   readonly severity: Severity | undefined;
   /** Sentences about the parts of the cluster whose problems are not known. */
   readonly unchecked: readonly string[];
 }
 
-/** With these, nothing else that the servers report can be trusted. */
+/** In these states, nothing else that the servers report can be trusted. */
 const disproofs: Partial<Record<ReplicaState, Pick<Problem, 'sentence' | 'headline'>>> = {
   invalid: { sentence: 'a statement does not verify', headline: 'A statement does not verify' },
   forked: { sentence: 'replicas have different histories', headline: 'Replicas have different histories' },
@@ -106,12 +109,13 @@ export function headlineOf({ replicas, problems }: Pick<Health, 'replicas' | 'pr
   return worst?.headline ?? worst?.sentence;
 }
 
-/** Corrects what a proof of agreement has refuted. */
+/** Corrects the facts about a node that a proof of agreement has refuted. */
 function afterProof(node: ClusterFacts['nodes'][number]): ClusterFacts['nodes'][number] {
   // On a busy machine, a sound node can miss the deadline of a report. It still gossips, and has signed a moment ago.
   if (!node.reachable && node.state === 'alive') return { ...node, reachable: true, trouble: null };
   if (node.pruning === null) return node;
-  // A node reports what held up its pruning until it tries again, up to a minute later.
+  // A node keeps reporting what held up its pruning until it tries again, up to a minute later. So outdated reasons are
+  // dropped.
   const heldUpBy = node.pruning.heldUpBy.filter((one) =>
     one.reason === 'other-rules' ? node.agreement?.otherRules.includes(one.node) !== false : one.reason !== 'behind',
   );

@@ -42,7 +42,7 @@ export function differenceNotes(differences: readonly Difference[], isTroubled: 
   return [...new Set(notes)];
 }
 
-/** Whether some nodes or BFFs cannot talk to others, so that each side takes the other one for dead. */
+/** Whether some nodes or BFFs cannot talk to others, so that each side considers the other side dead. */
 export function splitsCluster({ option, state }: Difference): boolean {
   return option === 'secrets.clusterKeyFile' && (state === 'different' || state === 'spreading');
 }
@@ -86,7 +86,9 @@ function unfinishedRotation(difference: Difference): Problem {
   };
 }
 
-/** `variants` begin with the most common one. If no single one is the most common, all hosts are suspects. */
+/**
+ * `variants` begin with the most common variant. If there is a tie for the most common variant, all hosts are suspects.
+ */
 function sidesOf(variants: readonly Variant[]): { usual: Variant | undefined; suspects: string[] } {
   const [first, second] = variants;
   const usual = first && second && first.hosts.length > second.hosts.length ? first : undefined;
@@ -98,7 +100,7 @@ function subjectOf({ option, isSetting, variants }: Difference): string {
   return isSetting ? `${option} in ${path}` : path;
 }
 
-/** The age tells an operator whether the few hosts have missed a change, or are the only ones that have got it. */
+/** The age tells an operator whether the few hosts have missed a change, or are the only hosts that have got it. */
 function describeVariant({ hosts, ageSeconds }: Variant): string {
   return `  changed ${describeAge(ageSeconds)} ago on ${named(hosts)}`;
 }

@@ -6,13 +6,13 @@ export interface GossipFacts {
   readonly reachable: boolean;
   /** `host:port` of its gossip socket. */
   readonly udp: string;
-  /** The members that it takes for dead; null if that is unknown. */
+  /** The members that it considers dead; null if that is unknown. */
   readonly deadPeers: readonly string[] | null;
 }
 
 /**
- * Returns the nodes that run, but whose gossip is blocked. Every node's own view counts, because one that can send but
- * not receive stays alive for the others.
+ * Returns the nodes that run, but whose gossip is blocked. Every node's own view counts, because a node that can send
+ * but not receive stays alive for the others.
  */
 export function cutOffNodes<Node extends GossipFacts>(nodes: readonly Node[]): Node[] {
   const running = nodes.filter(({ reachable }) => reachable);

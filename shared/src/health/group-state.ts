@@ -9,7 +9,7 @@ interface Group {
   readonly activity: { readonly idleMs: number | null; readonly failing: boolean } | null;
 }
 
-/** Milliseconds without a request after which a group has no worker. Those that poll or retry pause for less. */
+/** Milliseconds without a request after which a group has no worker. Workers that poll or retry pause for less. */
 const absentAfterMs = 10_000;
 
 /** Sums up a group. It is `unknown` if it has jobs and its owner does not report its workers. */

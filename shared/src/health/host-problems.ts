@@ -11,7 +11,7 @@ export interface HostProblem extends Problem {
   readonly severity: Severity;
   /** The hosts that it blames; empty if it blames none, or the cluster has no plan. */
   readonly hosts: readonly string[];
-  /** The hosts that have seen a failure of another one. */
+  /** The hosts that have seen a failure of another host. */
   readonly observers: readonly string[];
 }
 

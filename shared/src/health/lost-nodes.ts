@@ -9,8 +9,9 @@ export interface VoterFacts {
 }
 
 /**
- * Adds what to do if the node of a problem is gone for good. That advice gives up the node's data, so it needs the word
- * of two nodes, which must not be a minority. The nodes in `running` have shown a sign of life, and never get it.
+ * Adds what to do if the node of a problem is gone for good. That advice gives up the node's data, so at least two
+ * nodes, and at least half of all nodes, must confirm that the node is down. The nodes in `running` have shown a sign
+ * of life, and never get that advice.
  */
 export function withAdvice(
   problem: Problem,
@@ -38,8 +39,8 @@ function ifGoneForGood(name: string, nodes: readonly VoterFacts[]): string {
 }
 
 /**
- * Nodes forget a dead one after an hour, and the cluster would then look sound although it lacks a voter. `unlisted`
- * are further members, which the server does not list in `nodes`.
+ * Nodes forget a dead node after an hour, and the cluster would then look sound although a voter is missing. `unlisted`
+ * are additional members, which the server does not list in `nodes`.
  */
 export function missingVoters(nodes: readonly VoterFacts[], unlisted: readonly string[]): Problem[] {
   const members = new Set([...nodes.map(({ name }) => name), ...unlisted]);

@@ -16,7 +16,7 @@ export interface NodeFacts extends NodeSpace, Omit<OwnerFacts & GossipFacts, 'na
   readonly brokenObjects: readonly string[] | null;
 }
 
-/** Repaired damage is a problem for six hours, as for the alert. */
+/** Repaired damage is a problem for six hours, as in the alert. */
 const recentDamageMs = 6 * 3_600_000;
 
 const runbookOfDifference = {

@@ -15,7 +15,7 @@ interface Path extends Failure {
 
 export interface PathFindings {
   readonly problems: readonly Problem[];
-  /** The silences that these do not explain, so that their processes are to blame. */
+  /** The silences that the problems of paths do not explain, so that their processes are to blame. */
   readonly outages: readonly HostSilence[];
 }
 
@@ -73,7 +73,8 @@ function isolatedObserver(paths: readonly Path[], checked: readonly { host: stri
   const [observer, second] = new Set(paths.flatMap((path) => [path.observer, ...path.reachedBy]));
   if (observer === undefined || second !== undefined) return undefined;
   const others = checked.filter(({ host }) => host !== observer);
-  // A host that refuses a connection has been reached. That means nothing if the plan does not even list the observer.
+  // A host that refuses a connection has been reached, so it does not count as missed. But if the plan does not even
+  // list the observer, refusals count too.
   const isPlanned = others.length < checked.length;
   const missed = paths.filter(({ host, kind }) => host !== observer && (kind !== 'refused' || !isPlanned));
   return missed.length === others.length && new Set(others.map(({ host }) => host)).size > 1 ? observer : undefined;

@@ -15,7 +15,7 @@ export interface Problem {
   readonly sentence: string;
   /** A short form for the title of a page. Absent if the sentence is short and begins with a name. */
   readonly headline?: string;
-  /** Further lines, such as what to do. */
+  /** Additional lines, such as what to do. */
   readonly details?: readonly string[];
   readonly place: ConsolePage;
   /** The name of the node, or the URL of the process, whose outage would explain it. */

@@ -20,7 +20,9 @@ const place = { page: 'overview' } as const;
 
 type Observed = ProcessFacts & { readonly observers?: readonly string[] };
 
-/** Returns `problems`, with one for each silent host or process instead of those that it explains. */
+/**
+ * Returns `problems`, with one problem per silent host or process in place of the problems that its silence explains.
+ */
 export function withOutages(processes: readonly Observed[], problems: readonly Problem[]): Problem[] {
   const outage = (sentence: string, silent: readonly Observed[], ...more: string[]): Problem => {
     // Reasons that differ only in their ports are given once.

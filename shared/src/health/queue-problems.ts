@@ -33,7 +33,7 @@ interface Check {
   readonly runbook: Problem['runbook'];
 }
 
-/** A job that has waited for ten minutes is late, as for the alert. */
+/** A job that has waited for ten minutes is late, as in the alert. */
 const lateMs = 600_000;
 /** A fault of the cluster can hit every group, and would push all other problems out of sight. */
 const namedPerCheck = 5;

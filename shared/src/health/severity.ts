@@ -18,7 +18,7 @@ export const severityWords: Readonly<Record<Severity, string>> = {
 /** Harm that is a day away can wait for working hours. */
 const imminentMs = 86_400_000;
 
-/** The kinds of problems, by their runbooks, that leave every process able to stand in for another one. */
+/** The kinds of problems, by their runbooks, that leave every process able to stand in for another process. */
 const outsideCluster: Readonly<Partial<Record<Problem['runbook'], Severity>>> = {
   'docs/reference/runbooks.md#grapevinejobswait': 'urgent',
   'docs/reference/runbooks.md#grapevinejobsfail': 'urgent',
@@ -33,7 +33,7 @@ export function severityOf({ rank, dueInMs = Number.POSITIVE_INFINITY, runbook }
   return outsideCluster[runbook] ?? 'blocking';
 }
 
-/** What was not checked counts like the worst problem that it usually hides. */
+/** A part that was not checked gets the severity of the worst problem that it usually hides. */
 export const severityOfUnchecked = { processes: 'blocking', disks: 'urgent', queues: 'urgent' } as const;
 
 /** Orders severities from the worst. */

@@ -7,8 +7,8 @@ export interface ConnectionHandler extends Dispatcher.DispatchHandler {
 }
 
 /**
- * One connection of undici's pool, which carries one request at a time. It adds two things that undici lacks for
- * servers of others.
+ * One connection of undici's pool, which carries one request at a time. For third-party servers, it adds two things to
+ * undici: it reports the socket's error, and hides `100 Continue`.
  */
 export class Connection extends Client {
   #socket: Socket | undefined;

@@ -20,7 +20,7 @@ export interface ConnectorOptions {
   readonly onEnd?: (() => void) | undefined;
 }
 
-/** Returns a function that opens connections for HTTP/1.1. Those with TLS share their sessions. */
+/** Returns a function that opens connections for HTTP/1.1. Connections with TLS share their sessions. */
 export function connector(options: ConnectorOptions): buildConnector.connector {
   const { onEnd } = options;
   const connect = plainOrSecure(options);

@@ -41,14 +41,14 @@ export interface ResponseSink {
   /** Status and headers. */
   started(status: number, headers: ReceivedHeaders, flow: Flow): void;
   received(chunk: Buffer): void;
-  /** The body is complete. Only HTTP/2 has `trailers`; those of HTTP/1.1 were removed. */
+  /** The body is complete. Only HTTP/2 has `trailers`; the trailers of HTTP/1.1 are dropped. */
   ended(trailers?: ReceivedHeaders): void;
   /** The upgrade succeeded. The receiver owns the connection, which is paused. */
   upgraded(headers: ReceivedHeaders, socket: Duplex): void;
   /**
    * The connection failed, the response is not HTTP, or the request's body failed. `sent`: whether any part of the
    * request may have reached the server. Only the client knows this: error codes are the same for broken connections
-   * and for those that were never opened.
+   * and for connections that were never opened.
    */
   failed(error: Error, sent: boolean): void;
 }

@@ -5,7 +5,7 @@ export class Handshakes {
   readonly #sockets = new Set<Socket>();
   #closed = false;
 
-  /** Whether no further handshake may begin. */
+  /** Whether no more handshakes may begin. */
   get closed(): boolean {
     return this.#closed;
   }
@@ -27,7 +27,7 @@ export class Handshakes {
     this.#sockets.clear();
   }
 
-  /** Fails the handshakes that have begun, and allows no further ones. */
+  /** Fails the handshakes that have begun, and allows no new handshakes. */
   close(): void {
     this.#closed = true;
     this.giveUp();

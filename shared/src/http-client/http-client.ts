@@ -7,7 +7,7 @@ import { OpeningLimit } from './opening-limit.ts';
 export interface HttpClientOptions {
   /** See `connector`. */
   readonly connect: buildConnector.connector;
-  /** Further requests wait for a free connection. Default: no limit. */
+  /** Additional requests wait for a free connection. Default: no limit. */
   readonly maxConnections?: number;
   /** Whether it opens only a few connections at a time; see `OpeningLimit`. */
   readonly opensGradually?: boolean;
@@ -60,7 +60,7 @@ export class HttpClient {
       factory: (origin) => {
         const connection = new Connection(origin, limits, connect);
         if (opening === undefined) return connection;
-        // The pool listens after this, and only then counts the connection as free.
+        // The pool's listener runs after this listener, and only then is the connection counted as free.
         connection.on('drain', () => queueMicrotask(() => opening.release()));
         leavePoolWhenClosed(connection);
         return connection;
@@ -84,7 +84,8 @@ export class HttpClient {
       headers: headers as string[],
       body: body ?? null,
       upgrade: upgrade ? 'websocket' : null,
-      // With `false`, undici would also keep the connections that it closes by its own rules.
+      // `reset` is left out instead of being `false`, which would make undici keep even the connections that its own
+      // rules close.
       ...(closesConnection && { reset: true }),
     };
     if (this.#opening === undefined) this.#pool.dispatch(options, request);
@@ -92,7 +93,7 @@ export class HttpClient {
     return request;
   }
 
-  /** Accepts no more requests. Resolves when the open ones have ended and all connections are closed. */
+  /** Accepts no more requests. Resolves when the open requests have ended and all connections are closed. */
   close(): Promise<void> {
     this.#opening?.releaseAll();
     this.#closed ??= this.#pool.close();
@@ -108,7 +109,7 @@ export class HttpClient {
 }
 
 /**
- * The pool gives a request to its first idle member, even if that must connect again while a later one is open. It
+ * The pool gives a request to its first idle member, even if that must connect again while a later member is open. It
  * removes only members that report a connection error.
  */
 function leavePoolWhenClosed(connection: Connection): void {
@@ -124,7 +125,7 @@ type Controller = Dispatcher.DispatchController;
 
 const cancelled = new Error('the request was cancelled');
 
-/** Translates undici's events for one request into those of `ResponseSink`. */
+/** Translates undici's events for one request into the calls of `ResponseSink`. */
 class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   sent = false;
   connection: Connection | undefined = undefined;
@@ -152,8 +153,8 @@ class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   }
 
   /**
-   * Not after the last byte: undici would fail the complete response if the server closed the connection during the
-   * pause.
+   * Does nothing after the last byte: undici would fail the complete response if the server closed the connection
+   * during the pause.
    */
   pause(): void {
     if (this.#missingBytes !== 0) this.#controller?.pause();
@@ -165,7 +166,7 @@ class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
 
   onRequestStart(controller: Controller): void {
     // undici cannot cancel a request that waits for a connection. Throwing drops it and keeps the connection; `abort`
-    // would close that.
+    // would close the connection.
     if (this.#sink === undefined) throw cancelled;
     this.#controller = controller;
     this.sent = true;

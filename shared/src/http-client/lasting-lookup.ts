@@ -23,7 +23,7 @@ const names = new LRUCache<string, Name>({ max: maxNames, memoMethod: () => ({})
  */
 export function lastingAddresses(host: string, { family = 0, hints = 0 }: LookupOptions): Promise<Addresses> {
   const name = names.memo(`${host} ${family} ${hints}`);
-  // A query cannot be cancelled, and only two run at a time. Further ones for the same name would pile up.
+  // A query cannot be cancelled, and only two run at a time. More queries for the same name would pile up.
   name.pending ??= new Promise((resolve, reject) => {
     const { last } = name;
     const timer = last && setTimeout(resolve, waitMs, last);

@@ -9,11 +9,12 @@ const lowestLimit = 2;
 const promptMs = 500;
 
 /**
- * Holds requests back while several connections are being opened, so that each takes the first one that is free.
+ * Holds requests back while several connections are being opened, so that each request takes the first connection that
+ * is free.
  *
- * Node accepts one connection in each turn of its event loop, but serves all open ones. If every request opened its
- * own, a busy server would spend its time on handshakes, while the open connections went idle and were closed.
- * The limit starts low in each burst, and grows with each connection that the server accepts promptly.
+ * Node accepts one connection in each turn of its event loop, but serves all open connections. If every request opened
+ * its own connection, a busy server would spend its time on handshakes, while the open connections went idle and were
+ * closed. The limit starts low in each burst, and grows with each connection that the server accepts promptly.
  */
 export class OpeningLimit {
   readonly #hasFreeConnection: () => boolean;

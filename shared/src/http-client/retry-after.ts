@@ -1,6 +1,6 @@
 /**
  * Returns the wait that a `Retry-After` header (RFC 9110) asks for, in milliseconds, but at most `longestMs`. Returns
- * undefined without a valid one.
+ * undefined without a valid header.
  */
 export function retryAfterMs(
   value: string | readonly string[] | undefined,

@@ -14,7 +14,8 @@ export class AddressRules {
 
   /** Throws `ADDRESS_REFUSED`. */
   require(address: string, socket: Socket): void {
-    // After a reset, the system still delivers the request, but no longer says who has sent it.
+    // After a reset, the system still delivers the request, but no longer says who has sent it. Such a request is
+    // refused if there is a deny list.
     const isDenied = !this.#deny.isEmpty && (socket.remoteAddress === undefined || this.#deny.contains(address));
     if (isDenied || (!this.#allow.isEmpty && !this.#allow.contains(address))) {
       throw new GrapevineError('ADDRESS_REFUSED', 'Requests from this address are not allowed.');

@@ -22,9 +22,9 @@ export function expiryOf(pem: string): number {
 }
 
 /**
- * Shows as a metric, and in the report of files, how long the certificates last that this process shows to others.
- * Warns in the log when one is read and has expired, or has to be replaced. Others refuse an expired one.
- * `certificates` are named by the options that configure them, and undefined where these are not set.
+ * Reports when the certificates of this process expire, as a metric and in the report of files. Logs a warning if a
+ * certificate that was just read has expired, or has to be replaced. Other processes refuse an expired certificate.
+ * `certificates` are named by the options that configure them, and undefined where these options are not set.
  */
 export function watchCertificateExpiry(
   registry: Registry,
@@ -52,7 +52,7 @@ export function watchCertificateExpiry(
     name: 'grapevine_certificate_seconds_left',
     help: 'Time until a certificate expires that this process shows to others, by the option that names it; infinite without TLS.',
     labelNames: ['option'],
-    // Workers of a gateway share their files, but may read a new one at different times.
+    // Workers of a gateway share their files, but may read a new certificate at different times.
     aggregator: 'min',
     samples: () => expiries.entries().map(([option, expiresMs]) => [{ option }, (expiresMs - clock.wallMs()) / 1_000]),
   });

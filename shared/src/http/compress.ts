@@ -5,16 +5,16 @@ import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import Negotiator from 'negotiator';
 
-/** Smallest response to compress, in bytes; shorter ones fit into one packet anyway. */
+/** Smallest response to compress, in bytes; shorter responses fit into one packet anyway. */
 export const minCompressedBytes = 1_024;
 /**
  * Up to this size, compressing holds up other requests for about a millisecond, and passing a text to another thread
- * would cost as much again. Longer ones must not block.
+ * would cost as much again. Longer texts must not block.
  */
 const maxBlockingBytes = 64 * 1024;
 /** For gzip and Brotli. The next levels make a page about a tenth smaller, and take two to three times as long. */
 const textOptions = { level: 2, params: { [zlib.constants.BROTLI_PARAM_QUALITY]: 1 } };
-/** A stream sends each chunk at once, because the next one may take long. */
+/** A stream sends each chunk at once, because the next chunk may take long. */
 const zlibStream = { flush: zlib.constants.Z_SYNC_FLUSH };
 /** With this quality and window, a stream takes about as much time and memory with Brotli as with gzip. */
 const brotliStream = {
@@ -30,7 +30,7 @@ const compressibleTypes = [
   /[/+.-](wasm|ttf|otf|opentype|fontobject|icon|bmp|gltf-binary)$/i,
 ];
 
-/** The best one comes first. */
+/** The best encoding comes first. */
 export const encodings = ['br', 'gzip', 'deflate'] as const;
 export type Encoding = (typeof encodings)[number];
 
@@ -50,7 +50,7 @@ const compressors = {
 
 /** Returns the encoding that the client prefers, or the best of equals; undefined if it wants no compression. */
 export function encodingFor(request: Pick<IncomingMessage, 'headers'>): Encoding | undefined {
-  // The published types lack the options.
+  // The published types do not have the options.
   const negotiator: { encoding(available: string[], options: object): string | undefined } = new Negotiator(request);
   const preferred = negotiator.encoding([...encodings, 'identity'], { preferred: encodings });
   return encodings.find((one) => one === preferred);
@@ -71,7 +71,7 @@ export function compress(text: string, encoding: Encoding): Promise<Buffer<Array
   return compressBytes(Buffer.from(text), encoding, textOptions);
 }
 
-/** Like `compress`, but the stream is only flushed, so that further blocks can be appended. */
+/** Like `compress`, but the stream is only flushed, so that more blocks can be appended. */
 export function compressUnfinished(bytes: Buffer, encoding: Encoding): Promise<Buffer<ArrayBuffer>> {
   const { flush } = encoding === 'br' ? brotliStream : zlibStream;
   return compressBytes(bytes, encoding, { ...textOptions, finishFlush: flush });

@@ -11,8 +11,8 @@ interface Line<Item> {
 }
 
 /**
- * The part of the longest wait that is left to a caller who sends more than its share. A standing queue only delays
- * that caller's responses, and serves none more (as in CoDel, RFC 8289).
+ * The items of a caller who sends more than its share may wait only this part of the longest wait. A standing queue
+ * would delay that caller's responses without serving any more of them (as in CoDel, RFC 8289).
  */
 const lateShare = 1 / 5;
 

@@ -3,9 +3,9 @@ import { BlockList, isIP, type LookupFunction } from 'node:net';
 import { lastingLookup } from '../http-client/lasting-lookup.ts';
 
 /**
- * Link-local addresses (RFC 3927, RFC 4291 section 2.5.6) and the metadata addresses of clouds that use others.
- * Metadata services return credentials to every process on the machine. No upstream has such an address, so a request
- * to one is an attempt to make the gateway fetch these credentials (SSRF).
+ * Link-local addresses (RFC 3927, RFC 4291 section 2.5.6) and the metadata addresses of clouds that use other
+ * addresses. Metadata services return credentials to every process on the machine. No upstream has such an address, so
+ * a request to such an address is an attempt to make the gateway fetch these credentials (SSRF).
  */
 const forbidden = new BlockList();
 forbidden.addSubnet('169.254.0.0', 16, 'ipv4');

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises';
 
-/** Time between two signs that the process runs, in milliseconds. Each one wakes an idle process. */
+/** Time between two signs that the process runs, in milliseconds. Each sign wakes an idle process. */
 const beatMs = 1_000;
 /** A longer time without such a sign is a freeze. Few callers give up sooner. */
 const frozenMs = 2_000;

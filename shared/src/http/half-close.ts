@@ -5,16 +5,19 @@ import { identityHeader } from '../contracts/headers.ts';
 
 /**
  * Time until a half-closed client that waits for its response gets a first interim response. If the client has
- * disconnected, the second one fails; there is no other way to tell the two cases apart. Most responses are faster, so
- * simple clients rarely get interim ones.
+ * disconnected, the second interim response fails; there is no other way to tell the two cases apart. Most responses
+ * are faster, so simple clients rarely get interim responses.
  */
 const firstProbeMs = 1_000;
 /**
- * Simple clients close their side within this time after their request. One that does it later has most likely
+ * Simple clients close their side within this time after their request. A client that does it later has most likely
  * disconnected.
  */
 const promptMs = 300;
-/** Time until the first probe of such a client. If it was a worker, it would otherwise get the next job. */
+/**
+ * Time until the first probe of a client that has closed its side later. If it was a worker, it would otherwise get the
+ * next job.
+ */
 const lateProbeMs = 2;
 /**
  * Longest time between two probes. A response that sends no data for this long is aborted: most likely, the client has

@@ -5,7 +5,7 @@ import { lastingLookup } from '../http-client/lasting-lookup.ts';
 const connectMs = 1_250;
 /** Time between two test connections. */
 const retryMs = 500;
-/** Longest time for which a test connection that the server's process has not taken yet delays the next one. */
+/** Longest time for which a test connection that the server's process has not taken yet delays the next test. */
 const untakenMs = 5_000;
 
 /** Result of a test connection: a server accepted it, the host refused it, or there was no reaction. */
@@ -34,7 +34,7 @@ export class HostWatch {
   /** The last test connection. The server's process closes it when it takes it from the host's queue. */
   #socket: Socket | undefined = undefined;
   #heardAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether there was another reason for a test since the last one began. */
+  /** Whether there was another reason for a test since the last test began. */
   #isSuspect = false;
   readonly #waiting = new Set<() => void>();
   #timer: NodeJS.Timeout | undefined = undefined;
@@ -55,7 +55,7 @@ export class HostWatch {
     return this.#state !== 'present';
   }
 
-  /** Whether new requests should use another server: this one is away, or a test connection is not accepted yet. */
+  /** Whether new requests should use another server: this server is away, or a test connection is not accepted yet. */
   get doubtful(): boolean {
     return this.away || this.#trying;
   }
@@ -75,8 +75,8 @@ export class HostWatch {
   }
 
   /**
-   * Reports a request that has received no data for a while. No test begins while the last one still waits in the
-   * host's queue: the server is busy then, and further tests would only delay the connections of requests.
+   * Reports a request that has received no data for a while. No test begins while the last test connection still waits
+   * in the host's queue: the server is busy then, and more tests would only delay the connections of requests.
    */
   quiet(): void {
     if (this.#socket?.destroyed !== false) this.suspect();
@@ -117,7 +117,7 @@ export class HostWatch {
     if (this.#stopped) return;
     const wasAway = this.away;
     if (result === 'refused') this.#state = 'refusing';
-    // A server whose queue of new connections is full still responds on existing ones.
+    // A server whose queue of new connections is full still responds on existing connections.
     else this.#state = result === 'accepted' || this.#heardAtMs > startedMs ? 'present' : 'vanished';
     if (wasAway !== this.away) (wasAway ? this.#options.onBack : this.#options.onAway)?.();
     if (this.vanished) {

@@ -16,12 +16,13 @@ export interface ListenOptions extends ListenAddress {
   readonly drainMs: number;
   /**
    * Milliseconds for which idle connections stay open after `stop` and after the last request. A request that arrives
-   * on one in this time still gets a response, which asks the client to use another connection next time. Default: 0.
+   * on such a connection in this time still gets a response, which asks the client to use another connection next time.
+   * Default: 0.
    */
   readonly idleGraceMs?: number;
   /**
-   * Ends the responses that would not end by themselves, such as event streams. Called when the server stops, and
-   * repeatedly until then, because clients may open further ones on their idle connections.
+   * Ends the responses that would not end by themselves, such as event streams. Called when the server stops, and then
+   * repeatedly until it has stopped, because clients may open more streams on their idle connections.
    */
   readonly endStreams?: () => void;
 }
@@ -33,15 +34,15 @@ export interface ListeningServer extends Stoppable {
 
 /**
  * Connections that the system keeps until they are accepted; the most that Linux allows by default. A process accepts
- * so many in about a second. A client that finds no room, such as a health check during a burst, waits longer, because
- * its system only tries again each second.
+ * this many in about a second. A client that finds the queue full, such as a health check during a burst, waits longer,
+ * because its system only tries again each second.
  */
 const backlog = 4_096;
 
 /**
  * Starts listening. Throws `PORT_TAKEN` with the port and the flag that changes it, or `CONFIG_INVALID` if this machine
- * cannot listen on the host. `stop` accepts no new connections, closes idle and silent ones after `idleGraceMs`, and
- * closes all others after `drainMs`.
+ * cannot listen on the host. `stop` accepts no new connections, closes idle and silent connections after `idleGraceMs`,
+ * and closes all others after `drainMs`.
  */
 export async function listen(server: Server, options: ListenOptions): Promise<ListeningServer> {
   supportHalfClose(server);
@@ -66,8 +67,8 @@ export async function listen(server: Server, options: ListenOptions): Promise<Li
 const idleCheckMs = 50;
 
 /**
- * Resolves when no connection waits to be accepted, because the system resets those when the port closes. Node accepts
- * one in each turn of the event loop.
+ * Resolves when no connection waits to be accepted, because the system resets such connections when the port closes.
+ * Node accepts one connection per turn of the event loop.
  */
 async function acceptWaiting(server: Server): Promise<void> {
   let accepted = 0;
@@ -86,7 +87,8 @@ async function close(server: Server, connections: OpenConnections, options: List
   let overdue: NodeJS.Timeout | undefined;
   const deadline = setTimeout(() => {
     server.closeAllConnections();
-    // This closes what the server does not know, and what it accepts after the deadline.
+    // This closes the connections that the server does not track, and the connections that it accepts after the
+    // deadline.
     overdue = setInterval(() => connections.closeAll(), idleCheckMs);
   }, drainMs);
   let isGraceOver = false;
@@ -102,7 +104,7 @@ async function close(server: Server, connections: OpenConnections, options: List
   }, idleMs);
   server.prependListener('request', (_request, response) => {
     response.shouldKeepAlive = false;
-    // Callers that still use their connections may be about to send the next request on another one.
+    // Callers that still use their connections may be about to send the next request on another connection.
     isGraceOver = false;
     grace.refresh();
   });

@@ -61,8 +61,8 @@ export class MutualTls implements Stoppable {
 
   /**
    * Returns a function that opens connections for undici with the current credentials. It rejects `http` URLs, so a
-   * member cannot disable TLS by advertising one. `timeoutMs` limits the time to connect. Default: 10 s. `lookup`
-   * resolves names.
+   * member cannot disable TLS by advertising such a URL. `timeoutMs` limits the time to connect. Default: 10 s.
+   * `lookup` resolves names.
    */
   connector(timeoutMs?: number, lookup: LookupFunction = lastingLookup): buildConnector.connector {
     let credentials: SecureContextOptions | undefined;

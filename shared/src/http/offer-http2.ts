@@ -66,7 +66,7 @@ function recognizeVersions(server: Server, serveHttp1: ServeConnection, serveHtt
         socket.resume();
       }
     };
-    // The server treats these clients like those whose first request is incomplete.
+    // The server treats these clients like clients whose first request is incomplete.
     const reject = (code: string): void => {
       decide();
       const error = Object.assign(new Error('No request arrived.'), { code });

@@ -2,12 +2,14 @@ import type { Server, Socket } from 'node:net';
 import { Server as TlsServer } from 'node:tls';
 
 /**
- * All connections that a server has accepted. Node's own list has only those that speak HTTP/1.1, so it lacks
+ * All connections that a server has accepted. Node's own list has only connections that speak HTTP/1.1, so it misses
  * WebSockets, HTTP/2, and connections in their TLS handshake.
  */
 export class OpenConnections {
   readonly #accepted: ReadonlySet<Socket>;
-  /** The sockets from which requests are read. With TLS, a connection gets one at the end of its handshake. */
+  /**
+   * The sockets from which requests are read. With TLS, a connection gets such a socket at the end of its handshake.
+   */
   readonly #established: ReadonlySet<Socket>;
 
   constructor(server: Server) {

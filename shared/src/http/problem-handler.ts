@@ -53,7 +53,7 @@ export function sendProblem(
 }
 
 /**
- * Converts an error that a request handler threw into one of the catalogue. Express has its own errors for bad
+ * Converts an error that a request handler threw into an error of the catalogue. Express has its own errors for bad
  * requests, such as a malformed path.
  */
 export function errorOf(thrown: unknown): GrapevineError {

@@ -5,11 +5,15 @@ import { FairQueue, type Share } from './fair-queue.ts';
 
 /** Milliseconds of each turn in which requests may begin. They are enough for some dozen. */
 const budgetMs = 10;
-/** Requests that may begin in one turn. Those of one HTTP/2 connection do their work only after all have begun. */
+/**
+ * Requests that may begin in one turn. The time limit alone is not enough: the requests of one HTTP/2 connection do
+ * their work only after all of them have begun.
+ */
 const maxPerTurn = 128;
 /**
- * Waiting requests yield to at most so many new connections in a row, and at most for this time, so that a flood of
- * connections does not stop all work. The first turns still finish earlier requests, so a short time would accept few.
+ * Waiting requests yield to at most `connections` new connections in a row, and for at most `ms`, so that a flood of
+ * connections does not stop all work. The first turns still finish earlier requests, so a short time would accept few
+ * connections.
  */
 const accepting = { connections: 256, ms: 250 };
 /**
@@ -17,7 +21,7 @@ const accepting = { connections: 256, ms: 250 };
  * refusing requests could help.
  */
 const leastTurns = 4;
-/** Time after its last refusal for which a process counts as overloaded. */
+/** Time after its last refusal for which a process is treated as overloaded. */
 const overloadedMs = 10_000;
 
 /** A burst that is worked off within this time loses no request, and a refusal still comes within a second. */
@@ -32,9 +36,9 @@ export interface WaitingRequest extends Share {
 /**
  * Keeps the turns of the event loop short, and refuses the requests for which the process has no time.
  *
- * Node would serve the requests of all connections in one turn, and accepts only one connection in each. Without spare
+ * Node would serve the requests of all connections in one turn, and accepts only one connection per turn. Without spare
  * CPU time, new clients and health checks would wait in the kernel, where nothing can refuse them. Here, requests wait
- * for a later turn instead, and callers take turns, so the ones who send the most are refused.
+ * for a later turn instead, and callers take turns, so the callers who send the most are refused.
  */
 export class RequestPacer {
   /** Longest wait of a request, in milliseconds. */
@@ -82,8 +86,8 @@ export class RequestPacer {
   }
 
   /**
-   * Call it for each connection of the server. If further ones may be queued, requests then wait until a turn finds no
-   * new connection. A single connection at an idle server delays nothing.
+   * Call it for each connection of the server. If more connections may be queued, requests then wait until a turn finds
+   * no new connection. A single connection at an idle server delays nothing.
    */
   connectionAccepted(): void {
     this.#hasAccepted = true;
@@ -113,7 +117,8 @@ export class RequestPacer {
     if (!this.#keepsAccepting()) {
       // After a single connection, one more turn shows whether another follows.
       if (this.#waiting.size === 0 && this.#acceptedInARow === 0) return;
-      // Each gets a callback of its own. The promises of one request then run, and count, before the next one begins.
+      // Each request gets a separate callback. The promises of one request then run, and use up the turn's time, before
+      // the next request begins.
       for (let i = Math.min(this.#waiting.size, maxPerTurn); i > 0; i--) setImmediate(this.#beginNext);
     }
     this.#openTurn();
@@ -136,7 +141,8 @@ export class RequestPacer {
     const next = this.#takeTime() ? this.#waiting.take() : undefined;
     if (next === undefined) return;
     this.#delayMs = this.#clock.monotonicMs() - next.arrivedMs;
-    // The process was frozen, and the caller may have succeeded elsewhere and written newer values since.
+    // A wait this long means that the process was frozen, and the caller may have succeeded elsewhere and written newer
+    // values since.
     if (this.#delayMs > leastTurns * this.maxWaitMs) next.request.refuse();
     else next.request.begin();
   };

@@ -3,8 +3,8 @@ import { AddressList } from './address-list.ts';
 import { forbiddenTarget } from './forbidden-target.ts';
 
 /**
- * Addresses that are not public (IANA's registries of special-purpose addresses), and those that contain an IPv4
- * address.
+ * Addresses that are not public (IANA's registries of special-purpose addresses), and IPv6 addresses that contain an
+ * IPv4 address.
  */
 const notPublic = new AddressList([
   '0.0.0.0/8',

@@ -13,7 +13,7 @@ export const apiKeyPrefix = 'gvk_';
 /** `gvk_<id>_<secret>` */
 const pattern = /^gvk_([0-9a-f]{16})_[A-Za-z0-9_-]{43}$/;
 
-/** Maximum number of a key's own scopes, because they are sent to upstreams in a header. */
+/** Maximum number of a key's `ownScopes`, because they are sent to upstreams in a header. */
 export const maxOwnScopes = 100;
 
 /** An RFC 3339 time. A space instead of the T and an offset without a colon are accepted too. */
@@ -45,7 +45,7 @@ const apiKeyEntrySchema = z.strictObject({
     ),
   /** Scopes for the operator's own services. */
   ownScopes: z.array(ownScopeSchema).max(maxOwnScopes).optional(),
-  /** The cell in which it is valid, or a value that stands for one. Gateways without cells ignore it. */
+  /** The cell in which the key is valid, or a value that stands for a cell. Gateways without cells ignore it. */
   cell: z.string().min(1).max(256).optional(),
   /** Rate limit for this key alone. Without it, requests with the key count towards the limit of its principal. */
   rate: rateSchema.optional(),

@@ -11,7 +11,7 @@ export type KeyPurpose = 'edge-identity' | 'node-identity' | 'sign-in';
 export interface IdentityKeys {
   /** Signs new headers. */
   readonly signing: Uint8Array;
-  /** Received headers must be signed with one of these. */
+  /** Received headers must be signed with one of these keys. */
   readonly verifying: readonly Uint8Array[];
 }
 

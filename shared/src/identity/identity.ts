@@ -36,7 +36,7 @@ const reuseMs = 10_000;
  */
 const skewMs = 30_000;
 /**
- * Longest accepted header: limits the work for forged ones. As JSON, the most scopes take about 9,100 bytes and the
+ * Longest accepted header: limits the work for forged headers. As JSON, the most scopes take about 9,100 bytes and the
  * longest subject 1,536. Base64 adds a third.
  */
 const maxHeaderLength = 16_384;
@@ -105,7 +105,7 @@ export class IdentityVerifier {
   readonly #keys: IdentityKeys;
   readonly #audience: Audience;
   readonly #clock: Clock;
-  /** Headers that are already verified: callers reuse each one for some seconds. */
+  /** Headers that are already verified: callers reuse each header for some seconds. */
   readonly #verified = new LRUCache<string, VerifiedHeader>({ max: maxVerified });
 
   constructor(keys: IdentityKeys, audience: Audience, clock: Clock) {
@@ -172,7 +172,7 @@ export class IdentityVerifier {
 
 /** Whether `identity` has `scope`, for all topics or for some. */
 export function hasScope(identity: Identity, scope: Scope): boolean {
-  // The topics are found once for each caller: comparing 100 patterns would cost as much as several steps of a request.
+  // The topics are found once per caller: comparing 100 patterns would cost as much as several steps of a request.
   return identity.scopes.includes(scope) || (isTopicScope(scope) && topicAccess(identity, scope).ranges.length > 0);
 }
 

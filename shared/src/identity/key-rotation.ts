@@ -26,8 +26,8 @@ interface Retiring {
 /**
  * Decides which passphrases of a changing list are active, so that processes that see a change at different times can
  * always open each other's messages. The first passphrase of the list seals, and all of them open. A new passphrase
- * opens immediately but seals only after `rotateAfterMs`, when every process opens with it. A removed one opens for
- * twice this time, until no process seals with it.
+ * opens immediately but seals only after `rotateAfterMs`, when every process opens with it. A removed passphrase opens
+ * for twice this time, until no process seals with it.
  *
  * Every process must see every version of the list within half of `rotateAfterMs`. A process that misses a version
  * would not notice that a passphrase was removed and added again.
@@ -56,7 +56,8 @@ export class KeyRotation {
     this.#listed = list.map(
       (passphrase) => before.find((one) => one.passphrase === passphrase) ?? { passphrase, sealsFromMs },
     );
-    // The time also restarts for passphrases that were removed earlier: one of them still seals until a listed one may.
+    // The time also restarts for passphrases that were removed earlier: one of them still seals until a listed
+    // passphrase may seal.
     this.#retiring = [...this.#retiring, ...before]
       .filter(({ passphrase }) => !list.includes(passphrase))
       .map(({ passphrase }) => ({ passphrase, opensUntilMs: nowMs + 2 * this.#rotateAfterMs }))
@@ -82,7 +83,7 @@ export class KeyRotation {
   #advance(nowMs: number): void {
     this.#advancedToMs = nowMs;
     this.#retiring = this.#retiring.filter(({ opensUntilMs }) => opensUntilMs > nowMs);
-    // Until a listed passphrase may seal, the previous one is still used, even if it was removed.
+    // Until a listed passphrase may seal, the previous passphrase is still used, even if it was removed.
     this.#sealing = this.#listed.find(({ sealsFromMs }) => sealsFromMs <= nowMs)?.passphrase ?? this.#sealing;
   }
 }

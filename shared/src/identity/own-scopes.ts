@@ -2,7 +2,7 @@ import { z } from 'zod';
 
 /** A scope of OAuth (RFC 6749 section 3.3). */
 const scopeToken = /^[\x21\x23-\x5b\x5d-\x7e]{1,256}$/;
-/** Grapevine's scopes, including those of later releases, begin like this. */
+/** Grapevine's scopes, including the scopes of later releases, begin like this. */
 const reserved = /^(messages|queues|cluster):/;
 
 /** Whether `text` is a scope for the operator's own services. Only routes and those services give it a meaning. */

@@ -1,10 +1,10 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 
-/** Deriving keys adds no entropy, so passphrases must be long random texts, not memorable ones. */
+/** Deriving keys adds no entropy, so passphrases must be long random texts, not memorable phrases. */
 const minPassphraseLength = 32;
 /** Far above any sensible passphrase; a longer line means that the configuration names the wrong file. */
 const maxPassphraseLength = 4_096;
-/** A rotation needs two passphrases, an interrupted one three. */
+/** A rotation needs two passphrases, and an interrupted rotation three. */
 export const maxPassphrases = 8;
 
 /**

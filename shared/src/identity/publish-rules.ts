@@ -1,6 +1,7 @@
 /**
  * What a caller may publish: anything with `messages:write`, and only what concerns itself with `messages:post`.
- * `messages:share` adds one thing to the latter: its keys are stored unchanged, so that they replace those of others.
+ * `messages:share` adds one thing to `messages:post`: the caller's keys are stored unchanged, so its messages replace
+ * other authors' messages with the same key.
  */
 import { hash } from 'node:crypto';
 import type { Draft } from '../contracts/messages/message.ts';
@@ -34,12 +35,15 @@ export function requirePublisher(identity: Identity, topic: string): void {
   if (!mayWrite(identity, topic) && !mayPost(identity, topic)) throw forbiddenTopic(topic);
 }
 
-/** A node asks for each message with an idempotency key, and sorting 200 patterns takes a quarter of a millisecond. */
+/**
+ * Cached, because a node needs these topics for each message with an idempotency key, and sorting 200 patterns takes a
+ * quarter of a millisecond.
+ */
 const knownUsable = new WeakMap<Identity, TopicAccess>();
 
 /**
- * Returns the topics that the caller may read or publish to. If it reuses an idempotency key, it gets its first message
- * only from one of these.
+ * Returns the topics that the caller may read or publish to. If the caller reuses an idempotency key, it gets the first
+ * message with that key only if that message is in one of these topics.
  */
 export function usableTopics(identity: Identity): TopicAccess {
   return knownUsable.getOrInsertComputed(identity, () => {
@@ -65,7 +69,7 @@ export function draftAs(identity: Identity, draft: Draft, index: number): Draft 
   return own.idempotencyKey === undefined ? own : { ...own, idempotencyKey: digestOf(own) };
 }
 
-/** Whether the caller publishes `key` as an end user, and it is the same key for all authors. */
+/** Whether the caller publishes `key` as an end user, and the key is stored unchanged, so that all authors share it. */
 export function isSharedKey(identity: Identity, topic: string, key: string): boolean {
   const shares = topicAccess(identity, 'messages:share').allows(topic);
   return shares && !isUserKey(key) && !topicAccess(identity, 'messages:write').allows(topic);
@@ -94,8 +98,8 @@ function storedKey(identity: Identity, topic: string, key: string, place: AboutM
 
 /**
  * Returns the idempotency key that is stored for an end user. If two nodes accept one key at the same moment, readers
- * can get both messages while a group gets only one. With the content in the key, the one that the group misses is an
- * exact copy.
+ * can get both messages while a group gets only one. The stored key also covers the content, so the message that the
+ * group misses is an exact duplicate.
  */
 function digestOf({ idempotencyKey, topic, key, contentType, headers, body }: Draft): string {
   const sortedHeaders = Object.entries(headers).sort(([a], [b]) => (a < b ? -1 : 1));

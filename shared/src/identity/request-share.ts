@@ -20,7 +20,10 @@ export function isOperator(scopes: readonly string[]): boolean {
   return scopes.some((scope) => scope.startsWith('cluster:'));
 }
 
-/** Returns whose turn a request with this identity header waits for. It verifies nothing: a turn grants no access. */
+/**
+ * Returns the group and the caller in whose turn a request with this identity header is served. It verifies nothing: a
+ * turn grants no access.
+ */
 export function shareOf(header: string | string[] | undefined): Share {
   return typeof header === 'string' && header !== '' ? shares.memo(header) : anonymous;
 }

@@ -31,9 +31,9 @@ export function templateProblem(text: string): string {
 }
 
 /**
- * Returns the scopes that a valid template gives: one for each combination of values. A value is text, a whole number,
- * or a list of these; anything else, and empty text, gives no scope. Throws a `RangeError` if there are too many scopes
- * or a topic gets too long.
+ * Returns the scopes that a valid template gives: one per combination of values. A value is text, a whole number, or a
+ * list of these; anything else, and empty text, gives no scope. Throws a `RangeError` if there are too many scopes or a
+ * topic gets too long.
  */
 export function fillScopeTemplate(template: string, valueFor: (name: string) => unknown): GrantedScope[] {
   // Splitting puts the names at the odd positions.

@@ -39,7 +39,7 @@ export class TopicAccess {
     return this.ranges.some((range) => contains(range, start) || (isPrefix && range.start.startsWith(start)));
   }
 
-  /** Returns the access to those of its topics that one of `patterns` selects. */
+  /** Returns the access to the allowed topics that one of `patterns` selects. */
   within(patterns: readonly string[]): TopicAccess {
     const common = patterns.map(rangeOf).flatMap((wanted) => {
       if (!wanted.isPrefix) return this.allows(wanted.start) ? [wanted] : [];

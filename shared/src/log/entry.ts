@@ -31,7 +31,7 @@ export interface Entry {
   readonly body: Uint8Array;
 }
 
-/** An entry before it has its place in a log. */
+/** An entry before it has its position in a log. */
 type UnplacedEntry = Omit<Entry, 'origin' | 'seq' | 'hlc'>;
 
 /** Limits of every field; lengths are in bytes of UTF-8. Optional fields are either absent or not empty. */
@@ -133,7 +133,8 @@ function labelBytes({ topic, author, contentType }: Label): Uint8Array {
   }
   const problem = textProblem(author, 1, entryLimits.author);
   if (problem !== undefined) {
-    // The gateway counts the characters of a subject, so that such a caller can still read.
+    // The gateway limits a subject in characters, not in bytes. So a caller whose subject is too long for an author
+    // gets this far, and can still read.
     throw invalid(`author: ${problem}. The author is the subject of the caller's token or API key.`);
   }
   requireText('contentType', contentType, 1, entryLimits.contentType);
@@ -191,7 +192,7 @@ interface DecodedText {
   readonly bytes: Uint8Array;
   readonly text: string;
 }
-/** Longer than any field, so it equals none. */
+/** Longer than any field, so it equals no field. */
 const nothing: DecodedText = { bytes: new Uint8Array(2 ** 10), text: '' };
 /**
  * The last value of fields that neighbouring entries mostly share: comparing them takes a tenth of the time of decoding
@@ -228,7 +229,7 @@ type Header = readonly [name: string, value: string];
 
 const noHeaders: readonly Header[] = [];
 
-/** Sorted by name. Most entries have none, and then nothing is allocated. */
+/** Sorted by name. Most entries have no headers, and then nothing is allocated. */
 function headersOf({ headers }: Pick<Entry, 'headers'>): readonly Header[] {
   for (const _ in headers) return Object.entries(headers).sort(byName);
   return noHeaders;

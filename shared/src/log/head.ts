@@ -38,7 +38,8 @@ export interface HeadVerifier {
 }
 
 /**
- * Prefix of the signed bytes, so that the signature is not valid in another protocol or a later version of this one.
+ * Prefix of the signed bytes, so that the signature is not valid in another protocol or a later version of this
+ * protocol.
  */
 const context = new TextEncoder().encode('grapevine-head-v1\0');
 const headLength = context.length + 16 + 6 + 32 + 8;
@@ -65,7 +66,7 @@ export function originIdOf(publicKey: Uint8Array, hash: (bytes: Uint8Array) => U
 /** Whether the key belongs to the origin and has signed `bytes`. Throws for a key or signature of another length. */
 export function isSignedBy(signed: Pick<SignedHead, 'origin' | 'publicKey' | 'signature'>, bytes: Uint8Array): boolean {
   if (originIdOf(signed.publicKey, sha256) !== signed.origin) return false;
-  // zip215: false applies the rules of RFC 8032, which are closest to those of OpenSSL in the nodes.
+  // zip215: false applies the rules of RFC 8032, which are closest to the rules of OpenSSL in the nodes.
   return ed25519.verify(signed.signature, bytes, signed.publicKey, { zip215: false });
 }
 

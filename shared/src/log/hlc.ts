@@ -28,7 +28,8 @@ export const maxAheadMs = 3_600_000;
 const earliestWallMs = 1_672_531_200_000;
 
 /**
- * Whether a node must start a new log, because after an entry at `hlc` it would date all further entries in the future.
+ * Whether a node must start a new log, because after an entry at `hlc` all later entries would get timestamps in the
+ * future.
  */
 export function isFarAhead(hlc: bigint, wallMs: number): boolean {
   return wallMs >= earliestWallMs && hlcMs(hlc) > wallMs + maxAheadMs;
@@ -71,7 +72,7 @@ export function hlcFromHex(text: string): bigint {
 export class HybridClock {
   #last: bigint;
 
-  /** `last` is the greatest value already in use, such as that of the last entry on disk after a restart. */
+  /** `last` is the greatest value already in use, such as the value of the last entry on disk after a restart. */
   constructor(last = 0n) {
     this.#last = last;
   }

@@ -1,7 +1,7 @@
 /**
  * Topics in which nodes keep records for each other. Clients cannot read or write them. The bodies of these records
- * start with a byte that no text contains, so a message that a client published there through an older release never
- * counts as one.
+ * start with a byte that no text contains, so a message that a client published there through an older release is never
+ * mistaken for a record.
  */
 const prefix = '.grapevine/';
 export const erasuresTopic = `${prefix}erasures`;

@@ -27,8 +27,8 @@ export function peaks(size: number): NodeId[] {
 }
 
 /**
- * The largest complete subtrees that together have the leaves from `from` up to but excluding `to`, from left to
- * right. For example, the leaves 3 to 9 are leaf 3, the subtree of 4 to 7, and that of 8 and 9.
+ * The largest complete subtrees that together have the leaves from `from` up to but excluding `to`, from left to right.
+ * For example, the leaves 3 to 9 are leaf 3, the subtree of 4 to 7, and the subtree of 8 and 9.
  */
 export function subtreesBetween(from: number, to: number): NodeId[] {
   requireSize(to);
@@ -79,8 +79,8 @@ export function consistencyPath(from: number, to: number): NodeId[] {
   if (from === 0 || from === to) return [];
   const lastPeak = peaks(from).at(-1) ?? { level: 0, index: 0 };
   const upwards = siblingsUpwards(lastPeak, to);
-  // The verifier already has the old root. If that is not itself a node of the new tree, the verifier also needs the
-  // last peak.
+  // The verifier already has the old root. If that root is not itself a node of the new tree, the verifier also needs
+  // the last peak.
   return lastPeak.index === 0 ? upwards : [lastPeak, ...upwards];
 }
 

@@ -26,7 +26,7 @@ export class WrongTree extends Error {
   override readonly name = 'WrongTree';
 }
 
-/** Number of requests for a tree of up to a million leaves, including the one for its peaks. */
+/** Number of requests for a tree of up to a million leaves, including the request for its peaks. */
 const requestCount = 8;
 /** Maximum number of levels that one request covers: 256 hashes. */
 export const maxDepth = 8;
@@ -93,7 +93,7 @@ function firstBelow(
   const level = parent.level - depth;
   const first = parent.index * 2 ** depth;
   let place = 0;
-  // Skip the last one: the parents differ, so it must differ if no other one does.
+  // Skip the last node: the parents differ, so the last node must differ if no other node does.
   while (place < 2 ** depth - 1 && equalBytes(tree.node(level, first + place), hashAt(below, place))) place++;
   return { level, index: first + place, other: hashAt(below, place) };
 }

@@ -7,9 +7,9 @@
  * ```
  *
  * The signature of a leaf is any bytes that identify it. The signature of an inner node is the Adler-32 of its
- * children's signatures as a u64, or that of its only child. The leaves determine all other bytes, so the decoder
- * accepts exactly what the encoder produces. Adler-32 detects accidental errors, but no forgeries: compare RFC 6962
- * roots for a proof.
+ * children's signatures as a u64, or the signature of its only child. The leaves determine all other bytes, so the
+ * decoder accepts exactly what the encoder produces. Adler-32 detects accidental errors, but no forgeries: compare RFC
+ * 6962 roots for a proof.
  */
 import { ByteReader, ByteWriter, equalBytes, toHex } from '../encoding/bytes.ts';
 import { DecodeError } from '../encoding/decode-error.ts';

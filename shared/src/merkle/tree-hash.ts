@@ -24,7 +24,7 @@ export function hashAt(hashes: Uint8Array, index: number): Uint8Array {
 
 const leafPrefix = 0;
 const nodePrefix = 1;
-/** Leaves up to this length share one buffer, because allocating one takes longer than hashing a short leaf. */
+/** Leaves up to this length share one buffer, because allocating a buffer takes longer than hashing a short leaf. */
 const sharedLeafBytes = 16_384;
 
 /** Builds the hashes of a tree from a platform's SHA-256, which must not keep its input. */

@@ -41,7 +41,7 @@ export function verifySubtree({ hash, node: subtree, id, size, path, root }: Sub
   if (!isSize(size) || !isSize(id.index) || !isComplete(id, size)) return false;
   if (![subtree, root, ...path].every(isHash)) return false;
   let computed = subtree;
-  // `node` is the position of `computed` on its level, and `last` that of the level's last node.
+  // `node` is the position of `computed` on its level, and `last` the position of the level's last node.
   let node = id.index;
   let last = Math.floor((size - 1) / 2 ** id.level);
   for (const sibling of path) {
@@ -81,7 +81,7 @@ export function verifyConsistency({ hash, from, to, path, fromRoot, toRoot }: Co
   let node = from - 1;
   let last = to - 1;
   while (node % 2 === 1) [node, last] = [half(node), half(last)];
-  // If the old tree is one complete subtree of the new one, its root is not part of the path, because the verifier
+  // If the old tree is one complete subtree of the new tree, its root is not part of the path, because the verifier
   // knows it.
   const [first, ...rest] = node === 0 ? [fromRoot, ...path] : path;
   if (first === undefined) return false;

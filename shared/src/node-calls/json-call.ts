@@ -9,7 +9,10 @@ import { failureOf, NodeFailure } from './node-failure.ts';
  */
 const maxResponseBytes = 192 * 1024 * 1024;
 
-/** A node reports progress once a second at most, for two minutes. Later reports earn a faulty one no time. */
+/**
+ * A node reports progress once a second at most, for two minutes. Later reports do not extend the timeout, in case the
+ * node is faulty.
+ */
 const maxReports = 128;
 
 export interface ChannelRequest {
@@ -21,7 +24,10 @@ export interface ChannelRequest {
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
-  /** Whose turn it takes: the subject of its caller, or of the first caller in a batch. Absent for a health check. */
+  /**
+   * The principal in whose turn the request is sent: the subject of its caller, or of the first caller in a batch.
+   * Absent for a health check.
+   */
   readonly principal?: string | undefined;
   /** Whether it is a batch of several principals. */
   readonly isMixed?: boolean | undefined;

@@ -1,7 +1,7 @@
 import { connectionError } from '../http/connection-error.ts';
 
 /**
- * A node sent no valid response. Clients never see this error: `failureAsError` converts the last one into a
+ * A node sent no valid response. Clients never see this error: `failureAsError` converts the last failure into a
  * `GrapevineError`.
  */
 export class NodeFailure extends Error {
@@ -28,7 +28,7 @@ export class NotAccepted extends NodeFailure {
   }
 }
 
-/** A request was not sent, because the node still works on too many others. */
+/** A request was not sent, because the node still works on too many other requests. */
 export class NodeBusy extends NodeFailure {
   constructor(url: string) {
     super('refused', `${url} is busy with other calls`);

@@ -7,7 +7,10 @@ export interface Clock {
   wallMs(): number;
   /** Milliseconds since an arbitrary start; never decreases. For durations and deadlines. */
   monotonicMs(): number;
-  /** Calls `callback` once, after `ms` milliseconds of monotonic time. One beyond 24.8 days may run then. */
+  /**
+   * Calls `callback` once, after `ms` milliseconds of monotonic time. A timer for more than 24.8 days may run after
+   * 24.8 days.
+   */
   setTimer(callback: () => void, ms: number): Timer;
 }
 
@@ -45,7 +48,10 @@ export function timeoutSignal(clock: Clock, ms: number): AbortSignal {
   return controller.signal;
 }
 
-/** Options with which the entries of an `LRUCache` age by this clock. The cache takes a time of 0 for none. */
+/**
+ * Options with which the entries of an `LRUCache` age by this clock. The cache treats a time of 0 as no time, so 1 is
+ * added.
+ */
 export function agingBy(clock: Clock) {
   return { perf: { now: () => clock.monotonicMs() + 1 }, ttlResolution: 0 };
 }
@@ -82,8 +88,8 @@ export class ManualClock implements Clock {
   }
 
   /**
-   * Runs the timers that become due, each at its own time. Those that their callbacks set run too, but not those set
-   * after an `await`.
+   * Runs the timers that become due, each at its own time. Timers that their callbacks set run too, but not timers that
+   * are set after an `await`.
    */
   advance(ms: number): void {
     const endMs = this.#monotonicMs + ms;

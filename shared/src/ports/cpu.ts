@@ -5,11 +5,11 @@ import type { Clock } from './clock.ts';
 const periodMs = 250;
 /** The part of a period in which the event loop of a busy process has work. Above it, queues build up. */
 const busyShare = 0.9;
-/** Milliseconds for which a process still counts as busy after such a period, because load comes in waves. */
+/** Milliseconds for which a process still is treated as busy after such a period, because load comes in waves. */
 const lastingMs = 2_000;
 
 /**
- * Tells whether a process lacks spare CPU time. Its delays are then caused by load, and are no sign of a failing disk
+ * Tells whether a process has no spare CPU time. Its delays are then caused by load, and are no sign of a failing disk
  * or link. It has no timer, so it measures only while it is asked.
  */
 export class BusyMeter {
@@ -18,7 +18,9 @@ export class BusyMeter {
   #periodStart: { readonly atMs: number; readonly activeMs: number };
   #busyUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** `activeMs` returns the total time in which the event loop has had work. Default: that of this process. */
+  /**
+   * `activeMs` returns the total time in which the event loop has had work. Default: the active time of this process.
+   */
   constructor(clock: Pick<Clock, 'monotonicMs'>, activeMs = (): number => performance.eventLoopUtilization().active) {
     this.#clock = clock;
     this.#activeMs = activeMs;

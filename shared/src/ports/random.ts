@@ -1,4 +1,4 @@
-/** Source of random numbers. With a seeded one, the simulator replays a run exactly. */
+/** Source of random numbers. With a seeded source, the simulator replays a run exactly. */
 export interface Random {
   /** A number in [0, 1). */
   float(): number;

@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * No process of Grapevine turns text into code, so that a mistake in a library cannot let a caller run any. Plain
+ * No process of Grapevine turns text into code, so that a mistake in a library cannot let a caller run code. Plain
  * JavaScript, because the entry point in `bin/` imports it before it loads a program, also in an installed package.
  */
 import { restartNode } from './restart-node.js';
@@ -12,13 +12,13 @@ export const noGeneratedCode = '--disallow-code-generation-from-strings';
  * Makes `eval` and `new Function` throw in this process, in its threads, and in the children that inherit its
  * environment. Every program calls it first. Libraries never do, because they run in the processes of users.
  *
- * A process that lacks the flag starts again: see `restartNode`.
+ * A process without the flag starts again: see `restartNode`.
  *
  * @param {NodeJS.Process} host
  */
 export function forbidGeneratedCode(host) {
   host.env['NODE_OPTIONS'] = nodeOptionsOf(host.env);
-  // A preloaded module may have replaced `Function`, and would do so after every restart.
+  // Restarts at most once. A preloaded module may have replaced `Function`, and would do so again after every restart.
   if (host.execArgv.at(-1) === noGeneratedCode || !canGenerateCode()) return;
   restartNode(host, [noGeneratedCode]);
 }

@@ -23,7 +23,7 @@ export interface ProcessPort extends ParentPort {
  * (10 s).
  */
 const stopDeadlineMs = 9_000;
-/** If open requests may take longer, the deadline is this many milliseconds after theirs. */
+/** If open requests may take longer, the deadline is this many milliseconds after the deadline of these requests. */
 const afterDrainMs = 4_000;
 
 /** Returns the time for stopping a service whose parts give open requests `drainMs`, in milliseconds. */

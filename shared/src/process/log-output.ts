@@ -4,14 +4,14 @@ import type { DestinationStream } from 'pino';
 import { isJournal, withPriorities } from './journal-priorities.ts';
 
 /**
- * Lines are written in batches of this many bytes, because a system call for each line would cost more than the rest of
+ * Lines are written in batches of this many bytes, because a system call per line would cost more than the rest of
  * logging it.
  */
 const batchBytes = 128 * 1024;
 /** Longest time that a line waits for its batch. Waiting lines are lost only if the process is killed. */
 const batchMs = 100;
 /**
- * Limit for waiting lines in bytes. If the reader is too slow, further lines are dropped, and a log line reports how
+ * Limit for waiting lines in bytes. If the reader is too slow, additional lines are dropped, and a log line reports how
  * many.
  */
 const maxWaitingBytes = 8 * 1024 * 1024;
@@ -31,8 +31,9 @@ const noReaderCodes = new Set(['EPIPE', 'EBADF']);
 
 /**
  * Writes log lines to a file descriptor, in batches and without blocking the event loop. If the reader is slow or the
- * disk is full, lines wait in memory up to a limit; further ones are dropped. Without a reader, all lines are dropped.
- * With `exitAfterLog`, the process always ends. pino's buffered output waits forever for a pipe without a reader.
+ * disk is full, lines wait in memory up to a limit; additional lines are dropped. Without a reader, all lines are
+ * dropped. With `exitAfterLog`, the process always ends. pino's buffered output waits forever for a pipe without a
+ * reader.
  */
 export class LogOutput implements DestinationStream {
   readonly #fd: number;
@@ -64,7 +65,7 @@ export class LogOutput implements DestinationStream {
     else this.#flushIn(batchMs);
   }
 
-  /** Waits half a second at most, and returns whether all lines are written. Further lines may follow. */
+  /** Waits half a second at most, and returns whether all lines are written. More lines may follow. */
   async end(): Promise<boolean> {
     const deadline = performance.now() + endMs;
     while (this.#batch !== undefined || this.#waitingBytes > 0) {

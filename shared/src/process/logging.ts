@@ -63,8 +63,8 @@ export async function flushLog(logger: Logger): Promise<boolean> {
 }
 
 /**
- * Adds the lines of a child process to the log of this one. If both wrote to one pipe, their lines would get mixed up:
- * only writes of up to 4 KiB are atomic. A line that the child did not complete is dropped.
+ * Adds the lines of a child process to the log of this process. If both wrote to one pipe, their lines would get mixed
+ * up: only writes of up to 4 KiB are atomic. A line that the child did not complete is dropped.
  */
 export function relayLog(child: Readable, logger: Logger): void {
   const output = destinationOf(logger);

@@ -1,6 +1,6 @@
 /** The part of Node's `process` that `watchParent` needs. */
 export interface ParentPort {
-  /** Id of the current parent; it changes when the process that started this one ends. */
+  /** Id of the current parent; it changes when the process that started this process ends. */
   readonly ppid: number;
   readonly env: Readonly<Record<string, string | undefined>>;
 }

@@ -3,7 +3,10 @@ import type { Clock } from '../ports/clock.ts';
 import { Estimator } from './estimator.ts';
 import { describeEstimate, type Estimate, type OnProgress } from './progress.ts';
 
-/** Milliseconds before each log line about a step: an hour of work leaves a few pages, and routine work nothing. */
+/**
+ * Milliseconds before each log line about a step. An hour of work then logs a few pages, and short routine work logs
+ * nothing.
+ */
 const logIntervalMs = 10_000;
 
 interface RunningStep {

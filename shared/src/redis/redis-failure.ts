@@ -1,4 +1,4 @@
-/** What an error of Redis, or of the connection to it, means for those who run it, where that is hard to guess. */
+/** What an error of Redis, or of the connection to it, means for operators, where that is hard to guess. */
 const hints: readonly (readonly [RegExp, string])[] = [
   [/^(MOVED|ASK) /, 'Redis is a cluster, and another server has this key; Grapevine uses only the one in the URL'],
   [/^CROSSSLOT /, 'Redis runs in cluster mode, where the key of a stream needs braces, such as {orders}'],

@@ -62,7 +62,7 @@ export async function redisOptions(
     ...(current === undefined ? {} : { password: current }),
     // Redis before 6, and many proxies, do not know the newer protocol.
     RESP: 2,
-    // Users with few permissions may not send it.
+    // Users with few permissions may not send the client's information.
     disableClientInfo: true,
     disableOfflineQueue: true,
     commandsQueueMaxLength: maxCommands,

@@ -15,7 +15,7 @@ export interface DnsRegistryOptions {
   readonly family: 4 | 6 | 'both';
   /** Most milliseconds between a response and the next query. A shorter TTL of A or AAAA records comes first. */
   readonly intervalMs: number;
-  /** Name servers as `address:port`; by default those of the system. */
+  /** Name servers as `address:port`; by default the servers of the system. */
   readonly servers?: readonly string[] | undefined;
   /** The variables of the process, which can change the rules of the system's resolver. */
   readonly environment?: Environment | undefined;
@@ -26,7 +26,7 @@ export interface DnsRegistryOptions {
 
 /** Timeout of a query in milliseconds, and number of attempts. */
 const queryLimits = { timeout: 2_000, tries: 2 } as const;
-/** Shortest time between two queries that a TTL causes, and between two that `refresh` does. */
+/** Shortest time between two queries that are caused by a TTL, or by `refresh`. */
 const minPauseMs = 1_000;
 
 /**
@@ -34,9 +34,9 @@ const minPauseMs = 1_000;
  * does not change the list. If the first query fails, the process starts without peers, because the name may only exist
  * once this process is running.
  *
- * Names are tried in the system's order, but the system's resolver (getaddrinfo) gets only those of the hosts file. It
- * returns neither SRV records nor TTLs, and tries the next domain when a server fails. And its calls cannot be
- * cancelled: two that wait for a silent server would block every other lookup of the process.
+ * Names are tried in the system's order, but the system's resolver (getaddrinfo) gets only the names in the hosts file.
+ * It returns neither SRV records nor TTLs, and tries the next domain when a server fails. And its calls cannot be
+ * cancelled: two calls that wait for a silent server would block every other lookup of the process.
  */
 export class DnsRegistry implements PeerRegistry {
   readonly name = 'DNS registry';
@@ -50,7 +50,7 @@ export class DnsRegistry implements PeerRegistry {
   #stopped = false;
   #querying: Promise<void> | undefined;
   #refreshedMs = -Infinity;
-  /** Of the last addresses. Node does not report the TTL of SRV records. */
+  /** The TTL of the last addresses. Node does not report the TTL of SRV records. */
   #ttlMs = Infinity;
   /** The last logged problem, so that it is not logged again at every interval. */
   #lastProblem: string | undefined;

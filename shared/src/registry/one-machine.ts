@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 
-/** Addresses that do not belong to a single machine: unspecified, broadcast and multicast ones. */
+/** Addresses that do not belong to a single machine: unspecified, broadcast and multicast addresses. */
 const notOneMachine = new BlockList();
 notOneMachine.addSubnet('0.0.0.0', 8, 'ipv4');
 notOneMachine.addSubnet('224.0.0.0', 4, 'ipv4');

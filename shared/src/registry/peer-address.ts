@@ -13,7 +13,9 @@ export interface PeerAddress {
   readonly weight?: number;
 }
 
-/** Maximum number of peers in one registry, like that of seeds. One reachable peer is enough to find all others. */
+/**
+ * Maximum number of peers in one registry, like the limit for seeds. One reachable peer is enough to find all others.
+ */
 export const maxPeers = 1_024;
 
 /** As in SRV records. */

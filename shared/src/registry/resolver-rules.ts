@@ -30,7 +30,7 @@ export function searchOrder(name: string, { domains, ndots, noTldQuery }: Search
 
 /**
  * Reads the rules from the text of resolv.conf, as the GNU C library does. The last `search` or `domain` line applies,
- * and without one the domain of `host`. The variables `LOCALDOMAIN` and `RES_OPTIONS` override the file.
+ * and without such a line, the domain of `host`. The variables `LOCALDOMAIN` and `RES_OPTIONS` override the file.
  */
 export function parseSearchRules(text: string, host: string, environment: Environment): SearchRules {
   const { LOCALDOMAIN: localDomain, RES_OPTIONS: moreOptions = '' } = environment;

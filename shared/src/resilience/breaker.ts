@@ -31,7 +31,7 @@ const fail = (): never => {
  */
 export class Breaker implements Disposable {
   readonly #circuit: CircuitBreaker<[() => unknown], unknown>;
-  /** Failures in a row are those in a window of one bucket, which each success replaces. */
+  /** Failures in a row are counted in a window of one bucket, which each success replaces. */
   readonly #row: EventEmitter | undefined;
   #failedTrials = 0;
   #isFailing = false;
@@ -58,7 +58,7 @@ export class Breaker implements Disposable {
     this.#circuit.prependListener('open', () => {
       options.resetTimeout = resetMs(this.#failedTrials++);
     });
-    // A success during the pause has already ended the row of failures.
+    // If a success was recorded during the pause, the row of failures has ended, so the breaker closes without a trial.
     this.#circuit.on('halfOpen', () => this.#row === undefined || this.#isFailing || this.close());
     this.#circuit.on('close', () => {
       this.#failedTrials = 0;
@@ -92,7 +92,8 @@ export class Breaker implements Disposable {
     this.#isFailing = outcome === 'failed';
     if (this.#circuit.opened) return;
     if (!this.#isFailing && (wasFailing || this.#circuit.halfOpen)) this.close();
-    // opossum counts only the calls that it makes. A row needs no successes: `close` has emptied it.
+    // opossum counts only the calls that it makes, so the outcome is replayed as a call. For failures in a row, a
+    // success need not be replayed: `close` has already reset the count.
     if (this.#isFailing || this.#row === undefined) this.run(this.#isFailing ? fail : succeed).catch(ignore);
   }
 

@@ -1,23 +1,26 @@
 /**
- * Failures are forgotten after this many milliseconds without another. A peer that has recovered must get its traffic
- * back even if it gets too few calls to prove that.
+ * Failures are forgotten after this many milliseconds without another failure. A peer that has recovered must get its
+ * traffic back even if it gets too few calls to prove that.
  */
 export const forgetMs = 25_000;
 /** A bad peer fails at least this share of the calls that the best peer would have served. */
 const badShare = 0.3;
 /** The share of failures that even a flawless peer is allowed. */
 const flawlessShare = 0.002;
-/** The share of failures is that of the last so many calls, or of so many milliseconds if that is fewer. */
+/** The share of failures covers the last `calls` calls, or the last `ms` milliseconds if that time had fewer calls. */
 const shareMemory = { calls: 200, ms: 10_000 };
-/** What a long memory needs besides time: successes in a row to forget failures, and calls for the share. */
+/**
+ * With a long memory, time alone is not enough. Failures are forgotten only after `successes` successes in a row, and
+ * the share of failures covers at least `calls` calls.
+ */
 const longMemory = { successes: 5, calls: 50 };
-/** A peer is small, or tiny, beside one that is meant to get over so many times its calls. */
+/** A peer is small beside another peer that is meant to get more than twice as many calls, and tiny at eight times. */
 const sizeGaps = { small: 2, tiny: 8 };
 /** Successes in a row with which a small peer shows that it is better. */
 const proofCalls = 8;
 /**
- * What a failure weighs at a tiny peer, which has few calls to judge by and is cheap to leave out, and what a single
- * one weighs at a large peer, which a small one can hardly replace.
+ * Factors for the weight of a failure. It weighs more at a tiny peer, which has few calls to judge by and is cheap to
+ * leave out. An isolated failure weighs less at a large peer, which a small peer can hardly replace.
  */
 const factors = { tiny: 1.75, large: 0.5 };
 /** Weight of the newest call in the expected wait. */
@@ -27,10 +30,10 @@ const waitFloorMs = 10;
 
 const isSmall = (size = 1): boolean => size * sizeGaps.small < 1;
 
-/** How much a failure suggests a bad peer, if the best one fails `share` of its calls: a log-likelihood ratio. */
+/** How much a failure suggests a bad peer, if the best peer fails `share` of its calls: a log-likelihood ratio. */
 const evidenceOf = (share: number): number => Math.log(1 + (badShare * (1 - share)) / share);
 const fullEvidence = evidenceOf(flawlessShare);
-/** What a success takes back, as a part of a failure: 14 successes make up for one. */
+/** What a success takes back, as a part of a failure: 14 successes make up for one failure. */
 const credit = -Math.log(1 - badShare) / fullEvidence;
 
 /**
@@ -39,9 +42,10 @@ const credit = -Math.log(1 - badShare) / fullEvidence;
  * the caller's.
  *
  * `suspicion` is a cumulative sum (CUSUM: Page, 1954) in units of failures. While another peer is flawless, a failure
- * adds 1. If even the best other one fails 10 % of its calls, it adds 0.26, and successes soon take that back.
+ * adds 1. If even the best other peer fails 10 % of its calls, it adds 0.26, and successes soon take that back.
  *
- * Where peers are not meant to get equally many calls, `sizes` has that of each other peer as a multiple of this one's.
+ * Where peers are not meant to get equally many calls, `sizes` has each other peer's share as a multiple of this peer's
+ * share: 0.1 for a peer that gets a tenth as many calls.
  */
 export class TrackRecord {
   readonly #hasLongMemory: boolean;
@@ -54,7 +58,7 @@ export class TrackRecord {
   #usualShare = 0;
   #calls = 0;
   #successesInARow = 0;
-  /** When the current run of `proofCalls` successes began, and the last complete one. */
+  /** When the current run of `proofCalls` successes began, and when the last complete run began. */
   #runMs = -Infinity;
   #provenMs = -Infinity;
   #logWait: number | undefined;
@@ -66,7 +70,10 @@ export class TrackRecord {
     this.#hasLongMemory = memory === 'long';
   }
 
-  /** The expected wait; undefined before the first. It is a geometric mean, so one slow call moves it little. */
+  /**
+   * The expected wait; undefined before the first measurement. It is a geometric mean, so one slow call moves it
+   * little.
+   */
   get waitMs(): number | undefined {
     return this.#logWait === undefined ? undefined : Math.exp(this.#logWait) - waitFloorMs;
   }
@@ -76,7 +83,7 @@ export class TrackRecord {
     return this.#logWait === undefined || other.#logWait === undefined ? 1 : Math.exp(this.#logWait - other.#logWait);
   }
 
-  /** Returns 0 if the last failure is old, even if the next one would add to it. */
+  /** Returns 0 if the last failure is old, even if the next failure would add to it. */
   suspicionAt(nowMs: number): number {
     return nowMs - this.#failedMs > forgetMs ? 0 : this.#suspicion;
   }
@@ -108,7 +115,7 @@ export class TrackRecord {
     this.#failedMs = nowMs;
     this.#successesInARow = 0;
     for (const other of others) other.#forget(nowMs);
-    // Until its calls show otherwise, a small peer is taken to fail as often as this one usually does.
+    // Until its calls show otherwise, a small peer is taken to fail as often as this peer usually does.
     const shareOf = (other: TrackRecord, index: number): number => {
       const unknown = isSmall(sizes[index]) ? 1 - other.#calls / shareMemory.calls : 0;
       return other.#share + unknown * Math.max(0, this.#usualShare - other.#share);
@@ -121,7 +128,8 @@ export class TrackRecord {
     const common = Math.min(this.#suspicion, ...others.map((other) => other.#suspicion));
     this.#suspicion -= common;
     for (const [index, other] of others.entries()) {
-      // The many failures of a large peer must not clear a small one, and one of a small peer stands for many.
+      // The many failures of a large peer must not clear the suspicion of a small peer, and one failure of a small peer
+      // stands for many.
       const size = sizes[index] ?? 1;
       other.#suspicion -= isSmall(size) ? common * size : common;
       if (isSmall(1 / size)) other.#suspicion /= 2;
@@ -129,8 +137,9 @@ export class TrackRecord {
   }
 
   /**
-   * Whether the suspicion has reached `limit`, and another peer has served a call since it began; a small one, several
-   * in a row. A peer that gets no calls at all, such as a standby, counts too: only calls can show what it does.
+   * Whether the suspicion has reached `limit`, and another peer has served a call since the suspicion began. A small
+   * peer must have served several calls in a row. A peer that gets no calls at all, such as a standby, counts too: only
+   * calls can show what it does.
    */
   isMuchWorse(others: readonly TrackRecord[], limit: number, nowMs: number, sizes: readonly number[] = []): boolean {
     const isBetter = (other: TrackRecord, index: number): boolean => {

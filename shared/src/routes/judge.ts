@@ -23,7 +23,7 @@ import { type Destination, destinationMethods, destinationOf, methodsOnTarget, r
 /** One way to read a path, such as `/a/b` for `/a%2Fb`, with the reaches that may guard it. */
 export type CoveredReading = CoveredPath & Reading;
 
-/** Whether a reach counts for the host and the headers of a request. */
+/** Whether a reach applies to the host and the headers of a request. */
 type Applies = (reach: Reach) => boolean;
 
 interface RequestHead {
@@ -49,7 +49,7 @@ export function judgesOf(routes: readonly Route[], gateway: RouteLists & Upstrea
   return new Map(
     entriesOf([...byConfig.keys()], gateway).map((entry) => {
       const { route } = entry.reach;
-      // For a BFF, a topic such as `a/presence` is a name, and no other path.
+      // For a BFF, a topic such as `a/presence` is a name, and never another path.
       const reader = route.rawPaths ? 'raw' : entry.isBffApi ? 'exact' : 'unknown';
       return [routeOf(route), new Judge(entry, reader, routeOf)];
     }),
@@ -88,7 +88,10 @@ export class Judge {
     return this.cover(targetReadingsOf(this.#route.targetFor(clientPath), this.#reader));
   }
 
-  /** Adds what is left of each reading without a prefix, such as `/admin` of `/api/admin`, and what covers them. */
+  /**
+   * Adds a reading for each prefix that the upstream may remove, such as `/admin` for `/api/admin`. Returns all
+   * readings with the reaches that cover them.
+   */
   cover(whole: readonly Reading[]): readonly CoveredReading[] {
     const shortened = whole.flatMap(({ path }) => withoutPrefixes(path, this.#prefixes));
     return [...whole, ...shortened].map(({ path, hasClimbed }) => ({
@@ -129,12 +132,14 @@ export class Judge {
     return readings.some(({ path }) => coverAmong(this.#webDav, withAllBelow(path)).covering.length > 0);
   }
 
-  /** Whether a reach counts for a request. `host` is its `Host`, or the host in the URL of its `Destination`. */
+  /**
+   * Whether a reach applies to a request. `host` is the request's `Host`, or the host in the URL of its `Destination`.
+   */
   #applies(reach: Reach, headers: IncomingHttpHeaders, host: string | undefined): boolean {
     return this.#routeOf(reach.route).matchesHeaders(headers) && reach.appliesAt(host, this.entry.reach);
   }
 
-  /** Returns checks of the route itself and of all guards, for each method: a COPY also has those for GET. */
+  /** Returns checks of the route itself and of all guards, for each method: a COPY also gets the checks for GET. */
   #checks(paths: readonly CoveredPath[], methods: readonly string[], applies: Applies): Check[] {
     const applying = paths.map(({ path, covering }) => ({ path, covering: covering.filter(applies) }));
     return methods.flatMap((method) => {
@@ -172,7 +177,7 @@ export class Judge {
     });
   }
 
-  /** A destination without a plain path, such as `b` or `/a/../b`, counts as one that leads anywhere. */
+  /** A destination without a plain path, such as `b` or `/a/../b`, is treated as if it could lead anywhere. */
   #readDestination({ path }: Destination): readonly PathPattern[] {
     if (path === undefined) return [everyPath];
     try {

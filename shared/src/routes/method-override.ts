@@ -24,7 +24,7 @@ interface MeantVerdicts {
  * Returns the override of a request; undefined unless a header names another method than the request's own. Throws
  * `BAD_REQUEST` if servers could disagree on that method. It also does so unless the request is a POST, because
  * browsers, caches and retries rely on the meaning of the other methods. An override that the request's `route` sets
- * anyway changes nothing for the upstream, so it counts as none.
+ * anyway changes nothing for the upstream, so it is ignored.
  */
 export function overrideOf(
   method: string,
@@ -68,7 +68,8 @@ export function verdictOnBoth(
   const direct = meant.byTable();
   if (direct === undefined) throw refusedOverride(`No route accepts ${override.method} for this path.`);
   if (refuses(direct.route.config)) return direct;
-  // The routes differ if DELETE has its own, with stricter scopes. Its rules say nothing about another resource.
+  // DELETE can have a separate route, for example with stricter scopes. That route must lead to the same resource,
+  // because its rules say nothing about any other resource.
   if (direct.route.upstream !== route.upstream || direct.route.targetFor(target) !== route.targetFor(target)) {
     throw refusedOverride(`The route for ${override.method} leads elsewhere than the route for POST.`);
   }

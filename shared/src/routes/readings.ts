@@ -21,19 +21,20 @@ const steps = [splitAtSlashes, trimDotSegments, resolveDots, mergeSlashes, resol
 
 /**
  * The characters that are known not to end a path, as in `/café [1].pdf`: the ASCII that keeps its meaning if a path is
- * decoded and parsed again, and what the rest of Unicode has for writing text. The line separator U+2028 is not one.
+ * decoded and parsed again, and what the rest of Unicode has for writing text. The line separator U+2028 is not among
+ * them.
  */
 const harmlessAscii = /[\w !"$%&'()*+,\-./:<=>@[\]^`{|}~]/;
 const textBeyondAscii = /(?!\p{ASCII})[\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}\p{Cf}]/u;
 
 /**
  * Where a second server may end a path that the first has decoded and forwarded. nginx can forward `/export%3Fa` as
- * `/export?a`, which is `/export` with a query. Any character that is not listed above counts as an end too. Each end
- * counts by itself, because some servers read `/a#/b?c` as `/a#/b`.
+ * `/export?a`, which is `/export` with a query. Any character that is not listed above is treated as an end too. Each
+ * kind of end is tried separately, because some servers read `/a#/b?c` as `/a#/b`.
  */
 const pathEnds = [/\?/, /#/, new RegExp(`(?!${harmlessAscii.source}|${textBeyondAscii.source})[^?#]`, 'u')];
 
-/** Each step can double the work. A longer path that needs them is refused. */
+/** Each step can double the work. A longer path that needs these steps is refused. */
 const maxSegments = 128;
 
 /** Windows ignores the spaces. */
@@ -43,8 +44,8 @@ const paddedDots = /^\.\.? +$/;
 const disguisedAscii = /%(25)*(u00[0-7]|c[01]%(25)*[89ab]|(e0|f[08c])%(25)*8[01])/i;
 
 /**
- * Parameters at the very end of a path, such as Java's `;jsessionid=0A1B.node1`. The characters are those of session
- * ids, in which no server finds a further segment.
+ * Parameters at the very end of a path, such as Java's `;jsessionid=0A1B.node1`. The characters are the characters of
+ * session ids, in which no server finds another segment.
  */
 const finalParameters = /^;[\w;=.:!*+-]*$/;
 
@@ -93,7 +94,7 @@ export function destinationReadingsOf(target: string, reader: PathReader): reado
 
 /**
  * Returns what is left of a path without each of the folded `prefixes` with which it may begin. A server that knows its
- * public prefix, as FastAPI does by `root_path`, removes that if it is still there.
+ * public prefix, as FastAPI does by `root_path`, removes the prefix if it is still there.
  */
 export function withoutPrefixes(path: PathPattern, prefixes: readonly PathPattern[]): readonly Reading[] {
   if (prefixes.length === 0) return [];
@@ -106,7 +107,10 @@ export function withoutPrefixes(path: PathPattern, prefixes: readonly PathPatter
   }));
 }
 
-/** Servers differ too much here. But a raw path has no dot segment, so it stays below its plain beginning. */
+/**
+ * Servers differ too much in how they read a raw path. But a raw path has no dot segment, so it stays below the
+ * segments before its first unusual one: `/a/b%2Fc` is read as `/a/**`.
+ */
 function rawReading(target: string): Reading {
   const segments = rawSegments(target);
   const firstUnusual = segments.findIndex((segment) => segment === '' || /[%;]/.test(segment));
@@ -122,7 +126,10 @@ function mayEnd(segment: string): boolean {
   return pathEnds.some((end) => end.test(segment));
 }
 
-/** Both servers can take the steps: the first leaves `/a/b/..?` alone, and the second reads it as `/a/`. */
+/**
+ * If one server forwards to another, both can take the steps: the first leaves `/a/b/..?` alone, and the second reads
+ * it as `/a/`.
+ */
 function allReadings(sent: Segments): readonly Reading[] {
   if (splitAtSlashes(sent).length > maxSegments) {
     throw ambiguousPath(`encoded delimiters, and more than ${maxSegments} segments`);

@@ -2,8 +2,8 @@ import { GrapevineError } from '../errors/grapevine-error.ts';
 import { pathOf } from '../http/target-path.ts';
 
 /**
- * Characters outside printable ASCII, and those that URL parsers treat differently: fragments, and backslashes before
- * the query.
+ * Characters outside printable ASCII, and characters that URL parsers treat differently: fragments, and backslashes
+ * before the query.
  */
 const forbiddenInTarget = /[^\x21-\x7e]|#|^[^?\\]*\\/;
 /** Starts a path parameter, which some servers remove before matching and others do not. */

@@ -26,13 +26,15 @@ export type Match = Verdict | { readonly otherMethods: readonly Route[] };
 interface KnownPath {
   /** Routes that match the path, in order. */
   readonly routes: readonly Route[];
-  /** For a path that some routes refuse, such as one with an encoded slash: those that accept it, and the error. */
+  /**
+   * For a path that some routes refuse, such as one with an encoded slash: the routes that accept it, and the error.
+   */
   readonly unusual: { readonly routes: ReadonlySet<Route>; readonly error: unknown } | undefined;
   /** What the upstream may make of the path, for the route that has last had a request for it. */
   read: { readonly route: Route; readonly readings: readonly CoveredReading[] } | undefined;
 }
 
-/** Number of cached paths. Clients repeat the same ones, and parsing one costs as much as three other steps. */
+/** Number of cached paths. Clients repeat the same paths, and parsing a path costs as much as three other steps. */
 const maxKnownPaths = 1_000;
 /** Longer targets are not cached, which limits the memory. */
 const knownTargetLength = 512;

@@ -14,7 +14,7 @@ export const safeMethods = ['GET', 'HEAD', 'OPTIONS'];
 export interface HeaderRules {
   /** Alternating names and values. */
   readonly set: readonly string[];
-  /** Names to remove, including those in `set`. In requests, a plain name stands for all its spellings. */
+  /** Names to remove, including the names in `set`. In requests, a plain name stands for all its spellings. */
   readonly dropped: ReadonlySet<string>;
   /** Whether the CORS headers of a response are returned. */
   readonly keepsCors?: boolean;
@@ -28,7 +28,7 @@ interface RoutePlace {
   readonly isExtra?: boolean;
   /**
    * The headers in which any route describes the caller or takes API keys. An upstream cannot tell by which route a
-   * request came, and clients send their key to all, so no route forwards them.
+   * request came, and clients send their key to all routes, so no route forwards them.
    */
   readonly callerHeaders?: readonly string[];
 }

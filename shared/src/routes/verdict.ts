@@ -32,7 +32,7 @@ export interface MethodOverride {
 }
 
 /**
- * The rules for one request: those of the route that handles it, and of all routes that guard one of its resources.
+ * The rules for one request: the rules of the route that handles it, and of all routes that guard one of its resources.
  * Steps take rules from here, and never from a route.
  */
 export class Verdict implements Record<RuleOption, unknown> {
@@ -41,26 +41,29 @@ export class Verdict implements Record<RuleOption, unknown> {
   readonly checks: readonly Check[];
   /** The names of the guards, for the access log; undefined if there are none. A block that guards is among them. */
   readonly guardNames: readonly string[] | undefined;
-  /** The override that the upstream gets. `checks` include those for its method. */
+  /** The override that the upstream gets. `checks` include the checks for its method. */
   readonly override: MethodOverride | undefined;
   /** The caller needs one scope of each list that is not empty. */
   readonly scopes: readonly (readonly string[])[];
   /** Whether credentials are required, and whether they are ignored. With `optionalToken`, neither is true. */
   readonly needsCaller: boolean;
   readonly isPublic: boolean;
-  /** The services that must all admit the request: that of the route, and then those of its guards. */
+  /** The services that must all admit the request: the route's service, and then the services of its guards. */
   readonly forwardAuth: readonly ForwardAuthConfig[];
   readonly apiKeyHeader: string | undefined;
-  /** Whether a session alone admits links and forms. One route that relies on the session's header prevents that. */
+  /**
+   * Whether a session alone admits links and forms. That is false as soon as one of the routes relies on the header
+   * `Grapevine-Session`.
+   */
   readonly pages: boolean;
   readonly ipAccess: readonly AddressRules[];
   /** The routes that must all allow an origin. */
   readonly cors: readonly Route[];
-  /** Whether all of these leave CORS to the upstream. */
+  /** Whether all routes in `cors` leave CORS to the upstream. */
   readonly leavesCorsToUpstream: boolean;
   /** The routes whose rates count the request. */
   readonly rate: readonly Route[];
-  /** The route with the fewest places for open requests, of which the request takes one. */
+  /** The route with the fewest slots for open requests. The request takes one of these slots. */
   readonly maxInFlight: Route;
   readonly cache: boolean;
   /** The route's own rules. Headers that a guard sets or removes do not pass either. */
@@ -68,7 +71,7 @@ export class Verdict implements Record<RuleOption, unknown> {
   readonly responseHeaders: HeaderRules | undefined;
   readonly #guardedBodyBytes: number;
 
-  /** `checks` include those of `route`. */
+  /** `checks` include the checks of `route`. */
   constructor(route: Route, checks: readonly Check[], override?: MethodOverride) {
     const all = [...new Set([route, ...checks.map((check) => check.route)])];
     const guards = all.slice(1);
@@ -116,7 +119,7 @@ export function guardsAmong(checks: readonly Check[], route: Route): readonly Ch
   return checks.filter((check) => check.reason !== undefined || check.route !== route);
 }
 
-/** By route and method. Nearly all requests have no guard, and share these. */
+/** By route and method. Nearly all requests have no guard, and share these verdicts. */
 const ownVerdicts = new WeakMap<Route, Map<string, Verdict>>();
 
 /** Returns the verdict on a request to which only the rules of its own route apply. */

@@ -29,7 +29,10 @@ export interface Destination {
   readonly path: string | undefined;
 }
 
-/** Returns the method of a request, and those whose effect it has on its own target. */
+/**
+ * Returns the method of a request, and the other methods whose effect it has on its target: a COPY also reads it like a
+ * GET.
+ */
 export function methodsOnTarget(method: string): readonly string[] {
   return deepMethods.get(method) ?? [method];
 }

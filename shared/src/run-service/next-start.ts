@@ -13,8 +13,8 @@ import { parseYaml } from '../files/parse-yaml.ts';
 
 /**
  * Returns a function that finds out what a start would read now. That includes files that nothing watches. `running` is
- * the configuration with which the process has started. A start reads no file of those `optionalSections` that the
- * configuration file lacks.
+ * the configuration with which the process has started. If the configuration file does not have one of the
+ * `optionalSections`, a start reads no file of that section.
  */
 export async function nextStartReader(
   running: Config,
@@ -23,7 +23,7 @@ export async function nextStartReader(
 ): Promise<() => Promise<NextStart>> {
   const { file } = sources;
   const flawedIn = (options: object) => flawedFiles([file ?? [], namedFiles(options).map(({ path }) => path)].flat());
-  // The process has started without these, so they are unused defaults, or belong to other services.
+  // The process has started without these files, so they are unused defaults, or belong to other services.
   const unneeded = new Set((await flawedIn(running)).map(({ path }) => path));
   let last: { readonly text: string; readonly config: Config; readonly needed: object } | undefined;
 
@@ -52,20 +52,20 @@ export async function nextStartReader(
     if (isOfOtherHost(config, running)) rejected.push({ path, flaw: 'meant for another host' });
     rejected.push(...(await invalidOtherKeyPairs(needed, rejected)));
     const settings = Object.entries(sharedSettings(config)).map(([option, value]) => ({ option, path, value }));
-    // A process can use the file that an option named at its start, or the one that it names now.
+    // A process can use the file that an option named at its start, or the file that it names now.
     const files = new Map([running, config].flatMap(sharedFiles).map((one) => [`${one.option} ${one.path}`, one]));
     return { rejected, files: [...files.values()], settings };
   };
 }
 
-/** `config` has every section, with defaults for those that `text` lacks. */
+/** `config` has every section, with defaults for the sections that are missing in `text`. */
 function neededSections(config: Config, text: string, optional: readonly string[]): object {
   const written = Object.keys(parseYaml(text).value ?? {});
   const isNeeded = (section: string): boolean => written.includes(section) || !optional.includes(section);
   return Object.fromEntries(Object.entries(config).filter(([section]) => isNeeded(section)));
 }
 
-/** Passes over a pair that is watched, and one with a file that is `rejected`: both are reported already. */
+/** Skips a pair that is watched, and a pair with a file that is `rejected`: both are reported already. */
 async function invalidOtherKeyPairs(options: object, rejected: readonly RejectedFile[]): Promise<RejectedFile[]> {
   const isWatched = (paths: readonly string[]): boolean =>
     fileInventory.watched.values().some(({ texts }) => paths.every((path) => texts.has(path)));
@@ -75,7 +75,10 @@ async function invalidOtherKeyPairs(options: object, rejected: readonly Rejected
   return (await invalidKeyPairs(new Map(others))).map(({ name }) => ({ path: name, flaw: 'invalid' }));
 }
 
-/** A node keeps its name as long as its data. A host that has had no node may get one with any name. */
+/**
+ * Whether `next` names another node than this host has, because a node keeps its name as long as its data. A host that
+ * has had no node may get a node with any name.
+ */
 function isOfOtherHost(next: Config, running: Config): boolean {
   const { startedNodeName } = fileInventory;
   if (startedNodeName === undefined && running.node.name === defaultNodeName) return false;

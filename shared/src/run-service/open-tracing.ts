@@ -9,7 +9,7 @@ import {
 } from '../telemetry/tracing/traceparent.ts';
 import type { Attributes, Span, SpanKind, Tracing } from '../telemetry/tracing/tracing.ts';
 
-/** Spans that can wait for the collector, about 1 KB each; further ones are dropped. */
+/** Spans that can wait for the collector, about 1 KB each; additional spans are dropped. */
 const maxQueuedSpans = 4_096;
 /** Milliseconds between two exports. */
 const exportIntervalMs = 1_000;

@@ -6,22 +6,22 @@ import { sendProblem } from '../http/problem-handler.ts';
 import { exposeOverload, RequestPacer } from '../http/request-pacer.ts';
 import { shareOf } from '../identity/request-share.ts';
 
-/** These ask how the process is, so they never wait for other requests. */
+/** These paths ask how the process is, so they never wait for other requests. */
 const probes = ['/healthz', '/readyz', '/metrics'];
 
-/** One object serves all refusals, because the stack trace of a new one would be much of their cost. */
+/** One object serves all refusals, because the stack trace of a new error would be much of their cost. */
 const overloaded = new GrapevineError('OVERLOADED', 'A server behind the gateway is overloaded.', {
   retryAfterSeconds: 1,
 });
 
 type Refuse = (request: IncomingMessage, response: ServerResponse, error: GrapevineError) => void;
 
-/** Paces the requests of a BFF or a node by their principals, and refuses those for which it has no time. */
+/** Paces the requests of a BFF or a node by their principals, and refuses the requests for which it has no time. */
 export class PacedRequests {
   readonly #pacer = new RequestPacer();
   readonly #checks: ReadonlySet<string | undefined>;
 
-  /** `checks` are further paths that never wait. */
+  /** `checks` are additional paths that never wait. */
   constructor(registry: Registry, checks: readonly string[] = []) {
     this.#checks = new Set([...probes, ...checks]);
     exposeOverload(registry, this.#pacer);

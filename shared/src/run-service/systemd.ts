@@ -7,7 +7,10 @@ export type ServiceState = 'READY=1' | 'RELOADING=1' | 'STOPPING=1';
 
 /** systemd-notify itself waits at most 5 s for systemd. In milliseconds. */
 const timeoutMs = 7_000;
-/** Signs of life within the watchdog's limit. Each costs a process, and a busy host may fail to send some. */
+/**
+ * The number of signs of life to send within the watchdog's limit. Each sign costs a process, and a busy host may fail
+ * to send some.
+ */
 const signsPerLimit = 4;
 
 /**

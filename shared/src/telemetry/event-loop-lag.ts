@@ -35,7 +35,7 @@ const longestTimerMs = 2 ** 31 - 1;
 
 /**
  * Options for `collectDefaultMetrics`. Its two measurements of the event loop would wake up an idle process 110 times
- * per second, so these put their timers to sleep.
+ * per second, so these options put their timers to sleep.
  */
 export const withoutLoopTimers = {
   eventLoopMonitoringPrecision: longestTimerMs,
@@ -44,7 +44,7 @@ export const withoutLoopTimers = {
 
 /**
  * Replaces the default metrics of the event loop's lag by metrics with the same names, measured whenever the event loop
- * runs anyway. Removes those of its utilization, which stay empty without their timer.
+ * runs anyway. Removes the metrics of its utilization, which stay empty without their timer.
  */
 export function exposeEventLoopLag(registry: Registry): void {
   registry.removeSingleMetric('nodejs_eventloop_utilization_summary');

@@ -11,10 +11,11 @@ interface TreeHead {
 
 /**
  * Decides whether two heads of a log belong to one history. `proof` names the root that the newer log had at the size
- * of the older one, with the path from there to the newer head. The caller checks who has signed the heads.
+ * of the older head, with the path from there to the newer head. The caller checks who has signed the heads.
  *
- * - `invalid`: the path does not lead to the newer head. That says nothing about the log, as anyone can send one.
- * - `consistent`: the newer log begins with the older one.
+ * - `invalid`: the path does not lead to the newer head. That says nothing about the log, as anyone can send a wrong
+ *   path.
+ * - `consistent`: the newer log begins with the older log.
  * - `forked`: the newer log provably had another root. Nobody who only relays the heads can forge that.
  */
 export function judgePrefix(older: TreeHead, newer: TreeHead, proof: PrefixProof): 'invalid' | 'consistent' | 'forked' {

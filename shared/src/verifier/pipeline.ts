@@ -16,7 +16,7 @@ export interface PipelineMessage {
   /** A name that all stages keep, such as an order number: 1 to 224 bytes. */
   readonly id: string;
   /**
-   * What must arrive unchanged. Text counts as its UTF-8 bytes, and any value but text and bytes as its
+   * What must arrive unchanged. Text is treated as its UTF-8 bytes, and any value but text and bytes as its
    * `JSON.stringify`.
    */
   readonly body: unknown;
@@ -76,7 +76,7 @@ export class SentMessages {
   }
 
   /**
-   * Returns the checkpoint of the messages since the last one, if any. Send it after them, on the same way.
+   * Returns the checkpoint of the messages since the last checkpoint, if any. Send it after them, on the same way.
    *
    * @example
    * await grapevine.publish('orders/eu', sent.checkpoint());
@@ -108,7 +108,7 @@ export class ReceivedMessages {
   }
 
   /**
-   * Compares a checkpoint with the messages since the last one, and forgets them. Never throws.
+   * Compares a checkpoint with the messages since the last checkpoint, and forgets them. Never throws.
    *
    * @example
    * const result = message.bytes && received.compare(message.bytes);

@@ -3,7 +3,7 @@ import { isJsonType } from '../contracts/messages/json-type.ts';
 import type { Entry } from '../log/entry.ts';
 import { hlcMs, hlcToHex } from '../log/hlc.ts';
 
-/** A message as the library, GraphQL or REST returns it, or some of its fields. All given ones are compared. */
+/** A message as the library, GraphQL or REST returns it, or some of its fields. All given fields are compared. */
 export interface ShownMessage {
   readonly id?: string;
   readonly topic?: string;

@@ -8,7 +8,7 @@ import { nodeLeaf } from '../log/node-root.ts';
 import { Frontier } from '../merkle/frontier.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 
-/** Checks that the key in the statement has signed it for this request. Whose key that is, the caller must know. */
+/** Checks that the key in the statement has signed it for this request. The caller must check whose key that is. */
 export function flawOfStatement(statement: Statement, { node, nonce }: StatementRequest): string | undefined {
   const { origin } = statement;
   if (statement.node !== node) return `Expected a statement of ${node}, found one of ${statement.node}.`;
@@ -17,7 +17,7 @@ export function flawOfStatement(statement: Statement, { node, nonce }: Statement
   return `The statement of ${node} is not signed for this request: it was changed, or recorded earlier.`;
 }
 
-/** Checks that the heads are exactly those that the signed root covers. */
+/** Checks that the heads are exactly the heads that the signed root covers. */
 export function flawOfHeads({ node, heads, root }: ComparedNode & Pick<Statement, 'root'>): string | undefined {
   const tree = new Frontier(hash);
   for (const head of [...heads].sort((a, b) => (a.origin < b.origin ? -1 : 1))) {

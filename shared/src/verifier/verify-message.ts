@@ -15,8 +15,8 @@ export interface Expectations {
   /** The id that you asked for. */
   readonly id?: string | undefined;
   /**
-   * The message that you were shown or have published, to compare with the signed one. Verification then fails if the
-   * proof lacks the content, for example because the message was erased or has expired.
+   * The message that you were shown or have published, to compare with the signed message. Verification then fails if
+   * the proof does not have the content, for example because the message was erased or has expired.
    */
   readonly message?: ShownMessage | undefined;
   /** The origins that you trust. */
@@ -48,8 +48,8 @@ export interface ProvenMessage {
   /** The steps that have passed. */
   readonly checked: readonly Step[];
   /**
-   * What was not checked. `id`: that this is the message you mean. `origin`: that the keys which signed are those of
-   * your cluster. `history`: that the log is the one that an audit saw.
+   * What was not checked. `id`: that this is the message you mean. `origin`: that the keys which signed belong to your
+   * cluster. `history`: that the log is the one that an audit saw.
    */
   readonly takenOnTrust: readonly ('id' | 'origin' | 'history')[];
 }
@@ -58,15 +58,15 @@ export interface ProvenMessage {
  * Verifies the proof of a message, as `proof(id)` of the client returns it. Never throws. If the proof is invalid, the
  * result names the first step that failed:
  * - `document`: the document does not have the form of a proof.
- * - `id`: the id is not the expected one, or not the hash of the entry's bytes.
+ * - `id`: the id is not the expected id, or not the hash of the entry's bytes.
  * - `entry`: the bytes are not an entry.
  * - `position`: entry, document and head have different positions.
  * - `path`: the path does not lead from the entry to the head's root.
  * - `public-key`: the key does not belong to the origin.
  * - `signature`: the origin did not sign this head.
- * - `origin`: the origin is not among the trusted ones.
+ * - `origin`: the origin is not among the trusted origins.
  * - `history`: the head is not proven to belong to the audited log.
- * - `message`: a field of the expected message differs from the signed one.
+ * - `message`: a field of the expected message differs from the signed message.
  * - `erasure`: the proof of the erasure is invalid, or is for another message.
  *
  * @example
@@ -116,7 +116,7 @@ function checkOrigin({ origin }: MessageProof, { origins, state }: Expectations)
   throw new Refusal('origin', `Origin ${origin} is not among the trusted ones.`);
 }
 
-/** Returns false if nothing connects the head with an audited one, and throws a `Refusal` if the connection fails. */
+/** Returns false if nothing connects the head with an audited head, and throws a `Refusal` if the connection fails. */
 function checkHistory({ head }: MessageProof, { state, consistency }: Expectations): boolean {
   const audited = state?.logs.find((log) => log.head.origin === head.origin)?.head;
   const path = audited?.size === head.size ? [] : consistency?.path;

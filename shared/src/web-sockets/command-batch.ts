@@ -1,4 +1,6 @@
-/** Characters of text after which a batch is sent without waiting, so that no side is long busy with one message. */
+/**
+ * Characters of text after which a batch is sent without waiting, so that no side is busy with one message for long.
+ */
 export const maxBatchCharacters = 1024 * 1024;
 
 /** Collects the commands of one turn of the event loop, so that they need only one write to their link. */

@@ -1,12 +1,12 @@
 import type { WebSocket } from 'ws';
 
-/** Characters between two pings. A client that reads 4 KB a second responds to one within 20 s. */
+/** Characters between two pings. A client that reads 4 KB a second responds to a ping within 20 s. */
 const stepCharacters = 64 * 1024;
 
 /**
  * Shows that a client reads, by numbered pings between its messages. Its connection does not show that: the buffers of
- * the system and of proxies take megabytes, and report room only after much of that was read. `Heartbeat` takes the
- * pongs as signs of life too.
+ * the system and of proxies take megabytes, and report free space only after much of that was read. `Heartbeat` takes
+ * the pongs as signs of life too.
  */
 export class ReadProgress {
   readonly #webSocket: WebSocket;

@@ -13,7 +13,7 @@ interface Node {
   readonly focus?: string;
 }
 
-/** Describes the first call of a function that JSONata lacks, and that no part of the expression defines. */
+/** Describes the first call of a function that JSONata does not have, and that no part of the expression defines. */
 export async function unknownFunctionIn(expression: string, compile: typeof jsonata): Promise<string | undefined> {
   const nodes = nodesOf(compile(expression).ast());
   // `$` and `$$` are the context.

@@ -26,7 +26,7 @@ export function isLeftOut({ optional, upstream }: GatewayRouteConfig, upstreams:
   return optional && upstream !== undefined && !upstreams.includes(upstream);
 }
 
-/** Returns `allRoutes` without those that are left out. */
+/** Returns `allRoutes` without the routes that are left out. */
 export function routesInUse(gateway: RouteLists & UpstreamLists): readonly GatewayRouteConfig[] {
   const upstreams = upstreamNames(gateway);
   return allRoutes(gateway).filter((route) => !isLeftOut(route, upstreams));

@@ -25,7 +25,7 @@ export interface NamedUpstream {
 
 /**
  * Returns the upstreams that a gateway uses. Cells share services of the operator, but never a BFF. Configurations of
- * release 0.2.0 may have BFFs under any name, so the upstreams of `routes` count as BFFs unless `bffs` is set.
+ * release 0.2.0 may have BFFs under any name, so the upstreams of `routes` are treated as BFFs unless `bffs` is set.
  */
 export function allUpstreams({ upstreams, cells, routes, bffs }: UpstreamLists): readonly NamedUpstream[] {
   const bffNames = bffs ?? [...builtInBffs, ...routes.map(({ upstream }) => upstream)];
@@ -40,8 +40,8 @@ export function allUpstreams({ upstreams, cells, routes, bffs }: UpstreamLists):
 }
 
 /**
- * Returns the upstreams of a cell, or of a gateway without cells, by their names in routes. Its own hide the shared
- * ones.
+ * Returns the upstreams of a cell, or of a gateway without cells, by their names in routes. An upstream of the cell
+ * hides a shared upstream with the same name.
  */
 export function upstreamsOf(config: UpstreamLists, cell: string | undefined): ReadonlyMap<string, NamedUpstream> {
   const visible = allUpstreams(config).filter((one) => one.cell === undefined || one.cell === cell);

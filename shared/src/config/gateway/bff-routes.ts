@@ -4,10 +4,10 @@ import { builtInRoutes } from './built-in-routes.ts';
 import { covers, hasParameterAt, type PathPattern, parsePattern } from './reach/path-pattern.ts';
 import type { Reach } from './reach/reach.ts';
 
-/** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
+/** How the paths of each BFF's API begin. An upstream with such a name but other routes is a custom service. */
 const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' };
 
-/** Returns those of `mobile`, `web` and `service` whose API has a route. */
+/** Returns the names among `mobile`, `web` and `service` whose API has a route. */
 export function routedBffs(gateway: RouteLists): readonly string[] {
   const routes = allRoutes(gateway);
   return Object.entries(apiPaths)
@@ -25,7 +25,10 @@ export function leadsToBffApi(gateway: UpstreamLists): (reach: Reach) => boolean
   return ({ upstream, path }) => bffs.has(upstream) && paths.some((builtIn) => isWithin(path, builtIn));
 }
 
-/** Returns the upstreams that count as BFFs only by default, and whose routes do not look like those of one. */
+/**
+ * Returns the upstreams that are treated as BFFs only by default, and whose routes do not look like the routes of a
+ * BFF.
+ */
 export function doubtfulBffs(gateway: RouteLists & UpstreamLists): readonly string[] {
   if (gateway.bffs !== undefined) return [];
   const known = routedBffs(gateway);

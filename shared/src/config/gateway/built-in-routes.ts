@@ -18,7 +18,10 @@ const jobCancellers = [...operations.cancelJob.scope];
 const revokers = [...operations.revoke.scope];
 const revocationReaders = [...operations.listRevocations.scope];
 const schemaUsers = [...operations.readSchema.scope];
-/** Each field of the GraphQL schema requires its own scope, so the route admits every caller that has any. */
+/**
+ * Each field of the GraphQL schema requires its own scope, so the route admits every caller that has any of these
+ * scopes.
+ */
 const webApi: RouteInput = {
   name: 'web',
   path: '/web/**',
@@ -64,8 +67,8 @@ const queuesApi: RouteInput = {
 
 /**
  * The default of `gateway.routes`; the first match applies. Their scopes depend only on path and method. Scopes that
- * depend on a request's content, such as those for GraphQL mutations, are enforced by the BFF, which reads them from
- * the identity header.
+ * depend on a request's content, such as the scopes for GraphQL mutations, are enforced by the BFF, which reads them
+ * from the identity header.
  */
 export const builtInRoutes: RouteInput[] = [
   { ...startPage, name: startRouteName, path: '/' },
@@ -120,7 +123,7 @@ export const builtInRoutes: RouteInput[] = [
     longPollWord: 'wait',
     scopes: [operations.sync.scope, ...publishers],
   },
-  // With a cache, a request that joined another client's identical one could wait twice as long.
+  // With a cache, a request that joined another client's identical request could wait twice as long.
   { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', engine: 'proxy', cache: false, longPoll: true },
   {
     ...mobileCalls,

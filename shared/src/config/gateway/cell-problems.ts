@@ -33,7 +33,8 @@ export function* cellProblems(config: GatewayOptions): Generator<OptionProblem> 
 }
 
 /**
- * The values by which credentials, requests or identities would belong to two cells if these shared them, by option.
+ * Returns, by option, the values that no two cells may share. Otherwise a credential, a request or an identity would
+ * belong to both cells.
  */
 function exclusiveValues(name: string, cell: CellConfig): Readonly<Record<string, readonly string[]>> {
   return {

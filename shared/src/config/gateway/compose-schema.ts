@@ -1,9 +1,9 @@
 import { z } from 'zod';
 
-/** Maximum number of parts of a composed route. Each part turns a client's request into one to an upstream. */
+/** Maximum number of parts of a composed route. Each part turns a client's request into one request to an upstream. */
 const maxParts = 16;
 
-/** `{name}` is a parameter of the composed route's path, `{query.name}` one of the request's query. */
+/** `{name}` is a parameter of the composed route's path, `{query.name}` a parameter of the request's query. */
 export const placeholder = /\{([a-z]+|query\.[\w-]+)\}/g;
 
 const text = String.raw`(?:[\w.~!$'()*+,:@-]|%[0-9A-F]{2}|${placeholder.source})`;

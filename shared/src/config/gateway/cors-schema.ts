@@ -5,8 +5,8 @@ import { intBetween } from '../fields.ts';
 
 /**
  * An origin as browsers send it (RFC 6454 section 6.1): scheme, host, and the port unless it is the scheme's default.
- * Any scheme is allowed, because apps with embedded pages use their own, such as `capacitor://localhost`. In a pattern,
- * `*` stands for the subdomains of a domain, or for the port.
+ * Any scheme is allowed, because apps with embedded pages use custom schemes, such as `capacitor://localhost`. In a
+ * pattern, `*` stands for the subdomains of a domain, or for the port.
  */
 const origin = z
   .string()

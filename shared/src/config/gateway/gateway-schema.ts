@@ -87,7 +87,7 @@ const options = z
         mobile: upstream
           .optional()
           .describe('The mobile BFF. Default: http://127.0.0.1:8082, unless `standalone` is set.'),
-        // Configurations of earlier releases list their upstreams without this one, and may not run the service.
+        // Configurations of earlier releases list their upstreams without `service`, and may not run the service.
         service: upstream
           .optional()
           .describe('The BFF for services. Default: http://127.0.0.1:8083 if `upstreams` is not set, else none.'),
@@ -253,7 +253,7 @@ const options = z
     };
     for (const [option, names = []] of Object.entries(lists)) {
       for (const [index, name] of names.entries()) {
-        // In the default lists, although configurations of earlier releases do not have it.
+        // `service` is in the default lists, although configurations of earlier releases do not have that upstream.
         if (known.includes(name) || (option !== 'revocations.upstreams' && name === 'service')) continue;
         const message = `there is no upstream ${name}; expected one of ${known.join(', ')}`;
         context.addIssue({ code: 'custom', path: [...option.split('.'), index], message });

@@ -24,7 +24,7 @@ export const tokenRequirements = {
     .describe('false also accepts tokens without `kid`, by trying the keys with their algorithm; at most 4.'),
 };
 
-/** One for each app of a product. */
+/** The most audiences of one issuer: enough for one per app of a product. */
 const maxAudiences = 32;
 
 /** One audience, or a list of them. */
@@ -42,7 +42,8 @@ const issuer = z
       .optional()
       .describe('URL of its keys. Without this and `jwksFile`, it is found by OpenID Connect Discovery at `issuer`.'),
     ...tokenRequirements,
-    // Otherwise every issuer could make its users administrators of the cluster.
+    // By default, no claim of this issuer contains scopes. Otherwise every issuer could make its users administrators
+    // of the cluster.
     claims: claimsWithScopesIn([]),
   })
   .refine(({ audience, requireAudience }) => audience !== undefined || !requireAudience, {
@@ -63,7 +64,7 @@ export const issuers = z
     'Further issuers of tokens, by name. Their principals are called `NAME:SUBJECT`, so a name must not change.',
   );
 
-/** A token chooses its issuer by `iss`, so no two may have the same. */
+/** A token chooses its issuer by `iss`, so no two issuers may have the same `iss`. */
 export function requireDistinctIssuers(
   auth: { readonly issuer: string; readonly issuers: z.output<typeof issuers> },
   context: z.RefinementCtx,

@@ -1,8 +1,8 @@
 /** The methods of a route that names none. */
 export const usualMethods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
 
-/** Those of WebDAV and CalDAV. */
+/** The methods of WebDAV and CalDAV. */
 export const webDavMethods = 'PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK UNLOCK REPORT'.split(' ');
-/** A route has to name these. Subversion commits with MERGE, and OData uses it like PATCH. */
+/** A route accepts these methods only if it names them. Subversion commits with MERGE, and OData uses it like PATCH. */
 const furtherMethods = [...webDavMethods, 'MERGE', 'SEARCH', 'QUERY', 'PURGE'];
 export const allMethods: readonly string[] = [...usualMethods, ...furtherMethods];

@@ -44,7 +44,10 @@ export function* routeProblems(
   yield* hiddenRoutes(config, upstreams);
 }
 
-/** Options that say how requests are forwarded. For a part, those of its own route apply. */
+/**
+ * Options that say how requests are forwarded. A composed route has no use for them: each part is forwarded with the
+ * options of the part's route.
+ */
 function forwardingOptions(route: GatewayRouteConfig): readonly string[] {
   const { cache, webSockets, longPoll, longPollWord, rewrite, timeoutMs, hedgeAfterMs } = route;
   const { set, remove } = route.requestHeaders;
@@ -78,7 +81,7 @@ function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Ge
   }
 }
 
-/** A caller without a token chooses its cell, so the service that admits it must not belong to one. */
+/** A caller without a token chooses its cell, so the service that admits the caller must not belong to a cell. */
 function* forwardAuthProblems(route: GatewayRouteConfig, config: UpstreamLists): Generator<OptionProblem> {
   if (route.forwardAuth === undefined || isLeftOut(route, upstreamNames(config))) return;
   const { upstream } = route.forwardAuth;
@@ -88,7 +91,7 @@ function* forwardAuthProblems(route: GatewayRouteConfig, config: UpstreamLists):
   yield { path: ['forwardAuth', 'upstream'], message };
 }
 
-/** Own routes that no request can reach. Their scopes would seem to protect a path, and would not. */
+/** Reports custom routes that no request can reach. Their scopes would seem to protect a path, but would not. */
 function* hiddenRoutes(config: RouteLists, upstreams: readonly string[]): Generator<OptionProblem> {
   const all = allRoutes(config);
   for (const route of all.filter((one) => isOwnRoute(config, one))) {

@@ -75,7 +75,7 @@ const maxClaimHeaders = 16;
 
 /** Authentication proxies also name their user in headers such as `X-Forwarded-User`. */
 const userHeader = /^(authorization|x-forwarded-(?!(for|host|prefix|proto)$).*)$/;
-/** No route forwards a copied header from clients, and other services need their cookies. */
+/** `cookie` cannot be copied: no route forwards a copied header from clients, and other services need their cookies. */
 const copiedName = headerName.refine(
   (value) => value !== 'cookie' && (!reserved.test(value) || userHeader.test(value)),
   {

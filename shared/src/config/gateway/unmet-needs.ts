@@ -8,7 +8,7 @@ interface Options extends RouteLists {
   readonly cells: object;
 }
 
-/** Returns the options of the gateway that would have no effect, because another one is missing or excludes them. */
+/** Returns the options of the gateway that would have no effect, because another option is missing or excludes them. */
 export function* unmetNeeds(gateway: Options): Generator<{ readonly path: string[]; readonly message: string }> {
   const { standalone, httpPort, tls, auth, cells } = gateway;
   if (httpPort !== undefined && tls === undefined) {

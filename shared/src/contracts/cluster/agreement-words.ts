@@ -23,9 +23,7 @@ interface Disagreement {
   readonly causes?: (holdUp: HoldUp, at: string) => boolean;
 }
 
-/**
- * Returns one sentence for each problem, however many nodes report it. The sentences contain names of nodes unescaped.
- */
+/** Returns one sentence per problem, however many nodes report it. The sentences contain names of nodes unescaped. */
 export function agreementWarnings(nodes: readonly NodeFindings[]): Omit<Disagreement, 'causes'>[] {
   return problemsOf(nodes).map(({ headline, sentence, difference, causes }) => {
     const holdsUp = nodes.some(({ name, pruning }) => pruning?.heldUpBy.some((holdUp) => causes?.(holdUp, name)));
@@ -68,7 +66,8 @@ function wrongClocks(nodes: readonly NodeFindings[]): Map<string, number> {
   const reports = nodes.flatMap(({ name, agreement }) =>
     (agreement?.wrongClocks ?? []).map((clock) => ({ by: name, ...clock })),
   );
-  // Without a majority, each side reports the other. That is one problem.
+  // Without a majority, each side reports the other side's clock as wrong. That is one problem, so only the clock that
+  // is ahead is reported.
   const once = reports.filter(
     ({ by, node, aheadSeconds }) =>
       !(aheadSeconds < 0 && reports.some((other) => other.by === node && other.node === by && other.aheadSeconds > 0)),
@@ -115,7 +114,7 @@ function disputes(nodes: readonly NodeFindings[]): Disagreement[] {
   return Array.from(Map.groupBy(reports, ({ erasedAt }) => named(erasedAt)).values(), dispute);
 }
 
-/** `reports` are those of the nodes that keep what the same other nodes have erased. */
+/** `reports` come from the nodes that keep what the same other nodes have erased. */
 function dispute(reports: readonly (LeftoversReport & { readonly name: string })[]): Disagreement {
   const keptAt = reports.map(({ name }) => name);
   const erasedAt = [...new Set(reports.flatMap((report) => report.erasedAt))];

@@ -5,7 +5,10 @@ const namesSchema = z.array(z.string()).readonly();
 const countSchema = z.int().min(0);
 
 const memberDifferencesSchema = z.object({
-  /** The members, perhaps this node too, whose clocks are more than 30 s from those of most. Negative: behind. */
+  /**
+   * The members, perhaps this node too, whose clocks are more than 30 s from the clocks of most members. `aheadSeconds`
+   * is negative for a clock that is behind.
+   */
   wrongClocks: z.array(z.object({ node: z.string(), aheadSeconds: z.number() })).readonly(),
   /** The members whose `retention` or `pruneAfterSeconds` differs from this node's. */
   otherRules: namesSchema,
@@ -16,7 +19,7 @@ export type MemberDifferences = z.infer<typeof memberDifferencesSchema>;
 const leftoversSchema = z.object({
   /** The messages that it has found to be erased at some members, but not at a majority. */
   messages: countSchema,
-  /** Those members. */
+  /** The members at which these messages are erased. */
   erasedAt: namesSchema,
   /** The members that do not respond, have other rules, or have to compare their own messages first. */
   waitsFor: namesSchema,
@@ -25,11 +28,13 @@ const leftoversSchema = z.object({
 });
 export type LeftoversReport = z.infer<typeof leftoversSchema>;
 
-/** The node may lack messages of which it has the hashes, because it or its source has erased them too early. */
+/**
+ * The node may be missing messages of which it has only the hashes, because it or its source has erased them too early.
+ */
 const holesSchema = z.object({
   /** The messages that it has found at other members, and cannot fetch yet. */
   messages: countSchema,
-  /** Those of them that it can never fetch, because it has pruned them. */
+  /** How many of these messages it can never fetch, because it has pruned them. */
   pruned: countSchema,
   /** The members that keep them. */
   keptAt: namesSchema,

@@ -9,7 +9,8 @@ import { pathSchema } from './proof.ts';
 import { nodeNameSchema } from './repair.ts';
 
 /**
- * Auditors need one of these. `cluster:read` is not enough, because proofs contain the ids of messages of all topics.
+ * Auditors need one of these scopes. `cluster:read` is not enough, because proofs contain the ids of messages of all
+ * topics.
  */
 export const auditScopes = ['cluster:audit', 'cluster:admin'] as const;
 
@@ -51,7 +52,7 @@ export type Checkpoint = z.infer<typeof checkpointSchema>;
 
 /** The largest list of members. */
 export const maxAuditedNodes = 4_096;
-/** Bounds the memory of an auditor. A cluster gets one further log for each node that is replaced. */
+/** Bounds the memory of an auditor. A cluster gets one more log per node that is replaced. */
 export const maxAuditedLogs = 100_000;
 
 export const nonceSchema = z.string().regex(/^[0-9a-f]{32}$/, expected('32 hexadecimal digits'));

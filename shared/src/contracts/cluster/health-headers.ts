@@ -2,7 +2,10 @@
 
 /** The response also has `report`, which is a `FileReport`. */
 export const filesHeader = 'grapevine-files';
-/** The response also has `padding`, and closes an old connection, so that the certificates are tried again. */
+/**
+ * Asks for a response with `padding`. That response also closes an old connection, so that the next check tests the
+ * certificates again.
+ */
 export const paddingHeader = 'grapevine-padding';
-/** It fills a packet, even on a network with frames of 9,000 bytes. */
+/** The padding fills a packet, even on a network with frames of 9,000 bytes. */
 export const padding = 'x'.repeat(9_000);

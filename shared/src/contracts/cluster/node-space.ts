@@ -7,7 +7,7 @@ const bytesSchema = z.number().min(0);
 
 /** The first five sizes add up to the database's file. */
 export const diskUsageSchema = z.object({
-  /** Messages with their signatures, and what remains of expired ones. */
+  /** Messages with their signatures, and what remains of expired messages. */
   messagesBytes: bytesSchema,
   /** The Merkle trees and heads of the logs. */
   proofsBytes: bytesSchema,
@@ -21,7 +21,9 @@ export const diskUsageSchema = z.object({
   roomBytes: bytesSchema.nullable(),
   /** Negative if the data shrinks; null until the node has measured for long enough. */
   growthBytesPerDay: z.number().nullable(),
-  /** Until the node refuses new messages; null if the data does not grow, or if room or growth are unknown. */
+  /**
+   * Until the node refuses new messages; null if the data does not grow, or if the free space or the growth is unknown.
+   */
   daysUntilFull: z.number().min(0).nullable(),
 });
 export type DiskUsage = z.infer<typeof diskUsageSchema>;
@@ -49,7 +51,7 @@ export const nodeSpaceSchema = z.object({
   name: z.string(),
   disk: diskUsageSchema.nullable(),
   pruning: pruningSchema.nullable(),
-  /** Can have the cause of what holds up pruning. */
+  /** The node's `agreement` may explain what holds up pruning. */
   agreement: agreementSchema.nullable(),
 });
 export type NodeSpace = z.infer<typeof nodeSpaceSchema>;

@@ -39,6 +39,6 @@ export type ConsistencyProof = z.infer<typeof consistencyProofSchema>;
 
 /**
  * Like a consistency proof, but its path leads to `root`, which the newer log had at the size of the older head, and
- * which is not that head's.
+ * which differs from the older head's root.
  */
 export const forkProofSchema = consistencyProofSchema.extend({ root: hashSchema });

@@ -9,8 +9,8 @@ const seq = z
 const stretch = z.object({ firstSeq: seq, endSeq: seq });
 
 /**
- * Forms of records that not every release can read. Nodes write a new one only while every member reads it. An entry
- * stays while nodes of the previous release look for it.
+ * Forms of records that not every release can read. Nodes write a new form only while every member can read it. An
+ * entry stays in this list while nodes of the previous release look for it.
  */
 export const newForms: Readonly<Record<string, string>> = {};
 
@@ -41,8 +41,9 @@ export interface RollCallResponse {
   /** The time of the member's wall clock; undefined if it has not told it. */
   readonly wallMs: number | undefined;
   /**
-   * A member whose clock is far from the node's refuses to tell it. One of a release before 0.4.0 has none. It is not
-   * supported, but gossip admits it, and it could not copy pruned logs.
+   * `refused`: the member's clock is so far from this node's clock that it refuses the request. `earlier-release`: the
+   * member runs a release before 0.4.0, which has no such state. That release is not supported and could not copy
+   * pruned logs, but gossip admits it.
    */
   readonly state: PruningState | 'earlier-release' | 'refused';
 }
@@ -51,16 +52,18 @@ export interface RollCallResponse {
 export const holdingsSchema = z.object({
   /** The start of the gap that contains the requested entry. That entry itself if it is not pruned. */
   prunedFrom: seq,
-  /** The first entry that this response does not describe. The requested one if the node's log does not have it. */
+  /**
+   * The first entry that this response does not describe. It is the requested entry if the node's log does not have it.
+   */
   endSeq: seq,
   held: z.array(seq),
-  /** Entries that the node may lack by mistake, if it lacks them. */
+  /** The range of unconfirmed hash-only entries: the node may have erased these entries by mistake. */
   unchecked: stretch.optional(),
   /** Unchecked entries outside this stretch are not doubted; null if none is. */
   doubted: stretch.nullable(),
   /** Where it has an open fork, if it has one. */
   fork: z.enum(['this-log', 'other-log']).optional(),
-  /** Its roots at `endSeq` and at the end of its log, which tell its branch. */
+  /** The node's roots at `endSeq` and at the end of its log. After a fork, they show which history the node has. */
   roots: z.array(z.object({ size: seq, root: z.string() })),
   /** Entries that it has pruned, or erased on request. */
   final: z.array(stretch),

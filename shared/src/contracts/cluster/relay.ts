@@ -9,15 +9,15 @@ import { topicNameSchema } from '../messages/topic-name.ts';
 export const renewMs = 3_000;
 /** A node drops a list that was not renewed for this long, in milliseconds: two renewals may fail. */
 export const listLifeMs = 10_000;
-/** Members of a topic that are listed. Further ones are only counted. */
+/** Members of a topic that are listed. Additional members are only counted. */
 export const listedMembers = 100;
 
 const memberSchema = z.object({ id: z.string(), author: z.string(), state: z.string() });
 export type RelayedMember = z.output<typeof memberSchema>;
 
 /**
- * A claim that a member is present, or with the state null that it has left. A member can have several, also at
- * different BFFs, for example after it has reconnected. The newest one counts.
+ * A claim that a member is present, or with the state null that it has left. A member can have several claims, also at
+ * different BFFs, for example after it has reconnected. The newest claim counts.
  */
 const claimSchema = memberSchema.extend({ state: z.string().nullable(), madeMs: z.int() });
 export type Claim = z.output<typeof claimSchema>;
@@ -39,7 +39,7 @@ export const sourceSchema = z.string().min(1).max(64);
 /** Changes and renews the node's copy of a BFF's list, and passes on signals. */
 export const relayUpdateSchema = z.object({
   source: sourceSchema,
-  /** Identifies the copy among those of the source. */
+  /** Identifies the copy among the copies of the same source. */
   copy: z.int(),
   /** Counts the updates of the copy. Update 0 creates it. */
   seq: z.int().min(0),
@@ -56,8 +56,8 @@ const memberListSchema = z.object({ count: z.int().min(0), members: z.array(memb
 export type MemberList = z.output<typeof memberListSchema>;
 
 /**
- * An event about a topic that a BFF watches. It gets the members when it begins to watch or to follow the node, and
- * after changes.
+ * An event about a topic that a BFF watches. The BFF gets the members when it begins to watch or to follow the node,
+ * and after changes.
  */
 export const relayEventSchema = z.discriminatedUnion('type', [
   signalSchema.extend({ type: z.literal('signal'), source: sourceSchema }),

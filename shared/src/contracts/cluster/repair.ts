@@ -11,7 +11,7 @@ export const repairRequestSchema = z
   .strictObject({
     /** Repairs only this origin's log; all logs if absent. */
     origin: originSchema.optional(),
-    /** Name of the member to fetch healthy copies from; any member if absent. */
+    /** Name of the member to fetch intact replicas from; any member if absent. */
     from: nodeNameSchema.optional(),
     /**
      * Resolves forks between this node and the member with this name. Each forked log is replaced by that member's
@@ -84,7 +84,7 @@ const setAsideSchema = z.object({
   /** Entries that are missing in the other history: from `firstSeq` up to, not including, `endSeq`. */
   firstSeq: sizeSchema,
   endSeq: sizeSchema,
-  /** The first of these entries, without those that retention has erased. */
+  /** The first of these entries, without the entries that retention has erased. */
   messages: z
     .array(z.object({ seq: sizeSchema, id: hashSchema, topic: z.string(), author: z.string() }))
     .max(maxMessagesListed),

@@ -19,7 +19,7 @@ export function whenFull({ daysUntilFull: days, growthBytesPerDay, roomBytes }: 
 }
 
 /**
- * Returns what needs an operator, one sentence for each problem that `agreementWarnings` does not name. The sentences
+ * Returns what needs an operator, one sentence per problem that `agreementWarnings` does not name. The sentences
  * contain names of nodes unescaped.
  */
 export function spaceWarnings(nodes: readonly NodeSpace[]): string[] {

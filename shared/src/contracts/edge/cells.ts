@@ -7,7 +7,7 @@ export const cellHeader = 'grapevine-cell';
 export const cellsPath = '/.well-known/grapevine-cells';
 
 export const cellListSchema = z.object({
-  /** That of the caller. */
+  /** The caller's cell. */
   cell: z.string(),
   cells: z.array(
     z.object({

@@ -21,7 +21,7 @@ export const windowSize = 256 * 1024;
 /** The receiver confirms once it has this many characters, so that a fast socket never has to wait. */
 export const confirmedSize = windowSize / 4;
 
-/** What a message counts for in a window. Even an empty one takes time and memory. */
+/** Returns how much of a window a message takes. Even an empty message takes time and memory. */
 export function sizeInWindow(characters: number): number {
   return characters + 64;
 }

@@ -35,7 +35,7 @@ export function rateWithDefaults(defaults: { readonly perSecond: number; readonl
   return limits.extend(members).check(burstFits).prefault({});
 }
 
-/** Returns a text that is equal for equal rates. Gateways that share a Redis have it in their keys. */
+/** Returns a text that is equal for equal rates. Gateways that share a Redis use this text in their keys. */
 export function rateId({ perSecond, burst = perSecond, perMinute, perHour, perDay }: Rate): string {
   return [perSecond, burst, perMinute, perHour, perDay].join('/').replace(/\/+$/, '');
 }

@@ -8,19 +8,22 @@ export const revocationLimits = {
    * 250 bytes each.
    */
   ofOperators: 100_000,
-  /** Those of sessions count separately, so that users who sign out cannot prevent a ban. */
+  /** Revocations of sessions are counted separately, so that users who sign out cannot prevent a ban. */
   ofSessions: 100_000,
   /** So that one user cannot use up `ofSessions`. */
   sessionsPerPrincipal: 1_000,
-  /** Longest wait of a gateway for new ones. A node that hangs or is cut off from the others delays them by so much. */
+  /**
+   * Longest wait of a gateway for new revocations. A node that hangs or is cut off from the others delays them by this
+   * time.
+   */
   waitMs: 10_000,
-  /** Longest wait until the other live nodes have a new one. */
+  /** Longest wait until the other live nodes have a new revocation. */
   spreadMs: 1_000,
 } as const;
 
 /**
  * Whether a revocation can be dropped. It outlives its tokens by 10 minutes: gateways accept a token for up to 5
- * minutes after its `exp`, and their clocks differ from those of the nodes.
+ * minutes after its `exp`, and their clocks differ from the nodes' clocks.
  */
 export function isObsolete({ expiresMs }: Pick<Revocation, 'expiresMs'>, nowMs: number): boolean {
   return nowMs >= expiresMs + 10 * 60_000;
@@ -76,7 +79,7 @@ export const revocationsQuerySchema = z.strictObject({
 });
 export type RevocationsQuery = z.output<typeof revocationsQuerySchema>;
 
-/** `total` counts all that match, also beyond the limit. */
+/** `total` counts all revocations that match, also beyond the limit. */
 export const revocationsResponseSchema = z.object({ items: z.array(recordedSchema), total: z.int().min(0) });
 export type RevocationsResponse = z.output<typeof revocationsResponseSchema>;
 

@@ -1,7 +1,7 @@
 /**
  * The identity header for the operator's own services is a JWT with the claims `sub`, `scope`, `aud` (the name of the
- * upstream), `iat` and `exp`. Unlike BFFs, these services verify it with a public key, so that they cannot sign one.
- * For a service with `actsForCaller`, it also has the claim `credential`, which only gateways read.
+ * upstream), `iat` and `exp`. Unlike BFFs, these services verify it with a public key, so that they cannot sign an
+ * identity. For a service with `actsForCaller`, it also has the claim `credential`, which only gateways read.
  */
 export const serviceIdentity = {
   /** `typ`, so that it is never taken for another kind of token (RFC 8725 section 3.11). */

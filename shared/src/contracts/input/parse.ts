@@ -4,7 +4,7 @@ import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { safeParse } from './safe-parse.ts';
 import { issueMessage, relevantIssues } from './zod-messages.ts';
 
-/** Number of problems that a message lists; further ones are only counted. */
+/** Number of problems that a message lists; additional problems are only counted. */
 const shownProblems = 10;
 /**
  * Longest list of problems, in characters. Without a limit, a request with many unknown fields would get an equally

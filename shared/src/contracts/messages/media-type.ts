@@ -14,7 +14,7 @@ const quoted = '"(?:[\\t !#-\\[\\]-~]|\\\\[\\t -~])*"';
  */
 const pattern = new RegExp(`^${token}/${token}(?:[\\t ]*;(?:[\\t ]*${token}=(?:${token}|${quoted}))?)*$`);
 
-/** Content types of new messages. Stored messages, and those from peers, may contain any text. */
+/** Content types of new messages. Stored messages, and messages from peers, may contain any text. */
 export const mediaTypeSchema = z
   .string()
   .max(entryLimits.contentType, { abort: true })

@@ -13,8 +13,8 @@ const textSchema = z.string().refine(wellFormed, 'expected well-formed Unicode, 
 
 const { headers: maxHeaders, headerValue: maxHeaderValue } = entryLimits;
 
-// Limits the number before the schema checks each header: the schema reports every invalid one, and hundreds of
-// thousands overflow its stack.
+// Limits the number of headers before the schema checks each header: the schema reports every invalid header, and
+// hundreds of thousands overflow its stack.
 export const fewHeaders = z.custom<Record<string, unknown>>(
   (value) =>
     isObject(value) &&
@@ -90,7 +90,10 @@ function firstInvalidField(message: unknown): string | undefined {
   return storedFields.find(({ name, isValid }) => !isObject(message) || !isValid(message[name]))?.name;
 }
 
-/** It checks a message where it lies. `z.object` would copy each one, for a sixth of a BFF's CPU time on a page. */
+/**
+ * Checks a message without copying it. `z.object` would copy each message, which takes a sixth of a BFF's CPU time on a
+ * page.
+ */
 export const messageSchema = z.custom<Message>((value) => firstInvalidField(value) === undefined, {
   error: ({ input }) => `expected a message with a valid ${firstInvalidField(input)}`,
 });

@@ -1,4 +1,4 @@
-/** The first screen of an app: topics, each with its last message and the number of unread ones. */
+/** The first screen of an app: topics, each with its last message and the number of unread messages. */
 import { z } from 'zod';
 import { boundedList } from '../input/bounded-list.ts';
 import { tokenSchema } from '../input/identifiers.ts';
@@ -24,13 +24,13 @@ const itemSchema = z.object({
   /** Absent if the message was erased while the node read it, or could not be read. */
   last: messageSchema.optional(),
   unread: examinedCountSchema,
-  /** Why the node could not read the last message or count the unread ones. */
+  /** Why the node could not read the last message or count the unread messages. */
   lacks: z.enum(['archived', 'damaged']).optional(),
 });
 
 export const overviewResponseSchema = z.object({
   items: z.array(itemSchema),
   next: z.string().nullable(),
-  /** The moment that the response shows: no later message is a last one, or is counted. */
+  /** The moment that the response shows: no later message is shown as `last`, or is counted. */
   token: tokenSchema,
 });

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { limits } from '../limits.ts';
 
-/** The response to a batch is sent once all of its publishes have theirs. */
+/** The response to a batch is sent once all of its publishes have their responses. */
 export const publishBatchSchema = z.strictObject({
   publishes: z
     .array(

@@ -1,4 +1,4 @@
-/** A conditional publish stores a message only if the newest message of its key is still the one that was read. */
+/** A conditional publish stores a message only if the newest message of its key is still the message that was read. */
 import { z } from 'zod';
 import { entryLimits } from '../../log/entry.ts';
 import { expected } from '../input/expected.ts';
@@ -6,7 +6,9 @@ import { hashSchema, sizeSchema, tokenSchema } from '../input/identifiers.ts';
 import { draftSchema } from './message.ts';
 import { publishResultSchema } from './publish.ts';
 
-/** Nodes add it to the message of a conditional publish: the version of the message that it replaces, plus one. */
+/**
+ * Nodes add this header to the message of a conditional publish: the version of the message that it replaces, plus one.
+ */
 export const versionHeader = 'grapevine-version';
 
 /** Returns 0 for a message that no conditional publish has stored. */

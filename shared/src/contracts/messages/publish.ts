@@ -15,12 +15,12 @@ export const defaultTimeoutMs = 5_000;
 
 /**
  * A publish of one caller. The author is the subject of the verified identity. Either all drafts are accepted, in
- * order, or none. Other nodes may receive them in parts. If one is invalid, the problem document contains its index as
- * `message`.
+ * order, or none. Other nodes may receive them in parts. If a draft is invalid, the problem document contains its index
+ * as `message`.
  */
 export const publishRequestSchema = z.strictObject({
   messages: fewDrafts.pipe(z.array(draftSchema)),
-  /** Number of nodes, including this one, that must flush the messages before the response is sent. */
+  /** Number of nodes, including the accepting node, that must flush the messages before the response is sent. */
   acks: z.int().min(1).max(limits.acks).default(1),
   timeoutMs: z.int().min(0).max(limits.waitMs).default(defaultTimeoutMs),
 });
@@ -34,12 +34,12 @@ export const publishResultSchema = z.object({
   origin: originSchema,
   seq: sizeSchema,
   hlc: hlcSchema,
-  /** True if the idempotency key was used before; this is then the first message with the key, not a new one. */
+  /** True if the idempotency key was used before; this is then the first message with the key, not a new message. */
   duplicate: z.boolean(),
   heldBy: z.int().min(1),
   /**
-   * Whether this message may still be replaced on all nodes by another one with the same idempotency key. False without
-   * a key.
+   * Whether this message may still be replaced on all nodes by another message with the same idempotency key. False
+   * without a key.
    */
   idMayChange: z.boolean(),
   /**

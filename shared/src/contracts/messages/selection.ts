@@ -51,7 +51,7 @@ export function selects(selection: Selection, message: Filterable & { readonly t
   return selectsTopic(selection, message.topic) && passesFilter(selection.filter, message);
 }
 
-/** Returns the topics of a selection without patterns; undefined if it has one. */
+/** Returns the topics of a selection without patterns; undefined if it has a pattern. */
 export function namedTopics({ topics }: Selection): readonly string[] | undefined {
   return topics.some(isPrefixPattern) ? undefined : topics;
 }

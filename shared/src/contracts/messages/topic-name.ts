@@ -39,7 +39,7 @@ export function nameInSegment(segment: string): string {
   return segment === '~.' || segment === '~..' ? segment.slice(1) : segment;
 }
 
-/** Topics that workers can read: not those of the nodes. */
+/** Topics that workers can read: all except the nodes' internal topics. */
 export const readableTopicSchema = topicNameSchema.refine(
   (name) => !isInternalTopic(name),
   expected('a name that does not start with .grapevine/'),

@@ -3,13 +3,13 @@ import { ByteWriter } from '../../encoding/bytes.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { limits } from '../limits.ts';
 
-/** Maps origins (32 hex digits) to the number of entries of each log. A missing origin counts as 0. */
+/** Maps origins (32 hex digits) to the number of entries of each log. A missing origin is treated as 0. */
 export type Vector = ReadonlyMap<string, number>;
 
 /**
- * In vectors, a closing of logs is an entry like those of logs, so that every release and every client can combine
- * them: this prefix and the start of its writer's origin, with the sequence number of its record + 1. Origins are
- * hashes, so none of 65,536 starts like this, with a probability of 99.98 %.
+ * In vectors, a closing of logs looks like an ordinary log, so that every release and every client can combine such
+ * vectors. Its origin is this prefix, followed by the start of its writer's origin. Its size is the sequence number of
+ * its record + 1. Real origins are hashes, so with a probability of 99.98 %, none of 65,536 origins has this prefix.
  */
 export const closingPrefix = 'f'.repeat(12);
 
@@ -34,8 +34,8 @@ export function encodeToken(vector: Vector): string {
 }
 
 /**
- * The tokens of a reader that gets one entry after another. Encoding each from the start would take longer than reading
- * the entry.
+ * The tokens of a reader that gets one entry after another. Encoding each token from the start would take longer than
+ * reading the entry.
  */
 export class GrowingToken {
   readonly #vector: Map<string, number>;
@@ -76,7 +76,7 @@ export class GrowingToken {
     this.#text = new TextEncoder().encode(toBase64Url(this.#bytes));
   }
 
-  /** Updates the characters for the bytes from `start` to `end`: each group of three bytes has four. */
+  /** Updates the characters for the bytes from `start` to `end`: each group of three bytes has four characters. */
   #update(start: number, end: number): void {
     for (let group = Math.floor(start / 3); group * 3 < end; group++) {
       const at = group * 3;
@@ -98,7 +98,7 @@ function originsIn(vector: Vector): readonly string[] {
 
 const writer = new ByteWriter(headerBytes + limits.tokenOrigins * recordBytes);
 
-/** `origins`: those of the vector that have entries, sorted. The result is valid until the next call. */
+/** `origins`: the origins of the vector that have entries, sorted. The result is valid until the next call. */
 function bytesOf(vector: Vector, origins: readonly string[]): Uint8Array {
   writer.reset();
   writer.u8(version);
@@ -142,7 +142,8 @@ export function decodeToken(token: string): Vector {
 
 /**
  * Returns a token that covers both `token`, which a node issued, and `earlier`, which a client sent. A client can
- * invent any number of origins, so those that exceed the limit are dropped; the node's own origins are always included.
+ * invent any number of origins, so the origins that exceed the limit are dropped; the node's own origins are always
+ * included.
  */
 export function joinTokens(token: string, earlier: Vector | undefined): string {
   if (earlier === undefined || earlier.size === 0) return token;

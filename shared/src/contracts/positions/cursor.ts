@@ -17,7 +17,7 @@ export interface TopicPosition {
 const shape = /^([0-9a-f]{16})([0-9a-f]{32})([0-9a-f]{12})$/;
 
 /**
- * Reused for every cursor: a page has one for each message, and allocating an array each time takes three times as
+ * Reused for every cursor: a page has one cursor per message, and allocating an array each time takes three times as
  * long.
  */
 const bytes = Buffer.alloc(30);

@@ -4,7 +4,7 @@ import { DecodeError } from '../../encoding/decode-error.ts';
 
 /**
  * How far a reader has read each log. Clock values increase within a log, so one value is enough: all messages with
- * this value or a lower one have been read.
+ * this value or a lower value have been read.
  */
 export interface Watermarks {
   /** The clock value up to which each log was read, by `logKey` of its origin. */
@@ -20,8 +20,8 @@ export interface Watermarks {
 
 /**
  * Logs in one cursor, 14 bytes each. A page repeats them for every message, and they must fit into a URL. If there are
- * more logs, those with the lowest clock values are merged: all of them count as read up to the highest value among
- * them.
+ * more logs, the logs with the lowest clock values are merged: all of them are treated as read up to the highest value
+ * among them.
  */
 export const maxWatermarks = 100;
 

@@ -1,6 +1,6 @@
 /**
  * The library searches for a run day by day, through 400 years, or 8,000 if the expression names years. That can take a
- * minute, so it gets only the years in which it can find one.
+ * minute, so it gets only the years in which it can find a run.
  */
 import { CronDate, type CronPattern } from 'croner';
 

@@ -46,10 +46,10 @@ const letterReasonSchema = z.object({
   /** The reason, with `#` in place of ids and numbers. */
   pattern: z.string(),
   count: z.int(),
-  /** When the oldest and the newest of them were given up, in milliseconds since 1970. */
+  /** When the oldest and the newest of these dead letters were given up, in milliseconds since 1970. */
   firstMs: z.number(),
   lastMs: z.number(),
-  /** The reason of the newest one, and the id of its job. */
+  /** The reason of the newest dead letter, and the id of its job. */
   example: z.string(),
   exampleJobId: z.string().nullable(),
 });
@@ -61,7 +61,7 @@ export const letterSummarySchema = z.object({
   isComplete: z.boolean(),
   /** Null if none was counted. */
   snapshot: z.string().nullable(),
-  /** The most frequent ones first. Rare ones can be missing. */
+  /** The most frequent reasons first. Rare reasons can be missing. */
   reasons: z.array(letterReasonSchema),
 });
 export type LetterSummary = z.infer<typeof letterSummarySchema>;

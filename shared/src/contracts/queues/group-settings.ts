@@ -16,8 +16,8 @@ export const rateLimitSchema = z.strictObject({
 export type RateLimit = z.output<typeof rateLimitSchema>;
 
 /**
- * What a request can change. Settings that it leaves out stay as they are, and null turns one off. Topics, filter and
- * order cannot change once the group has delivered messages. The descriptions are those of the REST API.
+ * What a request can change. Settings that it leaves out stay as they are, and null turns a setting off. Topics, filter
+ * and order cannot change once the group has delivered messages. The descriptions are written for the REST API.
  */
 export const groupChangesSchema = z.strictObject({
   topics: boundedList(readableTopicSchema, 1, limits.groupTopics)
@@ -83,8 +83,8 @@ export type GroupChanges = z.output<typeof groupChangesSchema>;
 const count = z.int().min(0);
 
 /**
- * The settings that a group has. A new one has to be optional here, because stored groups and the nodes of the previous
- * release lack it.
+ * The settings that a group has. A new setting has to be optional here, because stored groups and the nodes of the
+ * previous release do not have it.
  */
 export const currentSettingsSchema = z.object({
   topics: z.array(z.string()),
@@ -115,8 +115,8 @@ type KnownToAll =
 
 /**
  * The first release of each later setting. Any voter can become the owner of a group, so nodes list these settings in
- * their votes, and refuse to turn one on while a voter does not list it. An entry stays while owners of the previous
- * release look for it there.
+ * their votes, and refuse to turn a setting on while a voter does not list it. An entry stays here while owners of the
+ * previous release look for it in votes.
  */
 export const addedSettings = {
   orderAcrossAuthors: '0.4.0',

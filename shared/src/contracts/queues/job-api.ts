@@ -9,7 +9,7 @@ import { receiptSchema } from './queue-api.ts';
 /** `unknown`: the group has no such job, or the caller may not see it. */
 const jobStates = ['waiting', 'running', 'done', 'dead', 'cancelled', 'erased', 'unknown'] as const;
 
-/** The status of one job. After you add a field, `npm run check` names each BFF that lacks it. */
+/** The status of one job. After you add a field, `npm run check` names each BFF that does not have it. */
 export const jobStatusSchema = z.object({
   id: z.string(),
   state: z.enum(jobStates),
@@ -22,7 +22,7 @@ export const jobStatusSchema = z.object({
   /** When that ends, in milliseconds since 1970. */
   atMs: z.number().optional(),
   /**
-   * Why the last attempt failed, why a job that is done lacks its result, or why an `unknown` message is no job of the
+   * Why the last attempt failed, why a job that is done has no result, or why an `unknown` message is no job of the
    * group.
    */
   reason: z.string().optional(),
@@ -37,7 +37,7 @@ export type PublicJobStatus = Omit<JobStatus, 'atMs'>;
 /** The status of a job that exists. */
 export type KnownJobStatus = JobStatus & { readonly state: Exclude<JobStatus['state'], 'unknown'> };
 
-/** Whether no further status follows. */
+/** Whether no later status follows. */
 export function hasEnded({ state }: JobStatus): boolean {
   return state !== 'waiting' && state !== 'running';
 }

@@ -4,7 +4,7 @@ const zone = /(?:Z|(?:[+-]00:?00 )?(?:GMT|UTC)|(?:GMT|UTC)?[+-]\d\d:?\d\d)$/i;
 const timeOfDay = /(?:(?<=\d)T|\b)\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?: ?[ap]m)?/i;
 const weekday = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*/i;
 const monthNames = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
-/** With spaces between the parts. In the last one, the day is too large for a month. */
+/** With spaces between the parts. In the last form, the day is too large for a month. */
 const dateForms = [
   /^(?<year>\d{4}|\+\d{6}) (?<month>\d\d?|[a-z]+) (?<day>\d\d?)$/,
   /^(?<day>\d\d?) (?<month>[a-z]+) (?<year>\d{4})$/,

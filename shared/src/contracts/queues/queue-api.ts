@@ -11,7 +11,7 @@ import { currentSettingsSchema, groupChangesSchema } from './group-settings.ts';
 
 const maxCount = Number.MAX_SAFE_INTEGER;
 const count = z.int().min(0).max(maxCount);
-/** Milliseconds since 1970, before the year 10000. Negative ones are before every message. */
+/** Milliseconds since 1970, before the year 10000. Negative times are before every message. */
 const timeMs = z.int().max(253_402_300_799_999);
 
 /** A group that is not defined reads the topic with its own name. */
@@ -42,19 +42,19 @@ export const jobSchema = z.object({
   message: messageSchema,
   receipt: receiptSchema,
   /**
-   * Increases with every delivery of the group. A resource that remembers the highest one can refuse earlier workers.
+   * Increases with every delivery of the group. A resource that remembers the highest token can refuse earlier workers.
    */
   fencingToken: z.string(),
   /** The number of this attempt, from 1. */
   attempt: count,
-  /** Time until the job is delivered to another worker, unless this one extends the lease. */
+  /** Time until the job is delivered to another worker, unless this worker extends the lease. */
   leaseMs: z.number(),
   /**
-   * With which the message was published, if its author chose one. Another message with it can be delivered too, if two
-   * nodes accepted it.
+   * The idempotency key with which the message was published, if its author chose one. A second message with the same
+   * key can be delivered too, if two nodes accepted the key.
    */
   idempotencyKey: z.string().optional(),
-  /** Whether the job or its group asks for a result. Others are ignored. */
+  /** Whether the job or its group asks for a result. The results of other jobs are ignored. */
   keepsResult: z.literal(true).optional(),
   /** Whether nothing waits for the job's success, so that its worker may report that later, together with others. */
   maySettleLater: z.literal(true).optional(),
@@ -83,9 +83,9 @@ const outcomeSchema = z.discriminatedUnion('outcome', [
     /** The job has not failed, so this attempt does not count. */
     postpone: z.literal(true).optional(),
   }),
-  /** Further attempts would be useless. */
+  /** More attempts would be useless. */
   z.strictObject({ outcome: z.literal('reject'), receipt: receiptSchema, reason, stack }),
-  /** The worker has not started the job. Another one gets it immediately, and no attempt is counted. */
+  /** The worker has not started the job. Another worker gets it immediately, and no attempt is counted. */
   z.strictObject({ outcome: z.literal('release'), receipt: receiptSchema }),
 ]);
 export const settleRequestSchema = z.strictObject({
@@ -107,7 +107,7 @@ export const workResponseSchema = leaseResponseSchema.extend({
 export type WorkResponse = z.infer<typeof workResponseSchema>;
 
 export const extendRequestSchema = z.strictObject({ receipts: boundedList(receiptSchema, 1, limits.leasedJobs) });
-/** For each receipt the remaining time; 0 if the worker no longer has the job. */
+/** The remaining time per receipt; 0 if the worker no longer has the job. */
 export const extendResponseSchema = z.object({ leaseMs: z.array(z.number()) });
 export type ExtendResponse = z.infer<typeof extendResponseSchema>;
 
@@ -124,7 +124,7 @@ export const groupSettingsSchema = groupChangesSchema.omit({ ordered: true, paus
 export type GroupSettings = z.output<typeof groupSettingsSchema>;
 
 /**
- * Delivers again every message that was published since this time. Those that are not settled are delivered anyway.
+ * Delivers again every message that was published since this time. Messages that are not settled are delivered anyway.
  */
 export const replayRequestSchema = z.strictObject({ fromMs: timeMs });
 export type ReplayRequest = z.output<typeof replayRequestSchema>;
@@ -153,7 +153,7 @@ const workerReportSchema = z.object({
   principal: z.string(),
   /** Requests that wait for jobs. */
   waiting: count,
-  /** Time since the last request; 0 while one waits. */
+  /** Time since the last request; 0 while a request waits. */
   idleMs: z.number(),
   doneLastMinute: count,
   failedLastMinute: count,
@@ -169,7 +169,7 @@ const groupActivitySchema = z.object({
   doneLastMinute: count,
   /** Attempts that workers reported as failed, and leases that ended. */
   failedLastMinute: count,
-  /** Those with the newest requests, newest first. */
+  /** The workers with the newest requests, newest first. */
   workers: z.array(workerReportSchema),
 });
 export type GroupActivity = z.infer<typeof groupActivitySchema>;
@@ -256,15 +256,15 @@ export const voteResponseSchema = z.object({
   agreed: z.array(count),
   vector: z.string(),
   isRecovering: z.boolean(),
-  /** The voters that this one considers unable to take part. */
+  /** The voters that this voter considers unable to take part. */
   doubts: z.array(z.string()),
   /** Set if the voter is not fit to own slots. */
   rank: z.enum(['last-resort', 'unfit']).optional(),
-  /** The other voters that respond to this one. One that doubts itself counts as unfit. */
+  /** The other voters that respond to this voter. A voter that lists itself in `doubts` is treated as ineligible. */
   reached: z.array(z.object({ name: z.string(), rank: z.enum(['fit', 'last-resort', 'unfit']) })).optional(),
   /** The longest time for which the voter has lately waited for a majority, in milliseconds. */
   waitMs: z.number().nonnegative().optional(),
-  /** The groups that the voter knows, for a node that has no room to copy their records. */
+  /** The groups that the voter knows, for a node that has no free space to copy their records. */
   groups: z
     .array(
       z.object({

@@ -35,8 +35,8 @@ export const jobKeyHeader = 'grapevine-job-key';
 export const jobAuthorHeader = 'grapevine-job-author';
 
 /**
- * With the value `true`, groups keep the result of the job. It lacks the prefix of the others, so that end users may
- * set it.
+ * With the value `true`, groups keep the result of the job. The name does not have the prefix of the other headers, so
+ * that end users may set it.
  */
 export const keepResultHeader = 'keep-result';
 
@@ -123,13 +123,13 @@ export function idOfRun(id: string, headers: Headers): string {
   return Number.isNaN(runMs) ? id : `${id}-${runMs}`;
 }
 
-/** The library takes a seventh field with years, and needs a millisecond for each range or step in it. */
+/** The library takes a seventh field with years, and needs a millisecond per range or step in it. */
 const maxYearRanges = 4;
 
 function repetitionProblem(headers: Headers): string | undefined {
   const repetition = repetitionOf(headers);
   if (repetition === undefined) return undefined;
-  // The library would take it for a single date.
+  // The library would take an expression with a colon for a single date.
   if (repetition.cron.includes(':')) {
     return `${cronHeader}: ${expected('a cron expression such as 0 8 * * *').error({ input: repetition.cron })}`;
   }
@@ -164,7 +164,7 @@ function timezoneProblem(input: string): string | undefined {
 }
 
 /**
- * Returns the error message for the first header that says so in a form that no node understands; undefined if there is
+ * Returns the error message for the first header about delivery whose value no node understands; undefined if there is
  * none.
  */
 export function deliveryProblem(headers: Headers): string | undefined {
@@ -226,8 +226,8 @@ export function isDeadLetterTopic(topic: string): boolean {
 }
 
 /**
- * Returns the topic and the headers with which a dead letter of a group is published again: those of the original,
- * without what was added when it failed. The copy has no key.
+ * Returns the topic and the headers with which a dead letter of a group is published again: the topic and headers of
+ * the original, without what was added when it failed. The copy has no key.
  */
 export function redrivenCopy(
   group: string,

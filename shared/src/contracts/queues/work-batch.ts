@@ -4,7 +4,7 @@ import { limits } from '../limits.ts';
 /** Has the `leaseCallHeader` of each request of a batch, in their order and separated by commas. */
 export const leaseCallsHeader = 'x-grapevine-lease-calls';
 
-/** The response has the form of `publishBatchResponseSchema`, and is sent once all requests have theirs. */
+/** The response has the form of `publishBatchResponseSchema`, and is sent once all requests have their responses. */
 export const workBatchSchema = z.strictObject({
   works: z
     .array(
@@ -13,7 +13,7 @@ export const workBatchSchema = z.strictObject({
         identity: z.string(),
         requestId: z.string().optional(),
         group: z.string(),
-        /** Like the group, it is validated by itself. */
+        /** The request and its group are validated separately, not as part of the batch. */
         request: z.unknown(),
       }),
     )

@@ -6,7 +6,7 @@ import type { Tracing } from './tracing.ts';
 
 /**
  * Returns a request handler that creates a span for each request with a `traceparent`, as a child of the caller's span.
- * Traces begin at the gateway; requests without a trace are internal ones between processes of the cluster.
+ * Traces begin at the gateway; requests without a trace are internal requests between processes of the cluster.
  */
 export function traceRequests(
   tracing: Tracing | undefined,

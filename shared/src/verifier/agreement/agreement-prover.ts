@@ -14,11 +14,13 @@ import { flawOfHistory, type Tips, tipsOf } from './one-history.ts';
 import { RecentRounds } from './recent-rounds.ts';
 import { type Heads, headsSchema, type SignedRound, signedRound } from './signed-round.ts';
 
-/** Each round sends one request for each node at the same moment, and they count towards the operator's rate. */
+/** Each round sends one request per node at the same moment, and they count towards the operator's rate. */
 const maxNodes = 32;
 /** Heads of all nodes together, about 600 kB a round. With more, only roots are compared. */
 const maxHeads = 4_096;
-/** A changed response or history stays the result for this long, so that one among many good rounds is seen. */
+/**
+ * A changed response or history stays the result for this long, so that one bad round among many good rounds is seen.
+ */
 const holdMs = 10_000;
 
 const reportedSchema = z.array(z.object({ name: z.string(), heads: headsSchema.nullable() })).max(maxNodes);
@@ -37,10 +39,10 @@ interface Chain {
 
 /**
  * Proves that replicas agree while they are written. In each round, every node signs its heads for a new nonce.
- * Consistency proofs show that these heads, and those of the previous round, belong to one history. If every node has
- * reached the longest heads of an earlier round, all hold what any of them had when that round began.
+ * Consistency proofs show that these heads, and the heads of the previous round, belong to one history. If every node
+ * has reached the longest heads of an earlier round, all hold what any of them had when that round began.
  *
- * It takes on trust that the keys are those of the cluster's nodes, and that nodes store what they sign.
+ * It takes on trust that the keys belong to the cluster's nodes, and that nodes store what they sign.
  */
 export class AgreementProver {
   readonly #source: AgreementSource;
@@ -118,7 +120,7 @@ export class AgreementProver {
     return isChained ? { kind: 'proven', upToMs: coveredMs, isExact } : { kind: 'checking' };
   }
 
-  /** A round without all statements or proofs ends the chain, and the next one begins a new chain. */
+  /** A round without all statements or proofs ends the chain, and the next round begins a new chain. */
   async #extendChain({ heads, gap, missing }: SignedRound, startedMs: number): ReturnType<typeof flawOfHistory> {
     const isComplete = gap === undefined && missing.length === 0 && this.#rootsOnly === undefined;
     const before = isComplete ? this.#chain : undefined;

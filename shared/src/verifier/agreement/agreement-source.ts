@@ -4,7 +4,7 @@ import type { ProofRequest, StatementRequest } from '../../contracts/cluster/aud
 export interface AgreementSource {
   /** Rejects with the code `FORBIDDEN` if the caller may not read the heads. */
   statement(request: StatementRequest, withHeads: boolean): Promise<unknown>;
-  /** Returns one consistency proof for each request. */
+  /** Returns one consistency proof per request. */
   proofs(requests: readonly ProofRequest[]): Promise<unknown>;
   /** Returns `{name, heads}` of each node, which no node has signed. */
   reportedHeads(): Promise<unknown>;

@@ -5,7 +5,7 @@ export interface ShownNode {
   readonly reachable: boolean;
 }
 
-/** A node that still lacks entries which another one had `lagMs` ago. Its real lag can be longer. */
+/** A node that is still missing entries which another node had `lagMs` ago. Its real lag can be longer. */
 export interface Lag {
   readonly node: string;
   readonly lagMs: number;
@@ -37,12 +37,12 @@ export type Finding =
   /** Another round is needed. */
   | { readonly kind: 'checking' };
 
-/** A node lags if it lacks entries of this age. Pushes take milliseconds, and pulls a few gossip rounds. */
+/** A node lags if it is missing entries of this age. Pushes take milliseconds, and pulls a few gossip rounds. */
 export const maxLagMs = 5_000;
 /** A proof about an earlier moment says too little about the present. The excess over `maxLagMs` is for slow rounds. */
 export const maxProofAgeMs = 8_000;
 
-/** Returns a finding as it counts at `nowMs`: a proof expires, for example while its tab is in the background. */
+/** Returns a finding as it stands at `nowMs`: a proof expires, for example while its tab is in the background. */
 export function findingAt(finding: Finding, nowMs: number): Finding {
   return finding.kind === 'proven' && nowMs - finding.upToMs > maxProofAgeMs ? { kind: 'checking' } : finding;
 }
@@ -52,13 +52,16 @@ export function membersKey(nodes: readonly ShownNode[]): string {
   return JSON.stringify(nodes.map(({ name, origin }) => [name, origin]));
 }
 
-/** Returns a finding about `checked` as it counts for `shown`: it says nothing about a node that has joined since. */
+/**
+ * Returns what a finding about the nodes in `checked` means for the nodes in `shown`. It says nothing about a node that
+ * has joined since.
+ */
 export function findingFor(finding: Finding, checked: readonly ShownNode[], shown: readonly ShownNode[]): Finding {
   const isDisproven = finding.kind === 'invalid' || finding.kind === 'forked';
   return isDisproven || membersKey(checked) === membersKey(shown) ? finding : { kind: 'checking' };
 }
 
-/** Whether the nodes lack at most each other's newest entries, as they always do while messages arrive. */
+/** Whether the nodes are missing at most each other's newest entries, as they always do while messages arrive. */
 export function isInStep(finding: Finding): boolean {
   return finding.kind === 'proven' || (finding.kind === 'unproven' && finding.isInStep);
 }

@@ -1,4 +1,4 @@
-/** Proves that the heads of a round, and the longest ones of the previous round, belong to one history. */
+/** Proves that the heads of a round, and the longest heads of the previous round, belong to one history. */
 import { prefixProofSchema } from '../../contracts/cluster/audit.ts';
 import { safeParse } from '../../contracts/input/safe-parse.ts';
 import { judgePrefix } from '../judge-prefix.ts';
@@ -34,8 +34,8 @@ export function tipsOf(heads: ReadonlyMap<string, Heads>): Tips {
 }
 
 /**
- * Returns undefined if the longest head of each log begins with all other heads of it, including that in `previous`.
- * A log that is closed or idle has only one head, and needs no request. Never rejects.
+ * Returns undefined if the longest head of each log begins with all other heads of that log, including the head in
+ * `previous`. A log that is closed or idle has only one head, and needs no request. Never rejects.
  */
 export async function flawOfHistory(
   source: AgreementSource,

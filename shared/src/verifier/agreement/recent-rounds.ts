@@ -22,7 +22,7 @@ export class RecentRounds {
 
   /**
    * Adds a round. Returns the nodes that lag, and the start of the newest round that all of `heads` cover. Unless the
-   * round `isComplete`, earlier ones are kept for the nodes that it says nothing about.
+   * round `isComplete`, earlier rounds are kept for the nodes that it says nothing about.
    */
   add(
     times: RoundTimes,
@@ -30,7 +30,7 @@ export class RecentRounds {
     isComplete: boolean,
   ): { lags: Lag[]; coveredMs: number | undefined } {
     const tips = tipsOf(heads);
-    // Entries that none of these nodes has, such as those of a node that has just crashed, cannot be fetched.
+    // Entries that none of these nodes has, such as the entries of a node that has just crashed, cannot be fetched.
     const lacks = (sizes: ReadonlyMap<string, number>, round: Round): boolean =>
       [...round.tips].some(
         ([origin, { size }]) => (sizes.get(origin) ?? 0) < Math.min(size, tips.get(origin)?.size ?? 0),
@@ -52,7 +52,7 @@ export class RecentRounds {
   }
 }
 
-/** Returns the index of the round whose removal leaves the shortest gap. The first two and the last one stay. */
+/** Returns the index of the round whose removal leaves the shortest gap. The first two and the last round stay. */
 function closestIn(rounds: readonly Round[]): number {
   const gaps = rounds.slice(3).map((next, i) => next.startedMs - (rounds[i + 1]?.startedMs ?? 0));
   return 2 + gaps.indexOf(Math.min(...gaps));

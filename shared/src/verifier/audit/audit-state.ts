@@ -6,14 +6,14 @@ import { safeParse } from '../../contracts/input/safe-parse.ts';
 import { signedHeadSchema } from '../../contracts/node-api.ts';
 import type { AuditState, PinnedKey } from './report.ts';
 
-/** The state or the keys that an audit was given are not those of a report. */
+/** The state or the keys that an audit was given do not come from a report. */
 export class AuditStateError extends Error {
   override readonly name = 'AuditStateError';
 }
 
 const keysSchema = z
   .array(nodeKeySchema.extend({ unsigned: z.boolean().optional() }))
-  // Without keys, the next audit would trust any.
+  // Without keys, the next audit would trust any key.
   .min(1)
   .max(maxAuditedNodes)
   .refine((keys) => new Set(keys.map(({ name }) => name)).size === keys.length, 'expected each name once');

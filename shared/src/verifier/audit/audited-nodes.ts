@@ -96,7 +96,7 @@ export class AuditedNodes {
     for (const collection of [this.#names, this.#heads, this.#statements, this.#failures]) collection.delete(node);
   }
 
-  /** Replaces the heads of a node that has signed by those of a new statement. */
+  /** Replaces the heads of a node that has signed by the heads of a new statement. */
   refresh(node: string): Promise<void> {
     return this.#readStatement(node).catch((error: unknown) => this.#fail(node, error));
   }

@@ -16,12 +16,14 @@ export interface ShownHead {
 }
 
 export interface Comparison {
-  /** The largest head of any node. Unless there are findings, its log begins with those of all heads up to its size. */
+  /**
+   * The largest head of any node. Unless there are findings, its log begins with the logs of all heads up to its size.
+   */
   readonly largest: ShownHead | undefined;
   readonly findings: readonly Conflict[];
 }
 
-/** Compares the heads of the responding nodes, and the remembered one. Equal heads need no request. */
+/** Compares the heads of the responding nodes, and the remembered head. Equal heads need no request. */
 export async function compareHeads(
   nodes: AuditedNodes,
   origin: string,
@@ -46,7 +48,7 @@ export async function compareHeads(
     const result = await comparePair(nodes, other, largest);
     if (result === 'consistent') continue;
     if (result !== 'no response') findings.push(result);
-    // That node counts as unreachable from here on, so the recursion ends.
+    // That node is treated as unreachable from here on, so the recursion ends.
     else if (findings.length === 0) return compareHeads(nodes, origin, remembered);
     else break;
   }

@@ -1,4 +1,4 @@
-/** Decides which of the keys that have signed statements are those of the cluster. */
+/** Decides which of the keys that have signed statements belong to the cluster. */
 import type { Statement } from '../../contracts/cluster/audit.ts';
 import { flawOfMembers } from '../statement.ts';
 import type { ChangedKey, Disputed, PinnedKey } from './report.ts';

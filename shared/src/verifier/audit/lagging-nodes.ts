@@ -1,4 +1,6 @@
-/** Tells a node that is behind from one that only lacks the newest entries, as all nodes of a busy cluster do. */
+/**
+ * Tells a node that is behind from a node that is only missing the newest entries, as all nodes of a busy cluster do.
+ */
 import type { AuditPorts } from './audit-source.ts';
 import type { AuditedNodes } from './audited-nodes.ts';
 import type { Behind } from './report.ts';
@@ -6,7 +8,7 @@ import type { Behind } from './report.ts';
 /** Sizes of logs, by origin. */
 type Sizes = ReadonlyMap<string, number>;
 
-/** Milliseconds before each further statement. Pushes arrive at once; the sum leaves time for gossip rounds. */
+/** Milliseconds before each additional statement. Pushes arrive at once; the sum leaves time for gossip rounds. */
 const pausesMs = [20, 200, 800, 2_000];
 
 /** Asks each of `signers` for new statements until it has signed for `sizes`, or the time is over. */
@@ -24,7 +26,7 @@ export async function awaitSizes(
   }
 }
 
-/** Returns those of `names` that respond, and have shown less than `sizes`. */
+/** Returns the nodes among `names` that respond, and have shown less than `sizes`. */
 export function nodesBehind(nodes: AuditedNodes, names: readonly string[], sizes: Sizes): Behind[] {
   return nodes.responding
     .filter((node) => names.includes(node))

@@ -14,7 +14,7 @@ export interface AuditedHead {
 }
 
 export interface KnownLog {
-  /** The largest head that was proven to continue all earlier ones. */
+  /** The largest head that was proven to continue all earlier heads. */
   readonly head: AuditedHead;
   /** The nodes that the cluster had when the head was last seen. */
   readonly nodes: readonly string[];
@@ -31,7 +31,7 @@ export interface PinnedKey {
   readonly unsigned?: boolean | undefined;
 }
 
-/** What an audit passes to the next one. */
+/** What an audit passes to the next audit. */
 export interface AuditState {
   readonly version: 1;
   readonly logs: readonly KnownLog[];
@@ -48,8 +48,8 @@ export interface ForkProof {
 }
 
 /**
- * One origin has signed two histories. `rewritten`: one of them is the remembered one, and no node shows its head any
- * more.
+ * One origin has signed two histories. `rewritten`: one of them is the remembered history, and no node shows its head
+ * any more.
  */
 export interface Fork {
   readonly kind: 'forked' | 'rewritten';
@@ -89,14 +89,14 @@ export interface Unreachable {
   readonly reason: string;
 }
 
-/** A node lacks entries that another node had when the audit began. */
+/** A node is missing entries that another node had when the audit began. */
 export interface Behind {
   readonly kind: 'behind';
   readonly node: string;
   readonly entries: number;
 }
 
-/** The nodes say that they have pruned the hashes that connect a head with the newest one. That is only their word. */
+/** The nodes say that they have pruned the hashes that connect a head with the newest head. That is only their word. */
 export interface Pruned {
   readonly kind: 'pruned';
   readonly origin: string;
@@ -150,7 +150,7 @@ export interface AuditReport {
   readonly findings: readonly Finding[];
   /** The names of all nodes. */
   readonly nodes: readonly string[];
-  /** The nodes that responded without a statement. Their heads may be old, incomplete or those of another node. */
+  /** The nodes that responded without a statement. Their heads may be old, incomplete, or from another node. */
   readonly unsigned: readonly string[];
   /** Pass it to the next audit, whatever the verdict. It keeps the heads that a finding contradicts. */
   readonly state: AuditState;

@@ -22,11 +22,13 @@ export interface AuditOptions {
   readonly state?: unknown;
   /** Milliseconds since 1970. */
   readonly nowMs: number;
-  /** Milliseconds after which missing entries count as lost although a node is down. Default: a day. */
+  /** Milliseconds after which missing entries are treated as lost although a node is down. Default: a day. */
   readonly graceMs?: number | undefined;
   /** Logs whose remembered heads are dropped, after a fork, a loss or the verdict `pruned` has been dealt with. */
   readonly accept?: readonly string[] | undefined;
-  /** The keys of all nodes. They replace those of the state. Without either, the audit pins those that it finds. */
+  /**
+   * The keys of all nodes. They replace the keys in the state. Without either, the audit pins the keys that it finds.
+   */
   readonly keys?: readonly PinnedKey[] | undefined;
   /** Origins of the findings `new-key` and `missing-key` that the operator has confirmed. */
   readonly acceptKeys?: readonly string[] | undefined;
@@ -62,10 +64,10 @@ export async function runAudit(source: AuditSource, options: AuditOptions, ports
   ];
   const verdict = verdicts.find((one) => findings.some(({ kind }) => verdictOf[kind] === one)) ?? 'passed';
 
-  // Nodes that lack remembered logs may be those of another cluster, so their keys are not pinned on first use.
+  // Nodes that are missing remembered logs may belong to another cluster, so their keys are not pinned on first use.
   const isDoubtful = pinned.length === 0 && ofLogs.some(({ kind }) => kind === 'lost' || kind === 'missing');
   const hasKeys = keys.length > 0 && !isDoubtful;
-  // Any key can sign a log. If a stranger's were remembered, later audits would report it as lost.
+  // Any key can sign a log. If a stranger's log were remembered, later audits would report it as lost.
   const vouched = nodes.sizesAt(hasKeys ? trusted : unsigned.filter(() => allowUnsigned));
   const kept = logs.filter(({ head }) => known.has(head.origin) || vouched.has(head.origin));
   return {
@@ -77,7 +79,7 @@ export async function runAudit(source: AuditSource, options: AuditOptions, ports
   };
 }
 
-/** `held` has the remembered size of each log without findings, and 0 for a new one. */
+/** `held` has the remembered size of each log without findings, and 0 for a new log. */
 async function compareLogs(
   nodes: AuditedNodes,
   known: ReadonlyMap<string, KnownLog>,
@@ -124,8 +126,8 @@ function knownLogs(state: AuditState, { accept = [] }: AuditOptions): Map<string
 }
 
 /**
- * A node that has just started may not list all members, so those of the audit that saw the entries must have responded
- * too.
+ * A node that has just started may not list all members, so the nodes of the audit that saw the entries must have
+ * responded too.
  */
 function isLost(
   log: KnownLog & { readonly missingSinceMs: number },

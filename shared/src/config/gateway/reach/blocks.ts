@@ -1,6 +1,7 @@
 /**
  * A *block* is a route without an upstream that responds with an error, such as a 403 for `/metrics`. It names a path
- * as clients write it, but guards compare the paths of upstreams. This file translates the one into the other.
+ * as clients write it, but guards compare the paths of upstreams. This file translates the client's path into paths of
+ * upstreams.
  */
 import { saysAbsent } from '../all-routes.ts';
 import {
@@ -84,7 +85,7 @@ export function blockedBeside(block: PlacedRoute, entry: Reach): Reach | undefin
 /**
  * Returns the paths that a route's requests can mean, as clients write them, for a comparison with a block of `length`
  * segments. An encoded slash in a parameter adds segments: `/repos/{name}/files` matches `/repos/a%2Fb/files`, which
- * may mean `/repos/a/b/files`. So for a block with four segments, that route counts as `/repos/**`.
+ * may mean `/repos/a/b/files`. So for a block with four segments, that route is treated as `/repos/**`.
  */
 function reachedBy(reach: Reach, length: number): PathPattern {
   const { clientPath } = reach;

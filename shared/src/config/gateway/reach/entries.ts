@@ -8,9 +8,9 @@ import { type PlacedRoute, Reach } from './reach.ts';
 import { upstreamPattern } from './rewrite.ts';
 
 /**
- * Returns an entry for each route that has an upstream, with the reaches that may guard its requests. These come from
- * the routes to the same upstream, from protected routes that have lost their upstream, and from blocks. `routes` are
- * in the order in which they are matched.
+ * Returns an entry for each route that has an upstream, with the reaches that may guard its requests. These reaches
+ * come from the routes to the same upstream, from protected routes that have lost their upstream, and from blocks.
+ * `routes` are in the order in which they are matched.
  */
 export function entriesOf(
   routes: readonly GatewayRouteConfig[],
@@ -47,15 +47,16 @@ function reachOf(placed: PlacedRoute, upstream: string): Reach {
 }
 
 /**
- * Whether a fixed response may have replaced the route's upstream, as in `{scopes: admin, respond: {status: 503}}`. Its
- * rules or a server error suggest that. The route no longer says which upstream it had, so all of them are assumed.
+ * Whether a fixed response may have replaced the route's upstream, as in `{scopes: admin, respond: {status: 503}}`.
+ * That is likely if the route is protected, or responds with a 5xx. The route no longer says which upstream it had, so
+ * all upstreams are assumed.
  */
 function mayReplaceUpstream(route: GatewayRouteConfig): boolean {
   const { upstream, respond } = route;
   return upstream === undefined && respond !== undefined && (isConfidential(route) || respond.status >= 500);
 }
 
-/** Whether its route says that it means this upstream, as `upstream: web` or `rewrite: /web/graphql` do. */
+/** Whether the reach's route says that it means this upstream, as `upstream: web` or `rewrite: /web/graphql` do. */
 function pointsToUpstream({ isBlock, route }: Reach): boolean {
   return !isBlock && (route.upstream !== undefined || route.rewrite !== undefined);
 }

@@ -18,7 +18,10 @@ interface ParsedRoute {
   readonly path: PathPattern;
 }
 
-/** `/shop/**` with `rewrite: /` can have every other route of its service as a guard. A few names explain that. */
+/**
+ * `/shop/**` with `rewrite: /` can have every other route of its service as a guard. A warning names only a few of
+ * them.
+ */
 const maxNamedGuards = 3;
 
 /** For each rule, whether the guard adds to what the route demands anyway. Equal `scopes`, for example, add nothing. */
@@ -52,7 +55,7 @@ export function addedRules(guard: GatewayRouteConfig, route: GatewayRouteConfig)
 
 /**
  * Says where ordinary requests on a route must also pass the rules of other routes, as `/users/me` on `/users/me/**`
- * must pass those of `/users/{id}`. Guards that only other spellings meet, such as `/ADMIN`, cause no warning.
+ * must pass the rules of `/users/{id}`. Guards that only other spellings meet, such as `/ADMIN`, cause no warning.
  */
 export function guardWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
   const routes = routesInUse(gateway);
@@ -123,7 +126,8 @@ function describeGuard(entry: Reach, rival: Reach, earlier: readonly ParsedRoute
   const hosts = commonHosts(entry.route.hosts, isBoundToHosts ? rival.route.hosts : undefined);
   if (hosts?.length === 0) return undefined;
   const affected = { ...entry.route, hosts, headers: { ...entry.route.headers, ...rival.route.headers } };
-  // A block for `/manager/**` leaves PROPFIND to a transparent `/**` below it. Nobody is surprised that it is refused.
+  // A block for `/manager/**` does not match PROPFIND, so a transparent `/**` below it gets that request. The block
+  // still guards the request, which surprises nobody and needs no warning.
   const isExpected = rival.refuses || hasTransparentMethods(entry.route);
   const pattern = parsePattern(path);
   const taken = earlier

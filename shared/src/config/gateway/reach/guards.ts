@@ -1,22 +1,28 @@
 /**
- * The rule that says whose rules a request must pass, besides those of its *entry*: the route that forwards it.
+ * Decides which routes' rules a request must pass, besides the rules of its *entry*: the route that forwards it.
  *
  * Every route that covers a resource of the request *guards* it, wherever it is in the list. If `/shop/**` has
  * `rewrite: /`, then `/admin/**` guards `/shop/admin/users`.
  *
- * A route that lies wholly within a broader one is an *exception* to it: a public `/admin/login` is open on purpose.
+ * A route that lies wholly within a broader route is an *exception* to it: a public `/admin/login` is open on purpose.
  * So `/admin/**` guards neither the requests of that route (`rivalsOf`) nor `/shop/admin/login` (`guardsOf`).
  *
- * A guard covers all spellings of its path, and an exception only the exact one. `/shop/admin/LOGIN` is guarded.
+ * A guard covers all spellings of its path, but an exception covers only the exact spelling. So `/shop/admin/LOGIN` is
+ * guarded.
  */
 import { covers, fold, overlaps, type PathPattern, withAllBelow } from './path-pattern.ts';
 import type { Reach } from './reach.ts';
 
 export interface Entry {
   readonly reach: Reach;
-  /** Whether it leads to the API of a BFF, where a parameter such as the topic `a/b` is a name and never a path. */
+  /**
+   * Whether the entry leads to the API of a BFF, where a parameter such as the topic `a/b` is a name and never a path.
+   */
   readonly isBffApi: boolean;
-  /** All reaches on its upstream, with its own. A request that leaves the entry's path can meet any of them. */
+  /**
+   * All reaches on the entry's upstream, including its own. A request that leaves the entry's path can meet any of
+   * them.
+   */
   readonly all: readonly Reach[];
   /** The reaches among `all` that can guard a request within the entry's path; see `rivalsOf`. */
   readonly rivals: readonly Reach[];
@@ -30,7 +36,7 @@ export interface CoveredPath {
 
 /**
  * Returns the reaches that cover a part of the entry, but not all of it. For `/users/me/**`, `/users/{id}` is such a
- * rival. `/users/**` is none, because the entry is an exception to it.
+ * rival. `/users/**` is no rival, because the entry is an exception to it.
  */
 export function rivalsOf(entry: Reach, all: readonly Reach[]): readonly Reach[] {
   return all.filter((other) => entry.meets(other) && !entry.liesWithin(other));
@@ -55,9 +61,9 @@ export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPat
 }
 
 /**
- * Returns the guards of a path for one method: the reaches that cover it, except those to which another one is an
- * exception. For `/admin/login`, that drops `/admin/**` if `/admin/login` has a route. The caller must already have
- * removed the reaches for other hosts and headers from `covering`.
+ * Returns the guards of a path for one method: the reaches that cover the path, unless another covering reach is an
+ * exception to them. For `/admin/login`, that drops `/admin/**` if `/admin/login` has a route. The caller must already
+ * have removed the reaches for other hosts and headers from `covering`.
  */
 export function guardsOf({ path, covering }: CoveredPath, method: string): readonly Reach[] {
   const opening = covering.filter((reach) => reach.opens(path, method));
@@ -70,7 +76,7 @@ export function guardsOf({ path, covering }: CoveredPath, method: string): reado
 export function coverAmong(candidates: readonly Reach[], path: PathPattern): CoveredPath {
   if (candidates.length === 0) return { path, covering: candidates };
   // A path can have thousands of segments, so only its beginning is folded. One segment more than any candidate has
-  // shows that the path is longer. A second one is needed because `fold` drops an empty last segment.
+  // shows that the path is longer. A second segment is needed because `fold` drops an empty last segment.
   const depth = candidates.reduce((most, { folded }) => Math.max(most, folded.segments.length), 0) + 2;
   const folded = fold({ ...path, segments: path.segments.slice(0, depth) });
   return { path, covering: candidates.filter((other) => overlaps(other.folded, folded)) };

@@ -6,7 +6,7 @@ import type { GatewayRouteConfig } from '../route-schema.ts';
 import { covers, fold, overlaps, type PathPattern, parsePattern } from './path-pattern.ts';
 import { rewriteOf } from './rewrite.ts';
 
-/** A route with its place in the list of routes. */
+/** A route with its position in the list of routes. */
 export interface PlacedRoute {
   readonly route: GatewayRouteConfig;
   readonly position: number;
@@ -18,9 +18,12 @@ export interface PlacedRoute {
  */
 export class Reach {
   readonly route: GatewayRouteConfig;
-  /** The place of its route in the list. */
+  /** The position of its route in the list. */
   readonly position: number;
-  /** Whether it comes from a block. A block sends no `Host`, so its `hosts` are compared with that of the client. */
+  /**
+   * Whether the reach comes from a block. A block sends no `Host` to an upstream, so its `hosts` are compared with the
+   * client's `Host`.
+   */
   readonly isBlock: boolean;
   /** The path of its route before `rewrite`, folded: `/staff/**` in the example. */
   readonly clientPath: PathPattern;
@@ -33,16 +36,20 @@ export class Reach {
   readonly removedPrefix: PathPattern | undefined;
   /** The methods that its route forwards. */
   readonly methods: ReadonlySet<string>;
-  /** The methods that it guards. With the default `methods`, these are all, so that PROPFIND is no way around it. */
+  /**
+   * The methods that it guards. With the default `methods`, it guards all methods, so that PROPFIND is no way around
+   * the guard.
+   */
   readonly protectedMethods: ReadonlySet<string>;
   /** Whether its route forwards a method of WebDAV. */
   readonly isWebDav: boolean;
   /**
-   * Whether the requests that it guards get its route's response. A protected 410 for `/v1/**` with `rewrite: /` and no
-   * upstream says only that `/v1` is gone. Other routes to the same paths get its rules, but not the 410.
+   * Whether the requests that this reach guards get its route's error response. That is false for a protected 410 for
+   * `/v1/**` with `rewrite: /` and no upstream, which says only that `/v1` is gone. Other routes to the same paths get
+   * its rules, but not the 410.
    */
   readonly refuses: boolean;
-  /** Whether its route `keeps` the client's `Host`, `sets` a fixed one, or `drops` it for the upstream's address. */
+  /** Whether its route `keeps` the client's `Host`, `sets` a fixed `Host`, or `drops` it for the upstream's address. */
   readonly #host: 'keeps' | 'sets' | 'drops';
   /** Its route's `hosts` if it keeps `Host`, or the `Host` that it sets. Undefined stands for all sites. */
   readonly #sites: readonly string[] | undefined;
@@ -65,7 +72,7 @@ export class Reach {
     this.clientPath = fold(parsePattern(route.path));
   }
 
-  /** Whether it counts for a request on `entry` for which the client names `host`, such as `www.test:8080`. */
+  /** Whether this reach applies to a request on `entry` for which the client names `host`, such as `www.test:8080`. */
   appliesAt(host: string | undefined, entry: Reach): boolean {
     if (this.isBlock) return hasHost(this.route, hostNameOf(host));
     return this.guardsAllSitesOf(entry) || this.#hasSite(siteOf(entry.route, host));
@@ -77,12 +84,12 @@ export class Reach {
   }
 
   /**
-   * Whether it guards the requests of `entry` whatever their host is. Take `/admin/**` for `admin.test`, which keeps
-   * `Host`. If `entry` keeps `Host` too, the upstream can tell the sites apart, so `www.test/admin` is not guarded. If
-   * `entry` drops or sets `Host`, the upstream may serve the same site to both, so all hosts are guarded.
+   * Whether this reach guards the requests of `entry` whatever their host is. Take `/admin/**` for `admin.test`, which
+   * keeps `Host`. If `entry` keeps `Host` too, the upstream can tell the sites apart, so `www.test/admin` is not
+   * guarded. If `entry` drops or sets `Host`, the upstream may serve the same site to both, so all hosts are guarded.
    *
-   * Two routes with the same path, such as `/**` for each of two hosts, always count as two sites. Otherwise one would
-   * close the other entirely.
+   * Two routes with the same path, such as `/**` for each of two hosts, are always treated as two sites. Otherwise one
+   * route would close the other entirely.
    */
   guardsAllSitesOf(entry: Reach): boolean {
     const hasSamePaths = covers(this.folded, entry.folded) && covers(entry.folded, this.folded);
@@ -94,7 +101,7 @@ export class Reach {
     return this.route.upstream !== undefined && this.methods.has(method) && covers(this.path, path);
   }
 
-  /** Whether the two share a path and a site, as `/users/{id}` and `/users/me/**` do if neither has `hosts`. */
+  /** Whether the two reaches share a path and a site, as `/users/{id}` and `/users/me/**` do if neither has `hosts`. */
   meets(other: Reach): boolean {
     if (!overlaps(this.folded, other.folded)) return false;
     if (this.#sites === undefined || other.guardsAllSitesOf(this)) return true;
@@ -104,8 +111,9 @@ export class Reach {
   }
 
   /**
-   * Whether `other` covers it as a whole. A narrower path is enough: `/login` lies within `POST /**`. With equal paths,
-   * `other` must also have all its methods and sites, and no further conditions: `/**` does not lie within `POST /**`.
+   * Whether `other` covers this reach as a whole. A narrower path is enough: `/login` lies within `POST /**`. With
+   * equal paths, `other` must also have all its methods and sites, and no additional conditions: `/**` does not lie
+   * within `POST /**`.
    */
   liesWithin(other: Reach): boolean {
     if (!covers(other.folded, this.folded)) return false;
@@ -118,8 +126,8 @@ export class Reach {
   }
 
   /**
-   * Whether it opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. It is no exception if it
-   * stands below `other`, which then gets its requests, or if it lacks one of the sites of `other`.
+   * Whether this reach opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. It is no exception
+   * if it stands below `other`, which then gets its requests, or if it does not have one of the sites of `other`.
    */
   isExceptionTo(other: Reach): boolean {
     const isHidden = other.position < this.position && covers(other.clientPath, this.clientPath);
@@ -136,7 +144,7 @@ export function hasHost({ hosts }: GatewayRouteConfig, name: string | undefined)
   return hosts === undefined || (name !== undefined && hosts.some((pattern) => isSameHost(pattern, name)));
 }
 
-/** Returns the site of a request on this route: the `Host` that the route sets, or else that of the client. */
+/** Returns the site of a request on this route: the `Host` that the route sets, or else the client's `Host`. */
 function siteOf({ requestHeaders }: GatewayRouteConfig, clientHost: string | undefined): string | undefined {
   return hostNameOf(requestHeaders.set['host'] ?? clientHost);
 }

@@ -15,7 +15,7 @@ export function upstreamPattern(route: GatewayRouteConfig, pattern: string): Pat
   return parsePattern(rewriteOf(route)?.apply(pattern) ?? pattern);
 }
 
-/** Turns the paths of a route into those of its upstream, and back. */
+/** Turns the paths of a route into the paths of its upstream, and back. */
 export class Rewrite {
   /** `/api` if it turns `/api/v1/**` into `/v1/**`. Undefined if it does more than remove a beginning. */
   readonly prefix: string | undefined;
