@@ -76,8 +76,8 @@ interface ViewOfPeers {
 }
 
 /**
- * Client for the whole cluster; it works while at least one node is available. Each call goes to one of the nodes
- * that `NodeHealth` ranks best. `Search` decides when it is retried at another one.
+ * Client for the whole cluster; it works while at least one node is available. Each call goes to one of the nodes that
+ * `NodeHealth` ranks best. `Search` decides when it is retried at another node.
  *
  * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with
  * `retryAfterSeconds` means that no node could be reached, `OVERLOADED` that the nodes are busy, `UPSTREAM_TIMEOUT`

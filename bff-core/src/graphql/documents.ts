@@ -43,7 +43,7 @@ interface Refusal {
 }
 
 /**
- * Parses and validates documents within their limits, and caches the valid ones. This class replaces Yoga's cache,
+ * Parses and validates documents within their limits, and caches the valid documents. This class replaces Yoga's cache,
  * which limits only the number of documents, whatever their size, and builds a key from the names of all rules for
  * every request.
  */

@@ -1,6 +1,6 @@
 import { type FragmentDefinitionNode, Kind, type SelectionNode, type SelectionSetNode } from 'graphql';
 
-/** A place in a result. Places form a tree, because a text for each path would repeat aliases of any length. */
+/** A place in a result. Places form a tree, because one text per path would repeat aliases of any length. */
 interface SelectedPlace {
   /**
    * The names of the fields that are selected for this place. Fragments for different types can select different

@@ -10,7 +10,7 @@ export interface Transport {
   readonly hasStreams: boolean;
   /** Consistency token for all reads of the operation that have no token of their own. */
   readonly consistency: string | undefined;
-  /** Called with the cost of an operation before it is executed; not called for rejected ones. */
+  /** Called with the cost of an operation before it is executed; not called for rejected operations. */
   readonly reportCost: (cost: number) => void;
   /** Called with tokens that cover everything that was written or read, and everything that `consistency` covers. */
   readonly reportToken: (token: string) => void;

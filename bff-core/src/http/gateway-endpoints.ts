@@ -25,8 +25,8 @@ export interface GatewayEndpointPorts {
 type Endpoint = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 /**
- * Returns the handlers through which gateways follow revocations and add those of sessions, by path. Every BFF has
- * them, because a deployment may run only one. They send their own errors.
+ * Returns the handlers through which gateways follow revocations and add revocations of sessions, by path. Every BFF
+ * has them, because a deployment may run only one. They send their own errors.
  */
 export function gatewayEndpoints({ cluster, verifier, closing }: GatewayEndpointPorts): ReadonlyMap<string, Endpoint> {
   const endpoint =

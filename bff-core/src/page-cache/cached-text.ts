@@ -9,7 +9,7 @@ export interface SerializedBody {
 /** Characters after a token that may be sent uncompressed. Pages of the library and of REST have fewer than ten. */
 const maxEndLength = 256;
 
-/** The JSON object of a cached response, in which a later consistency token can replace that of its page. */
+/** The JSON object of a cached response, in which a later consistency token can replace the token of its page. */
 export class CachedText {
   readonly #text: string;
   readonly #copies: CompressedCopies;

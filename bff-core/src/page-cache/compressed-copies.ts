@@ -4,7 +4,7 @@ import { appendUncompressed, type CompressedStart, maxEndBytes } from './append-
 
 /**
  * The compressed forms of a cached response, without its end, which differs between requests. Together they take at
- * most one byte for each of its characters.
+ * most one byte per character of the response.
  */
 export class CompressedCopies {
   readonly #startLength: number;

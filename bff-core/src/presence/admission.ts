@@ -8,7 +8,7 @@ import { z } from 'zod';
 
 /**
  * Levels of arrays and objects in a body or state. Decoders of protobuf take about 100 levels, and need two or three
- * for each of these.
+ * per level of JSON.
  */
 const maxDepth = 16;
 

@@ -80,7 +80,7 @@ export class RelayLink {
     return promise;
   }
 
-  /** Makes the node count as failed until it responds to an update. */
+  /** Marks the node as failed until it responds to an update. */
   fail(): void {
     this.#enter('failed');
   }

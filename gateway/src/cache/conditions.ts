@@ -57,7 +57,10 @@ export function confirms(confirmed: IncomingHttpHeaders, stored: IncomingHttpHea
 /** These describe the body, which a 304 does not have (RFC 9111 section 3.2). */
 const ofTheBody = new Set(['content-length', 'content-encoding', 'content-type', 'content-range', 'transfer-encoding']);
 
-/** Returns the headers of a stored response, updated with those of the 304 that confirmed it (RFC 9111 section 3.2). */
+/**
+ * Returns the headers of a stored response, updated with the headers of the 304 that confirmed it (RFC 9111 section
+ * 3.2).
+ */
 export function updatedHeaders(stored: IncomingHttpHeaders, confirmed: IncomingHttpHeaders): IncomingHttpHeaders {
   const updated = { ...stored };
   // The age refers to the previous validation.

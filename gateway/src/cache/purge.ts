@@ -1,7 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { z } from 'zod';
 
-/** Which responses to remove: those of one URL, of all URLs with a prefix, or all. */
+/** Which responses to remove: the responses of one URL, of all URLs with a prefix, or all. */
 export const purgeSchema = z.union([
   z.strictObject({ url: z.string() }),
   z.strictObject({ prefix: z.string().min(1) }),

@@ -4,8 +4,8 @@ import { parseHttpDate } from './http-date.ts';
 import type { Sharing, StoragePolicy } from './stored-response.ts';
 
 /**
- * Statuses that may be stored: those that HTTP defines as cacheable, and redirects with explicit directives. 206 is
- * only a part of a response. Other errors are often caused by request headers that are not part of the key: storing
+ * Statuses that may be stored: the statuses that HTTP defines as cacheable, and redirects with explicit directives. 206
+ * is only a part of a response. Other errors are often caused by request headers that are not part of the key: storing
  * them would let one client block a page for all others ("cache-poisoned denial of service").
  */
 const storable = new Set([200, 203, 204, 300, 301, 302, 303, 307, 308, 404, 410]);

@@ -8,7 +8,8 @@ const prefix = 'bearer.';
 
 /**
  * Returns the token that a WebSocket client offers as the subprotocol `bearer.<token>`. The client must also offer the
- * subprotocol that it really speaks: browsers fail a connection for which the server selects none of those offered.
+ * subprotocol that it really speaks: browsers fail a connection for which the server selects none of the offered
+ * subprotocols.
  */
 export function offeredBearer(headers: IncomingHttpHeaders): string | undefined {
   return offeredAfter(prefix, headers);

@@ -6,7 +6,7 @@ import { KeyedRateLimiter } from './rate-limiter.ts';
 /** Number of different rates: more than a key file usually has, and a limit for files that change often. */
 const maxRates = 256;
 
-/** Rate limiters for API keys with their own rates, one for each rate. */
+/** Rate limiters for API keys with their own rates, one per rate. */
 export class ApiKeyRates {
   readonly #limiters = new LRUCache<string, KeyedRateLimiter>({ max: maxRates });
   readonly #maxKeys: number;
@@ -17,7 +17,7 @@ export class ApiKeyRates {
     this.#open = open;
   }
 
-  /** One for each rate that was used. */
+  /** One limiter per rate that was used. */
   get limiters(): readonly KeyedRateLimiter[] {
     return [...this.#limiters.values()];
   }

@@ -144,7 +144,7 @@ export class KeyedRateLimiter {
     return verdict instanceof Promise ? verdict.then(settle) : settle(verdict);
   }
 
-  /** Sets the headers of draft-ietf-httpapi-ratelimit-headers, replacing those of an earlier limit. */
+  /** Sets the headers of draft-ietf-httpapi-ratelimit-headers, replacing the headers of an earlier limit. */
   announce({ remaining, period, resetSeconds }: RateVerdict, context: RequestContext): void {
     context.setResponseHeader('ratelimit-policy', this.policy);
     context.setResponseHeader('ratelimit', `"${policyName(this.name, period)}";r=${remaining};t=${resetSeconds}`);
@@ -175,7 +175,7 @@ export class KeyedRateLimiter {
       lease.remaining = remaining;
       lease.period = period;
       lease.endsMs = nowMs + msBeforeNext;
-      // The points may be those that an earlier request has taken in advance.
+      // An earlier request may have taken these points in advance.
       if (lease.points > 0) return spend(lease, nowMs);
       lease.refusedUntilMs = askedMs + Math.min(msBeforeNext, maxRefusalMs);
       return this.#refuse(lease, msBeforeNext);

@@ -17,8 +17,8 @@ interface EdgeRouter {
 
 /**
  * Returns a request handler that runs `steps` as the middleware of an Express router; their errors go to `onError`. An
- * Express application would replace the prototypes of requests and responses with those of HTTP/1.1. No step parses the
- * body or the query: both belong to the upstream.
+ * Express application would replace the prototypes of requests and responses with the prototypes for HTTP/1.1. No step
+ * parses the body or the query: both belong to the upstream.
  */
 export function createEdgeApp(steps: readonly (Step | undefined)[], onError: ErrorHandler): EdgeApp {
   const router = Router() as unknown as EdgeRouter;

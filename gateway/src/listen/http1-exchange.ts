@@ -42,9 +42,7 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
     return this;
   }
 
-  /**
-   * Headers have one character for each byte, but Node writes a head without a body in the socket's default encoding.
-   */
+  /** Headers have one character per byte, but Node writes a head without a body in the socket's default encoding. */
   override flushHeaders(): void {
     this.req.socket.setDefaultEncoding('latin1');
     super.flushHeaders();

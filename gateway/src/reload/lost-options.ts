@@ -50,7 +50,7 @@ export function lostOptions(
     return [{ place: 'configuration', message: 'the file is empty, but contained options before' }];
   }
   const isCutOff = next.text.length < before.text.length && before.text.startsWith(next.text);
-  // The BFFs of cells replace those in `gateway.upstreams`, and a standalone gateway has none.
+  // The BFFs of cells replace the BFFs in `gateway.upstreams`, and a standalone gateway has none.
   const lacksBffs = isSet(next.options, 'gateway.cells') || before.config?.gateway.standalone === true;
   const options = lacksBffs ? guarded.filter((one) => !one.startsWith('gateway.upstreams.')) : guarded;
   const problems = changes.flatMap((change) => {

@@ -81,7 +81,7 @@ export class RequestContext {
   /** Called with the upstream's response before the client gets it. */
   readonly onResponse: ((response: { readonly status: number; readonly headers: IncomingHttpHeaders }) => void)[] = [];
   /**
-   * Charges the caller's rate limit with bytes that were not announced: those of a streamed body or of a WebSocket.
+   * Charges the caller's rate limit with bytes that were not announced: the bytes of a streamed body or of a WebSocket.
    * Rejects with `RATE_LIMITED`. Undefined if they are free.
    */
   chargeBytes: ((context: RequestContext, bytes: number) => Promise<void> | undefined) | undefined = undefined;

@@ -33,7 +33,7 @@ const readySchema = z.object({ type: z.literal('ready') });
 
 /** Delay before a worker is replaced: at first, and at most. A worker that always fails must not keep a core busy. */
 const restartBackoff = { firstMs: 100, maxMs: 5_000 };
-/** After this time a worker counts as stable, and its failure does not add to earlier ones. */
+/** After this time a worker is treated as stable, and its failure does not add to earlier failures. */
 const stableAfterMs = 30_000;
 /** Workers that take longer are left out of reports, so that operators still see the others. */
 const reportMs = 2_000;
@@ -54,7 +54,7 @@ export interface WorkersOptions {
   readonly logger: Logger;
 }
 
-/** Runs the gateway's workers: starts them, replaces those that end, and combines their reports. */
+/** Runs the gateway's workers: starts them, replaces workers that end, and combines their reports. */
 export class Workers {
   readonly #options: WorkersOptions;
   readonly #points: PointBroker;

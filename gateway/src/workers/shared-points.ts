@@ -30,7 +30,7 @@ const pointsTakenSchema = z.object({
  */
 const maxRates = 1_024;
 
-/** In the primary: one store for each rate, shared by all workers. */
+/** In the primary: one store per rate, shared by all workers. */
 export class PointBroker {
   readonly #stores = new LRUCache<string, PointStore>({ max: maxRates });
   readonly #open: OpenPointStore;

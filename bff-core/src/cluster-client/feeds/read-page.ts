@@ -21,7 +21,10 @@ export interface Page<Event> {
   readonly more: boolean;
   /** Whether retention may have removed events that follow the subscriber's token. */
   readonly hasExpired: boolean;
-  /** The size for the next page: how many messages fit into one delivery if they are as large as those of this page. */
+  /**
+   * The size for the next page: how many messages fit into one delivery if they are as large as the messages of this
+   * page.
+   */
   readonly nextSize: number;
 }
 

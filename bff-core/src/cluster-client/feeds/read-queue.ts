@@ -3,8 +3,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 /** Reads of pages that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
 const maxRunningPages = 4;
 /**
- * Milliseconds after which a read no longer counts as running. Such a read is waiting for data that its node does not
- * have yet, and must not hold up other reads meanwhile.
+ * Milliseconds after which a read is no longer treated as running. Such a read is waiting for data that its node does
+ * not have yet, and must not hold up other reads meanwhile.
  */
 const maxTurnMs = 1_000;
 

@@ -18,7 +18,7 @@ const furtherNodes: Partial<Record<Operation['node'], number>> = {
 
 /** How to send a call, as far as its operation does not say so. */
 export interface CallOptions {
-  /** Headers in addition to those of every call. */
+  /** Headers in addition to the headers of every call. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Called before each attempt. Returns headers for this attempt only, and a function to call if the attempt fails. */
   readonly beginAttempt?: () => { readonly headers: Readonly<Record<string, string>>; failed(error: unknown): void };
@@ -43,7 +43,7 @@ export interface CallOptions {
   readonly isLoose?: boolean;
   /**
    * Publishes of the same group can share a request. They must usually take equally long, because they get their
-   * responses together. There may be only a few groups, because nodes have a queue for each.
+   * responses together. There may be only a few groups, because nodes have one queue per group.
    */
   readonly group?: string;
   /**

@@ -17,8 +17,8 @@ import { NodeHealth } from './node-health.ts';
 import { type BatchTarget, publishes, RequestCombiner, works } from './request-combiner.ts';
 
 /**
- * The most queues for publishes, one for each `CallOptions.group`. It needs a limit because the group depends on values
- * that clients choose, such as their timeout. A queue that is dropped still sends its waiting publishes.
+ * The most queues for publishes, one per `CallOptions.group`. It needs a limit because the group depends on values that
+ * clients choose, such as their timeout. A queue that is dropped still sends its waiting publishes.
  */
 const maxPublishGroups = 64;
 /** Long polls at one node, such as workers that wait for jobs: as many as a gateway admits. Each has a connection. */
@@ -26,7 +26,7 @@ const maxLongPolls = 16_384;
 
 export interface NodeOptions {
   readonly clock: Clock;
-  /** Whether this process lacks spare CPU time. Default: it never does. */
+  /** Whether this process has no spare CPU time. Default: it never does. */
   readonly cpu?: Cpu | undefined;
   /** Returns the channel to the node with this base URL. Default: an `HttpChannel`. */
   readonly connect?: (url: string) => NodeChannel;

@@ -250,7 +250,7 @@ export class NodeDirectory {
 
   /**
    * Only nodes that get calls are asked for the membership, so this asks an avoided node from time to time. A node that
-   * was cut off may have returned to the majority. And if `report` is that of a minority, the nodes that it lists as
+   * was cut off may have returned to the majority. And if `report` comes from a minority, the nodes that it lists as
    * silent may be the majority.
    */
   async #askAvoided(report: MembersResponse): Promise<void> {

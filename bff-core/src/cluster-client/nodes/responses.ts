@@ -73,7 +73,7 @@ export function refusalOf(response: ChannelResponse): GrapevineError | NodeFailu
   const error = errorFromProblem(response.body, typeof retryAfter === 'string' ? retryAfter : undefined);
   if (error === undefined)
     return new NodeFailure('broken', `responded with ${response.status} without a problem document`);
-  // This concerns the credentials of this service; those of the client were already verified.
+  // This concerns the credentials of this service; the client's credentials were already verified.
   if (error.code === 'UNAUTHENTICATED') return new NotAccepted(error.message);
   return error;
 }

@@ -65,7 +65,7 @@ interface Round {
   readonly owner: string | undefined;
   /** The base URLs that the round does not try again. */
   readonly tried: Set<string>;
-  /** The nodes that have failed, once for each failure. */
+  /** The nodes that have failed, once per failure. */
   readonly failed: KnownNode[];
   /** The failure that tells the caller most so far; see `moreUseful`. */
   failure: Failure | undefined;
@@ -114,7 +114,7 @@ export class Search<Name extends OperationName> {
     if (node === undefined || tried.has(node.url)) return undefined;
     tried.add(node.url);
     const mayTryOthers = call.repeatable && call.node === undefined && failed.length + 1 < maxFailures;
-    // Half of the remaining time, so that enough is left for another node if this one hangs.
+    // Half of the remaining time, so that enough is left for another node if this node hangs.
     const spareMs = mayTryOthers && nodes.hasOthers(this.#spent) ? Math.max(0, leftMs - call.waitsMs) / 2 : 0;
     // A caller can also shorten the time of later rounds, with a request that makes the earlier rounds wait.
     const isHurried = leftMs < fairTimeMs && (this.#deadlineMs === this.#caller.deadlineMs || this.#rounds > 1);
@@ -197,7 +197,7 @@ export class Search<Name extends OperationName> {
     return { next: 'done', result: this.#mayHaveRun ? afterUnknownOutcome(error) : error };
   }
 
-  /** A round begins only when it is needed, because other calls may find the owner while this one waits. */
+  /** A round begins only when it is needed, because other calls may find the owner while this call waits. */
   get #round(): Round {
     if (this.#current !== undefined) return this.#current;
     const { ownerOf } = this.#call;

@@ -130,7 +130,7 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
 
 /**
  * Like `redrive`, for the dead letter with this id. Returns the id of the new job. Throws the errors of
- * `takeDeadLetter`, and those of the publish, after which the letter stays.
+ * `takeDeadLetter`, and the errors of the publish, after which the letter stays.
  */
 export async function redriveOne(cluster: Cluster, caller: Caller, group: string, id: string): Promise<string> {
   requireScope(caller.identity, 'messages:write');
@@ -265,7 +265,7 @@ async function allowAllAttempts(
   if (maxAttempts < limits.attempts) await cluster.call(caller, 'defineGroup', { group, maxAttempts: limits.attempts });
 }
 
-/** Publishes the messages in their order. Returns for each why it was refused, or undefined. */
+/** Publishes the messages in their order. Returns, per message, why it was refused, or undefined. */
 async function publishAll(cluster: Cluster, caller: Caller, reader: Reader, jobs: readonly Job[]): Promise<Refusals> {
   const publish = async (messages: readonly DraftInput[]): Promise<GrapevineError | undefined> => {
     try {

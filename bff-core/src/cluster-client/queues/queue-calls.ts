@@ -36,7 +36,7 @@ interface GroupRequest {
 
 /**
  * Calls the owners of work queues. Any node names the owner of a group. While a group changes its owner, calls wait for
- * the new one within their timeout. Errors are those of `ClusterClient`, and `NO_QUORUM` if the nodes that can be
+ * the new owner within their timeout. Throws the errors of `ClusterClient`, and `NO_QUORUM` if the nodes that can be
  * reached may not deliver.
  */
 export class QueueCalls {

@@ -12,7 +12,7 @@ export interface ServerSentEvent {
 
 /**
  * Limit for one incomplete event in characters. It fits a message with the largest possible body (1 MiB, with six
- * characters for each byte that JSON escapes), and limits the memory for a stream without line ends.
+ * characters per byte that JSON escapes), and limits the memory for a stream without line ends.
  */
 const maxPending = 8 * 1024 * 1024;
 
@@ -25,7 +25,7 @@ export async function* parseEventStream(chunks: AsyncIterable<Uint8Array>): Asyn
 }
 
 /**
- * Like `parseEventStream`, but returns the events of each chunk together: waiting for each one would take longer than
+ * Like `parseEventStream`, but returns the events of each chunk together: waiting for each event would take longer than
  * reading it.
  */
 export async function* eventBatches(

@@ -75,7 +75,7 @@ async function limitProviderUse({ bySignIn }: EndpointParts, { context }: EdgeRe
 /** Without this check, links to the gateway could lead users to any site (an open redirect). */
 function returnAddress({ config, gate }: EndpointParts, text: string): string {
   const url = URL.parse(text, config.publicUrl);
-  // The origin of a `blob:` URL is that of the URL inside it.
+  // The origin of a `blob:` URL is the origin of the URL inside it.
   if (url === null || !gate.trusts(`${url.protocol}//${url.host}`)) {
     const message = `returnTo must be a page of ${config.publicUrl}, or of an origin that gateway.cors allows with credentials.`;
     throw new GrapevineError('RETURN_ADDRESS_REFUSED', message);

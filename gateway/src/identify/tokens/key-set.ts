@@ -107,8 +107,9 @@ export async function parseKeySet(text: string, source: string): Promise<KeySet>
 /**
  * Parses a JWK set that another party publishes. As RFC 7517 section 5 requires, it skips keys that we cannot use:
  * other types, encryption keys, keys without an id, and shared secrets, which are never published. `onLeftOut` gets the
- * reason for each. A key without `alg` is pinned to the default algorithm of its type. Throws `CONFIG_INVALID` if no
- * usable key remains. Unless `requireKeyId` is true, a key without an id gets its position as its id.
+ * reason for each skipped key. A key without `alg` is pinned to the default algorithm of its type. Throws
+ * `CONFIG_INVALID` if no usable key remains. Unless `requireKeyId` is true, a key without an id gets its position as
+ * its id.
  */
 export async function parseForeignKeySet(
   text: string,

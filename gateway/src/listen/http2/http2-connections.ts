@@ -26,7 +26,7 @@ const limits = {
   },
   /** Header lines of one request. Browsers send each cookie as a line of its own. */
   maxHeaderListPairs: 512,
-  /** Memory in MB for headers and for data that waits to be sent: 16 KB for each request. */
+  /** Memory in MB for headers and for data that waits to be sent: 16 KB per request. */
   maxSessionMemory: 16,
   /**
    * Requests that a client may cancel: this many at once, and in the long run this many per second. Leaving a page
@@ -66,7 +66,7 @@ const discardMs = 5_000;
 /** How much of a request may be on its way. Node's default of 64 KB would limit uploads from far away to 1 MB/s. */
 const connectionWindowBytes = 1024 * 1024;
 const streamWindowBytes = 256 * 1024;
-/** A proxy's connection has room for 64 uploads at full speed, instead of four. */
+/** A proxy's connection has capacity for 64 uploads at full speed, instead of four. */
 const proxyWindowBytes = 64 * streamWindowBytes;
 
 /** Time until no worker accepts connections any more. Clients that are sent away before that could come back. */

@@ -8,7 +8,7 @@ import type { EdgeRequest, RequestContext, Step } from '../../request/request-co
 
 /**
  * Implements the CORS protocol of the Fetch standard: tells browsers which origins may send requests and read
- * responses, and answers their preflight requests. Other origins get no CORS headers, so that browsers withhold the
+ * responses, and responds to their preflight requests. Other origins get no CORS headers, so that browsers withhold the
  * response from their pages. A route can have custom rules, except for the requests that `isReserved` keeps from all
  * routes. Returns undefined if there are no rules.
  */

@@ -17,7 +17,7 @@ export class Drain {
   readonly #open = new LinkedList<OpenRequest>();
   #draining = false;
 
-  /** While draining, responses close their connection, so that clients open another one for their next request. */
+  /** While draining, responses close their connection, so that clients open a new connection for their next request. */
   readonly step: Step = (request, response, next) => {
     const open = new OpenRequest(request, response);
     this.#open.add(open);

@@ -4,7 +4,9 @@ import { addressOf } from '../../limit/address-key.ts';
 import type { Step } from '../../request/request-context.ts';
 
 const idBytes = 16;
-/** Ids made from one batch of random bytes. Asking the system for each would cost more than the rest of this step. */
+/**
+ * Ids made from one batch of random bytes. Asking the system for each id would cost more than the rest of this step.
+ */
 const idsPerBatch = 256;
 
 /**

@@ -12,7 +12,7 @@ import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 /**
  * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol, or as
  * the close frame of an accepted WebSocket. Errors of status 500 and above are also logged, with their cause, except
- * those that a stop of the gateway or an overload causes.
+ * errors that a stop of the gateway or an overload causes.
  */
 export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {

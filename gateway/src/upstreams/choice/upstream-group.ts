@@ -205,7 +205,7 @@ export class UpstreamGroup {
   }
 
   /**
-   * Returns the instances for another attempt. They include broken instances, because those may have recovered and the
+   * Returns the instances for another attempt. They include broken instances, because they may have recovered and the
    * client would otherwise get an error. A sticky request has only its own instance.
    */
   #untried(exchange: Exchange): readonly UpstreamInstance[] {

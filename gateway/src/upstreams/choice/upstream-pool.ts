@@ -7,7 +7,7 @@ import { type GroupOptions, type GroupPorts, type RetryCounts, UpstreamGroup } f
 
 export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'hasMutualTls' | 'identity'> {
   readonly retry: GroupOptions['retry'];
-  /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
+  /** The upstreams that get requests by HTTP/2, and the upstreams that use mutual TLS, by their names in routes. */
   readonly http2Upstreams: readonly string[];
   readonly tlsUpstreams: readonly string[];
   /** The upstreams that are treated as BFFs only by default, and whose routes do not look like the routes of a BFF. */

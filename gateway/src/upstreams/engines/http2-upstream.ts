@@ -155,7 +155,7 @@ class Connection {
   }
 }
 
-/** Translates the events of one request into those of `ResponseSink`. */
+/** Translates the events of one request into the calls of `ResponseSink`. */
 class Http2Exchange implements OutgoingRequest {
   readonly #stream: ClientHttp2Stream;
   readonly #body: HttpRequestOptions['body'];

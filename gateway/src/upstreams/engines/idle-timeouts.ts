@@ -18,7 +18,7 @@ export abstract class TimeoutEntry extends ListEntry {
 }
 
 /**
- * Checks the idle timeouts of all entries with one timer, which runs only while there are entries. A timer for each
+ * Checks the idle timeouts of all entries with one timer, which runs only while there are entries. One timer per
  * attempt, reset whenever data arrives, would cost more than this regular check.
  */
 export class IdleTimeouts {

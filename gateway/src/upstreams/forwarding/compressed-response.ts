@@ -58,7 +58,7 @@ function mustStayUnchanged(headers: IncomingHttpHeaders): boolean {
   );
 }
 
-/** A body of unknown length counts as long. */
+/** A body of unknown length is treated as long. */
 function isShort({ headers, body }: UpstreamResponse, { method }: EdgeRequest): boolean {
   const bytes = Buffer.isBuffer(body) && method !== 'HEAD' ? body.length : headers['content-length'];
   return bytes !== undefined && Number(bytes) < minCompressedBytes;
@@ -74,7 +74,9 @@ function encodedHeaders(headers: IncomingHttpHeaders, encoding: Encoding): Incom
   return { ...others, 'content-encoding': encoding, etag: etag && encodedTag(etag, encoding) };
 }
 
-/** The headers of a 304 replace those that the client has stored, so they need the same `Vary` and the same tag. */
+/**
+ * The headers of a 304 replace the headers that the client has stored, so they need the same `Vary` and the same tag.
+ */
 function confirmingHeaders(headers: IncomingHttpHeaders, request: EdgeRequest): IncomingHttpHeaders {
   const encoding = wantedEncoding(request);
   if (encoding === undefined || headers.etag === undefined) return withVary(headers);

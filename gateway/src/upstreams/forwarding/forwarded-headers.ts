@@ -100,8 +100,8 @@ const notReturned = new Set([
 ]);
 
 /**
- * Returns the headers for a route's upstream, as alternating names and values: the `relayedHeaders`, and those that the
- * route's rules add. Each attempt adds the signed identity.
+ * Returns the headers for a route's upstream, as alternating names and values: the `relayedHeaders`, and the headers
+ * that the route's rules add. Each attempt adds the signed identity.
  */
 export function forwardedHeaders(headers: IncomingHttpHeaders, context: RequestContext): string[] {
   const { route, identity: caller, copiedHeaders } = context;

@@ -56,7 +56,7 @@ export class Forwarder {
     this.#clock = clock;
   }
 
-  /** `conditions` replace those of the client, as alternating names and values. */
+  /** `conditions` replace the client's conditions, as alternating names and values. */
   forward(
     request: EdgeRequest,
     body: ExchangeOptions['body'],

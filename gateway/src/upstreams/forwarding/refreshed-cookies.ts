@@ -1,4 +1,6 @@
-/** The cookies that services of forward auth set while they admit a request, such as that of a renewed session. */
+/**
+ * The cookies that services of forward auth set while they admit a request, such as the cookie of a renewed session.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import { withoutOwnSetCookies } from '../../identify/sign-in/cookies.ts';
 import type { EdgeRequest, RequestContext } from '../../request/request-context.ts';

@@ -285,8 +285,8 @@ function releaseIn(response: UpstreamResponse): Release {
 }
 
 /**
- * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates do not match those of
- * the gateway or of its nodes.
+ * Returns the error of a BFF that rejects the gateway, because its clock, keys or certificates differ from the
+ * gateway's or from its nodes'.
  */
 function distrustIn(response: UpstreamResponse): string | undefined {
   const problem = errorFromProblem(jsonIn(response));

@@ -22,7 +22,7 @@ export const healthStates = Object.keys(stateReasons) as readonly HealthState[];
 
 export type HealthOptions = Pick<GatewayConfig, 'breaker' | 'ejection' | 'healthCheck'>;
 
-/** The instances that are compared with each other: those of one upstream. */
+/** The instances of one upstream, which are compared with each other. */
 export interface Peers {
   all: readonly InstanceHealth[];
   /** Whether a caller can tell which instance gets its next request: by stickiness, or by priorities. */

@@ -25,7 +25,7 @@ export interface AuthorityPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Once it has aborted, no further request is sent. */
+  /** Once it has aborted, no more requests are sent. */
   readonly signal: AbortSignal;
 }
 

@@ -18,7 +18,7 @@ const retries = {
   unplaced: { firstMs: 5_000, maxMs: hourMs },
   /** Another gateway has got the certificate. Each such round serves one gateway. */
   overtaken: { firstMs: 4_000, maxMs: hourMs },
-  /** Let's Encrypt allows five failed challenges an hour for each name and account. This makes at most three. */
+  /** Let's Encrypt allows five failed challenges an hour per name and account. This makes at most three. */
   failed: { firstMs: 20 * 60_000, maxMs: 6 * hourMs },
 };
 /**

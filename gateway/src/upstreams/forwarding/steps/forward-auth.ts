@@ -43,7 +43,7 @@ const headersTooLarge = 431;
 export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Forwarder): Step | undefined {
   if (routes.every(({ config }) => config.forwardAuth === undefined)) return undefined;
   const dropped = new Set([...callerHeaders, ...methodHeaders, ...urlHeaders]);
-  // A service may exchange the client's key for another one, which it returns in the same header.
+  // A service may exchange the client's key for another key, which it returns in the same header.
   dropped.delete('x-api-key');
 
   /** Returns the response of a service. Unless it refuses, its body is discarded, which may outlast the request. */
