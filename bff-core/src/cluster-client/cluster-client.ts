@@ -286,8 +286,8 @@ export class ClusterClient implements Stoppable {
 
   /**
    * Passes the responses of several nodes to `take`, until `take` finds nothing missing; see `CallOptions.rest`. Only
-   * nodes that have everything that `consistency` covers may respond: other nodes may be missing a message, or its
-   * erasure. The lookup waits for a node to catch up only if no node has responded.
+   * the responses of nodes that have everything that `consistency` covers are used: other nodes may be missing a
+   * message, or its erasure. The lookup waits for a node to catch up only if no node has responded.
    */
   async #lookUp<Name extends 'readMessages' | 'proveMessage'>(
     caller: Caller,

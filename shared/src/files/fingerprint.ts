@@ -8,7 +8,7 @@ import { LRUCache } from 'lru-cache';
  * one in 65,536 differences goes unnoticed.
  */
 const fingerprintBytes = 2;
-/** This many iterations make it expensive even to narrow guesses down. */
+/** The iterations of PBKDF2 make it expensive even to narrow guesses down. */
 const iterations = 50_000;
 /** A key file has at most this many passphrases. */
 const maxSeparateLines = 8;

@@ -5,7 +5,7 @@ import type { Clock } from './clock.ts';
 const periodMs = 250;
 /** The part of a period in which the event loop of a busy process has work. Above it, queues build up. */
 const busyShare = 0.9;
-/** Milliseconds for which a process still is treated as busy after such a period, because load comes in waves. */
+/** Milliseconds for which a process is still treated as busy after such a period, because load comes in waves. */
 const lastingMs = 2_000;
 
 /**

@@ -42,7 +42,7 @@ const credit = -Math.log(1 - badShare) / fullEvidence;
  * the caller's.
  *
  * `suspicion` is a cumulative sum (CUSUM: Page, 1954) in units of failures. While another peer is flawless, a failure
- * adds 1. If even the best other peer fails 10 % of its calls, it adds 0.26, and successes soon take that back.
+ * adds 1. If even the best other peer fails 10 % of its calls, a failure adds 0.26, and successes soon take that back.
  *
  * Where peers are not meant to get equally many calls, `sizes` has each other peer's share as a multiple of this peer's
  * share: 0.1 for a peer that gets a tenth as many calls.

@@ -44,8 +44,8 @@ const paddedDots = /^\.\.? +$/;
 const disguisedAscii = /%(25)*(u00[0-7]|c[01]%(25)*[89ab]|(e0|f[08c])%(25)*8[01])/i;
 
 /**
- * Parameters at the very end of a path, such as Java's `;jsessionid=0A1B.node1`. The characters are the characters of
- * session ids, in which no server finds another segment.
+ * Parameters at the very end of a path, such as Java's `;jsessionid=0A1B.node1`. Only the characters of session ids are
+ * allowed, in which no server finds another segment.
  */
 const finalParameters = /^;[\w;=.:!*+-]*$/;
 

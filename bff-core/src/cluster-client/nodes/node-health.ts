@@ -85,7 +85,8 @@ export class NodeHealth {
   /** The operations whose last call failed. An operation that works has no breaker, and costs nothing. */
   readonly #failing = new Map<string, Breaker>();
   /**
-   * The node's failures, compared with the failures of the other nodes. Unlike a breaker, a success does not reset it.
+   * The node's failures, compared with the failures of the other nodes. A success resets a breaker, but not this
+   * record.
    */
   readonly #record = new TrackRecord();
   #inFlight = 0;

@@ -12,7 +12,7 @@ export class CurrentRevocationFile {
   #current: FileOwner | undefined;
   readonly #listeners = new Map<() => void, FileOwner>();
 
-  /** Must be called when a reload has made `credentials` the current credentials. */
+  /** Must be called when a reload has made `credentials` current. */
   use(credentials: FileOwner): void {
     if (credentials === this.#current) return;
     this.#current = credentials;

@@ -169,8 +169,8 @@ export class HealthCheck {
   }
 
   /**
-   * Takes a BFF that has passed its check out of use if it is isolated. Returns whether it reaches no majority of the
-   * nodes.
+   * Takes a BFF that has passed its check out of use if it is isolated. Returns whether the BFF reaches no majority of
+   * the nodes.
    */
   #judgeReach(): boolean {
     const { connectivity, health, streams } = this.#instance;

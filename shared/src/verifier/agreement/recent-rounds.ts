@@ -52,7 +52,9 @@ export class RecentRounds {
   }
 }
 
-/** Returns the index of the round whose removal leaves the shortest gap. The first two and the last round stay. */
+/**
+ * Returns the index of the round whose removal leaves the shortest gap. The first two rounds and the last round stay.
+ */
 function closestIn(rounds: readonly Round[]): number {
   const gaps = rounds.slice(3).map((next, i) => next.startedMs - (rounds[i + 1]?.startedMs ?? 0));
   return 2 + gaps.indexOf(Math.min(...gaps));

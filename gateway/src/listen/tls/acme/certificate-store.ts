@@ -27,8 +27,8 @@ export async function inheritCertificate(config: AcmeConfig): Promise<void> {
 }
 
 /**
- * Returns the certificates in the text of the file, unless they are corrupt. Certificates in `known` are not checked
- * again, because a hundred checks would hold up requests.
+ * Returns the certificates in the text of the file, and skips each corrupt certificate. Certificates in `known` are not
+ * checked again, because a hundred checks would hold up requests.
  */
 export function certificatesIn(text: string, known: readonly StoredCertificate[] = []): StoredCertificate[] {
   return text.split(/(?=-----BEGIN [A-Z ]*PRIVATE KEY-----)/).flatMap((pem) => {

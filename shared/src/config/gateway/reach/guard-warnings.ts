@@ -19,8 +19,7 @@ interface ParsedRoute {
 }
 
 /**
- * `/shop/**` with `rewrite: /` can have every other route of its service as a guard. A warning names only a few of
- * them.
+ * `/shop/**` with `rewrite: /` can have every other route of its service as a guard. A warning names only a few guards.
  */
 const maxNamedGuards = 3;
 

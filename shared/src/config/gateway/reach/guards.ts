@@ -76,7 +76,7 @@ export function guardsOf({ path, covering }: CoveredPath, method: string): reado
 export function coverAmong(candidates: readonly Reach[], path: PathPattern): CoveredPath {
   if (candidates.length === 0) return { path, covering: candidates };
   // A path can have thousands of segments, so only its beginning is folded. One segment more than any candidate has
-  // shows that the path is longer. A second segment is needed because `fold` drops an empty last segment.
+  // shows that the path is longer. A second extra segment is needed because `fold` drops an empty last segment.
   const depth = candidates.reduce((most, { folded }) => Math.max(most, folded.segments.length), 0) + 2;
   const folded = fold({ ...path, segments: path.segments.slice(0, depth) });
   return { path, covering: candidates.filter((other) => overlaps(other.folded, folded)) };
