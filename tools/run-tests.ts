@@ -45,7 +45,7 @@ if (values.prepare) {
 }
 
 // A few files may not need the missing programs.
-if (suite !== 'short' && warnOfMissingPrograms('long tests') && isWhole) process.exit(1);
+if (suite !== 'short' && warnOfMissingPrograms(`${suite} tests`) && isWhole) process.exit(1);
 
 if (values.watch) await runAfterEachChange();
 else if (!(await run(filters))) process.exitCode = 1;
@@ -61,7 +61,8 @@ async function run(words: readonly string[]): Promise<boolean> {
   if (suite !== 'short') prepareReleases(ofPart);
   if (values.coverage) return runWithCoverage(ofPart);
   const files = findTestFiles(suite, (file) => ofPart.includes(file));
-  const { passed, reports } = await runSuite(files, suite === 'short' && words.length === 0 ? [runStaticChecks()] : []);
+  const checks = suite === 'short' && words.length === 0 ? [runStaticChecks()] : [];
+  const { passed, reports } = await runSuite(suite, files, checks);
   if (values.record && suite !== 'short') recordCpuSeconds(reports);
   const longFiles = suite === 'short' ? allOf(findTestFiles('long', isChosen)).length : 0;
   if (longFiles > 0) {

@@ -12,15 +12,17 @@ permissions:
 jobs:
   soak:
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: 180
     container:
       image: node:22-bookworm
-      options: --privileged --init
+      # Kubernetes needs a cgroup beside the container's own.
+      options: --privileged --init --cgroupns=host
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0
       - uses: ./.github/actions/machine
+      - run: npm run install:programs -- --soak
       - run: npm run test:soak
 
   faults:

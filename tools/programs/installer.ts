@@ -89,8 +89,9 @@ export class Installer {
   }
 
   #installFromCondaForge(name: string, source: CondaPackage): Promise<void> {
+    const packages = [source.package, ...(source.companions ?? [])];
     return this.#unpack(name, join('bin', name), (target) =>
-      this.#run('micromamba', ['create', '-y', '-p', target, '-c', 'conda-forge', source.package]),
+      this.#run('micromamba', ['create', '-y', '-p', target, '-c', 'conda-forge', ...packages]),
     );
   }
 

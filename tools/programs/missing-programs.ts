@@ -20,8 +20,12 @@ export function programFolder({ checkout }: Workplace): string {
 }
 
 export function isOnPath(name: string, workplace: Workplace): boolean {
+  return findOnPath(name, workplace) !== undefined;
+}
+
+export function findOnPath(name: string, workplace: Workplace): string | undefined {
   const folders = [programFolder(workplace), ...workplace.path.split(delimiter)];
-  return folders.some((folder) => isExecutable(join(folder, name)));
+  return folders.map((folder) => join(folder, name)).find(isExecutable);
 }
 
 export function missingAmong(programs: readonly SystemProgram[], workplace: Workplace): SystemProgram[] {
@@ -43,7 +47,8 @@ export function listOf(programs: readonly SystemProgram[]): string {
 export function warnOfMissingPrograms(purpose: Purpose): boolean {
   const missing = missingAmong(programsFor(purpose), thisWorkplace);
   if (missing.length === 0) return false;
-  const command = `npm run install:programs${purpose === 'benchmarks' ? ' -- --bench' : ''}`;
+  const flags = { 'long tests': '', 'soak tests': ' -- --soak', benchmarks: ' -- --bench' };
+  const command = `npm run install:programs${flags[purpose]}`;
   console.error(`The ${purpose} need ${listOf(missing)}.\nPut them on PATH, or install them with: ${command}`);
   return true;
 }

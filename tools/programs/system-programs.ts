@@ -1,6 +1,6 @@
-/** The programs of the system that the long tests and the benchmarks start. `npm test` needs none of them. */
+/** The programs of the system that the slower tests and the benchmarks start. `npm test` needs none of them. */
 
-export type Purpose = 'long tests' | 'benchmarks';
+export type Purpose = 'long tests' | 'soak tests' | 'benchmarks';
 
 export interface SystemProgram {
   readonly name: string;
@@ -34,6 +34,8 @@ export interface DebianFile {
 export interface CondaPackage {
   readonly kind: 'conda';
   readonly package: string;
+  /** Packages whose programs are installed into the same folder. */
+  readonly companions?: readonly string[];
 }
 
 /** A package of npm that only long tests need, and that is too large for every checkout. */
@@ -46,7 +48,8 @@ export interface NpmPackage {
 
 const debian = (...packages: readonly string[]): DebianPackages => ({ kind: 'packages', packages });
 const fileOf = (name: string, path: string): DebianFile => ({ kind: 'file', package: name, path });
-const tests: readonly Purpose[] = ['long tests'];
+const nightly: readonly Purpose[] = ['soak tests'];
+const tests: readonly Purpose[] = ['long tests', ...nightly];
 const benchmarks: readonly Purpose[] = ['benchmarks'];
 const both = [...tests, ...benchmarks];
 
@@ -170,6 +173,31 @@ export const systemPrograms: readonly SystemProgram[] = [
     purposes: tests,
     source: { kind: 'conda', package: 'actionlint' },
   },
+  {
+    name: 'kube-apiserver',
+    use: 'Kubernetes',
+    purposes: nightly,
+    source: {
+      kind: 'conda',
+      package: 'kubernetes-server=1.34.3',
+      companions: ['kubernetes-client=1.34.3', 'etcd=3.4.16', 'coredns=1.8.4'],
+    },
+  },
+  {
+    name: 'containerd',
+    use: 'Kubernetes',
+    purposes: nightly,
+    source: { ...fileOf('containerd', 'usr/bin/containerd'), libraries: debian('runc') },
+  },
+  {
+    name: 'containernetworking-plugins',
+    use: 'the network of pods',
+    purposes: nightly,
+    elsewhere: '/usr/lib/cni/bridge',
+    source: debian('containernetworking-plugins'),
+  },
+  { name: 'iptables', use: 'the services of Kubernetes', purposes: nightly, source: debian('iptables') },
+  { name: 'tini', use: 'the image', purposes: nightly, source: debian('tini') },
   {
     name: 'ngx_nchan_module.so',
     use: 'live delivery',

@@ -2,23 +2,26 @@ import { availableParallelism } from 'node:os';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 import { type FileReport, printMostExpensive } from './file-report.ts';
 import { runTestFiles, type Tally } from './run-files.ts';
-import { isHeavy, type TestFiles } from './test-files.ts';
+import { isHeavy, type Suite, type TestFiles } from './test-files.ts';
 
 /**
  * For one test file, in milliseconds. On an idle machine each takes seconds, or a minute or two where clusters start
- * and stop; on a busy one many times as long. Only a file that hangs comes to this.
+ * and stop; on a busy one many times as long. Only a file that hangs comes to this. The rehearsal on Kubernetes
+ * takes a quarter of an hour, so soak tests get longer.
  */
-const timeoutMs = 900_000;
+const timeoutsMs: Readonly<Record<Suite, number>> = { short: 900_000, long: 900_000, soak: 3_600_000 };
 
 /**
  * Runs test files, as many at a time as the machine bears. Returns whether they passed, and with them the `checks` that
  * run meanwhile.
  */
 export async function runSuite(
+  suite: Suite,
   files: TestFiles,
   checks: readonly Promise<Tally>[] = [],
 ): Promise<{ readonly passed: boolean; readonly reports: readonly FileReport[] }> {
   const { unit, endToEnd, onOwnCore, alone } = files;
+  const timeoutMs = timeoutsMs[suite];
   // Builds the bundles, which otherwise each of the first clusters would do.
   if (endToEnd.length + alone.length > 0) checkoutProgram('cli/src/main');
 

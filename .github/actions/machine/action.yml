@@ -1,5 +1,5 @@
 name: Set up the machine
-description: Installs the programs that the long tests and the soak tests need.
+description: Installs the programs that the long tests need.
 runs:
   using: composite
   steps:

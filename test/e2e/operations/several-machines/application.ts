@@ -3,7 +3,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { until } from '../../../fixtures/until.ts';
 import type { NodeApi } from '../../node-api.ts';
-import { balancedUrl } from './load-balancer.ts';
 import { deadlineMs } from './site.ts';
 
 const topics = ['chat', 'jobs', 'counter'] as const;
@@ -27,8 +26,8 @@ export class Application {
   #worker = new AbortController();
   #isEnding = false;
 
-  static async start(token: string): Promise<Application> {
-    const client = connect({ url: balancedUrl, token });
+  static async start(url: string, token: string): Promise<Application> {
+    const client = connect({ url, token });
     return new Application(client, (await client.messages('chat')).consistencyToken);
   }
 

@@ -25,11 +25,12 @@ import { Application } from './application.ts';
 import { type Fault, otherFaults, portFaults, roleFaults } from './faults.ts';
 import { runFaults } from './generated/run-faults.ts';
 import { inNamespace } from './in-namespace.ts';
-import { connectTo } from './load-balancer.ts';
+import { balancedUrl, connectTo } from './load-balancer.ts';
 import type { Title } from './manual.ts';
 import { deadlineMs, Site } from './site.ts';
 import { SteadyClient } from './steady-client.ts';
 import { addWebhooks, changeCredentials, changeNodes, changeRule, replaceDeadHost, restoreBackup } from './steps.ts';
+import { timed } from './timed.ts';
 
 const { values } = parseArgs({
   options: {
@@ -71,7 +72,7 @@ async function rehearse(site: Site): Promise<void> {
   await site.installCommandOf(first);
   await timed('start', () => site.follow('Start'));
   await connectTo(site);
-  const application = await Application.start(await site.operatorToken());
+  const application = await Application.start(balancedUrl, await site.operatorToken());
   assert.deepEqual(await application.untilWorking(), []);
   const phases = phasesOf(site, application);
   const usual = Object.keys(phases).filter((name) => values.all || !optionalPhases.includes(name));
@@ -165,13 +166,7 @@ async function unnoticed(site: Site, title: Title, gateways: readonly string[]):
   const urls = gateways.map((host) => `https://${host}:8443`);
   const client = new SteadyClient(`steady-${steadyClients.length}`, urls, await site.operatorToken());
   steadyClients.push(client);
-  const enough = new AbortController();
-  const running = client.run(Number(values['per-second']), enough.signal);
-  await site.follow(title).finally(() => enough.abort());
-  await running;
-  const { requests, refused, errors, slowestMs } = client;
-  console.log(`  ${requests} requests, ${refused} refused by one gateway, slowest ${Math.round(slowestMs)} ms`);
-  assert.deepEqual(errors, []);
+  await client.runDuring(() => site.follow(title), Number(values['per-second']));
 }
 
 /** Returns the nodes once they agree. Each must have every acknowledged message of the steady clients exactly once. */
@@ -180,19 +175,6 @@ async function checkNodes(site: Site): Promise<NodeApi[]> {
   const signer = new IdentitySigner(key, 'node', systemClock);
   const nodes = site.hosts.map((host) => new NodeApi(host, `https://${host}:7101`, signer));
   await untilRootsEqual(nodes, deadlineMs);
-  for (const { topic, acknowledged } of steadyClients) {
-    for (const node of nodes) {
-      const ids = (await node.topic(topic)).map(({ id }) => id);
-      assert.deepEqual(ids.toSorted(), acknowledged.toSorted(), `${topic} at ${node.name}`);
-    }
-    console.log(`${topic}: ${acknowledged.length} acknowledged messages, each once at every node`);
-  }
+  for (const client of steadyClients) await client.checkStored(nodes);
   return nodes;
-}
-
-async function timed<Result>(what: string, work: () => Promise<Result>): Promise<Result> {
-  const startedMs = performance.now();
-  const result = await work();
-  console.log(`${what} in ${((performance.now() - startedMs) / 1_000).toFixed(1)} s`);
-  return result;
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { root } from '../../../../tools/runner/test-files.ts';
 import { snippetsOf } from '../../start/readme/snippets.ts';
 
-/** The sections that the rehearsal runs, by their pages in docs/operate. */
+/** The sections that the rehearsals run, by their pages in docs/operate. */
 const titles = {
   'several-machines': ['Start', 'Change options and credentials'],
   nodes: ['Adding a node', 'Removing a node'],
@@ -15,6 +15,14 @@ const titles = {
     'Upgrade separate services',
     'Move a host to `serve`',
     'Move a host to separate services',
+  ],
+  kubernetes: [
+    'Install',
+    'Check the cluster',
+    'Change the configuration',
+    'Change keys and API keys',
+    'Replace a lost volume',
+    'Change the number of nodes',
   ],
   backups: ['On several machines'],
   connectors: ['Start them with `serve`'],

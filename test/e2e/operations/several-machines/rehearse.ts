@@ -7,9 +7,14 @@ import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 
 /** Runs phases and generated faults of main.ts. All of them together would take longer than one test file may. */
-export async function rehearse(context: TestContext, phases: readonly string[], faults?: RegExp): Promise<void> {
+export function rehearse(context: TestContext, phases: readonly string[], faults?: RegExp): Promise<void> {
   const program = [join(import.meta.dirname, 'main.ts'), '--only', phases.join()];
   if (faults !== undefined) program.push('--faults', faults.source);
+  return runRehearsal(context, program);
+}
+
+/** Runs a file with its arguments. It must succeed, and its output becomes a diagnostic of the test. */
+export async function runRehearsal(context: TestContext, program: readonly string[]): Promise<void> {
   const child = spawn(process.execPath, program, { stdio: ['ignore', 'pipe', 'pipe'] });
   // However the test ends: the program then ends all machines.
   process.once('exit', () => child.kill('SIGTERM'));

@@ -1,8 +1,10 @@
+import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { failureOf } from '@grapevine/shared/node-calls/node-failure.ts';
 import { z } from 'zod';
 import { type DecodedResponse, type RequestOptions, request } from '../../clients.ts';
+import type { NodeApi } from '../../node-api.ts';
 
 const consistencyHeader = 'grapevine-consistency';
 /** A gateway can stop while a client connects to it. Nothing of the request has been sent then. */
@@ -36,8 +38,28 @@ export class SteadyClient {
     this.#token = token;
   }
 
+  /** Runs as long as `work` does, and must get no error. */
+  async runDuring(work: () => Promise<unknown>, perSecond: number): Promise<void> {
+    const enough = new AbortController();
+    const running = this.#run(perSecond, enough.signal);
+    await work().finally(() => enough.abort());
+    await running;
+    const { requests, refused, errors, slowestMs } = this;
+    console.log(`  ${requests} requests, ${refused} refused by one gateway, slowest ${Math.round(slowestMs)} ms`);
+    assert.deepEqual(errors, []);
+  }
+
+  /** Every node must have each acknowledged message exactly once. */
+  async checkStored(nodes: readonly NodeApi[]): Promise<void> {
+    for (const node of nodes) {
+      const ids = (await node.topic(this.topic)).map(({ id }) => id);
+      assert.deepEqual(ids.toSorted(), this.acknowledged.toSorted(), `${this.topic} at ${node.name}`);
+    }
+    console.log(`${this.topic}: ${this.acknowledged.length} acknowledged messages, each once at every node`);
+  }
+
   /** Runs until `signal` aborts, and resolves when all responses have arrived. */
-  async run(perSecond: number, signal: AbortSignal): Promise<void> {
+  async #run(perSecond: number, signal: AbortSignal): Promise<void> {
     const open = new Set<Promise<void>>();
     for (let number = 0; !signal.aborted; number++) {
       const pair: Promise<void> = this.#publishAndRead(number).then(() => void open.delete(pair));

@@ -1,0 +1,47 @@
+import { randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { until } from '../../../fixtures/until.ts';
+
+/**
+ * Linux divides CPU time among sessions and top-level cgroups. With the default weight, all pods together would get as
+ * much as one busy process. So each pod of a rollout counts as a session, like a service in other tests.
+ */
+const sessions = 19;
+/** In versions 1 and 2 of cgroups. */
+const weights = { 'cpu.shares': sessions * 1024, 'cpu.weight': sessions * 100 };
+
+export interface Cgroup extends AsyncDisposable {
+  readonly name: string;
+}
+
+/** Creates a cgroup for all pods. No namespace ends it, so the end of the scope removes it, with those below it. */
+export function createCgroup(): Cgroup {
+  const name = `/grapevine-${randomUUID()}`;
+  const folders = hierarchies().map((hierarchy) => join(hierarchy, name));
+  for (const folder of folders) {
+    mkdirSync(folder, { recursive: true });
+    for (const [file, weight] of Object.entries(weights)) {
+      if (existsSync(join(folder, file))) writeFileSync(join(folder, file), `${weight}`);
+    }
+  }
+  const areRemoved = (): boolean => {
+    for (const folder of folders) if (existsSync(folder)) remove(folder);
+    return true;
+  };
+  // A cgroup is busy until its killed processes have ended.
+  return { name, [Symbol.asyncDispose]: async () => void (await until(`${name} is removed`, areRemoved)) };
+}
+
+/** Version 1 has a hierarchy for each controller, and version 2 has one for all. */
+function hierarchies(): string[] {
+  const mounts = readFileSync('/proc/mounts', 'utf8').matchAll(/^\S+ (\S+) cgroup2? /gm);
+  return Array.from(mounts, ([, folder = '']) => folder);
+}
+
+function remove(folder: string): void {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    if (entry.isDirectory()) remove(join(folder, entry.name));
+  }
+  rmdirSync(folder);
+}
