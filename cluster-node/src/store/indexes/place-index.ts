@@ -74,9 +74,9 @@ export class PlaceIndex {
 
   /** Drops the records of flushes up to `flush`, which are visible in `flushed` now. */
   settle(flush: number, flushed: KeyValueReader): void {
-    if (this.#flushing.some((flushing) => flushing.flush <= flush)) {
-      this.#flushing = this.#flushing.filter((flushing) => flushing.flush > flush);
-      this.#filters?.noteChange();
+    while (this.#flushing[0] !== undefined && this.#flushing[0].flush <= flush) {
+      this.#flushing.shift();
+      this.#filters?.noteFlush();
     }
     this.#filters?.extend(flushed);
   }

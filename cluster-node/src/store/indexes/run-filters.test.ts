@@ -6,7 +6,9 @@ import { Batch } from '../batch.ts';
 import { DataDamage } from '../damage.ts';
 import { chunkKey, metaKey } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
+import { recentMessages } from './indexes.ts';
 import { Memtable } from './memtable.ts';
+import { PlaceIndex } from './place-index.ts';
 import { placeOf, prefixBytes } from './place-record.ts';
 import { RunFilters } from './run-filters.ts';
 import { readManifest } from './run-manifest.ts';
@@ -35,7 +37,7 @@ test('filters never hide a record, whenever they are extended during merges', as
   const filters = new RunFilters(index);
   const random = new SeededRandom(5);
   await fill(data, 40, (size) => {
-    filters.noteChange();
+    filters.noteFlush();
     for (let steps = random.below(4); steps > 0; steps--) filters.extend(data);
     for (let i = 0; i < 200; i++) {
       const seq = random.below(size);
@@ -65,6 +67,25 @@ test('complete filters exclude nearly every run that does not have a record', as
   assert.ok(absent.filter((prefix) => filters.excludesAll(prefix)).length > 900);
   filters.clear();
   assert.equal(excluded(), 0);
+});
+
+test('the filters keep up with transactions that each flush twice, as in an import or a rebuild', async (t) => {
+  const data = new MemoryKeyValue();
+  const random = new SeededRandom(1);
+  const keys = new PlaceIndex(index, recentMessages, { mostlyNew: true });
+  const get = t.mock.method(data, 'get');
+  for (let flush = 0, seq = 0; flush < 20; ) {
+    const batch = new Batch(data);
+    for (const _ of [1, 2]) {
+      for (let i = 0; i < recentMessages; i++) keys.add(random.bytes(prefixBytes), { ordinal: 1, seq: seq++ });
+      keys.flush(batch, ++flush);
+    }
+    await data.write([...batch.changes()]);
+    keys.settle(flush, data);
+    get.mock.resetCalls();
+    for (let i = 0; i < 100; i++) keys.find(data, random.bytes(prefixBytes));
+    assert.ok(get.mock.callCount() < 100, `${get.mock.callCount()} reads for 100 new keys after flush ${flush}`);
+  }
 });
 
 test('a run with a damaged chunk is always searched, so that the damage is reported', async () => {

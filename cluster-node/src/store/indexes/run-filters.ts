@@ -11,6 +11,11 @@ const probes = 6;
 const maxBytes = 16 * 1024 * 1024;
 /** Chunks that one step reads, in less than half a millisecond. After a start, the filters need several steps. */
 const chunksPerStep = 32;
+/**
+ * Further chunks that a step reads for each flush before it. A flush and its merges write 17 for each level of runs.
+ * With fewer, the filters would fall behind for good while large transactions follow each other.
+ */
+const chunksPerFlush = 192;
 
 interface RunFilter {
   readonly bits: Uint32Array;
@@ -27,6 +32,8 @@ export class RunFilters {
   #filters = new Map<number, RunFilter>();
   /** Whether chunks may be missing in the filters. */
   #isBehind = true;
+  /** Since the last step. */
+  #flushes = 0;
   /** Whether every run has a filter, as opposed to only those that fit into `maxBytes`. */
   #coversAllRuns = false;
 
@@ -50,9 +57,10 @@ export class RunFilters {
     return true;
   }
 
-  /** Records that runs were added or merged. */
-  noteChange(): void {
+  /** Records that a flush has added or merged runs. */
+  noteFlush(): void {
     this.#isBehind = true;
+    this.#flushes += 1;
   }
 
   /**
@@ -67,7 +75,8 @@ export class RunFilters {
     const { runs } = manifest;
     const filters = new Map<number, RunFilter>();
     let room = maxBytes;
-    let left = chunksPerStep;
+    let left = chunksPerStep + this.#flushes * chunksPerFlush;
+    this.#flushes = 0;
     for (const run of runs) {
       // The last chunk of a full merge's output still changes, and its final length is not known.
       if (run.level === fullMergeLevel && run.into === 0) continue;
