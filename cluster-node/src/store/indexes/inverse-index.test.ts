@@ -5,6 +5,7 @@ import { Batch } from '../batch.ts';
 import { everything } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { PlaceIndex } from './place-index.ts';
+import { prefixBytes } from './place-record.ts';
 
 const capacity = 512;
 const sorted = (places) => [...new Set(places.map(({ ordinal, seq }) => `${ordinal}/${seq}`))].sort();
@@ -35,5 +36,23 @@ test('an inverted index finds the same as its runs, also with shared hashes and 
     const searched = findAll();
     index.invert(batch);
     assert.deepEqual(findAll(), searched, `seed ${seed}`);
+  }
+});
+
+test('an inverted index does not find a record in which any two bits of the hash are flipped', () => {
+  const hash = new SeededRandom(0).bytes(32);
+  const place = { ordinal: 0, seq: 0 };
+  for (let first = 0; first < 8 * prefixBytes; first++) {
+    for (let second = 0; second < first; second++) {
+      const flipped = hash.slice();
+      for (const bit of [first, second]) flipped[bit >> 3] ^= 1 << (bit % 8);
+      const batch = new Batch(new MemoryKeyValue());
+      const index = new PlaceIndex(0, 1, { mostlyNew: false });
+      index.add(flipped, place);
+      index.flush(batch, 0);
+      index.settle(0, batch);
+      index.invert(batch);
+      assert.deepEqual(index.find(batch, hash, place), [], `bits ${first} and ${second}`);
+    }
   }
 });

@@ -62,9 +62,9 @@ export class InverseIndex {
   }
 }
 
-/** Folds the indexed start of a hash into 32 bits. Any damage within four adjacent bytes changes the result. */
+/** FNV-1a of the indexed start of a hash. With a plain XOR, two flipped bits could cancel each other. */
 function checksumOf(hash: Uint8Array): number {
-  let checksum = 0;
-  for (let i = 0; i < prefixBytes; i++) checksum ^= (hash[i] ?? 0) << (8 * (i % 4));
+  let checksum = 0x811c_9dc5;
+  for (let i = 0; i < prefixBytes; i++) checksum = Math.imul(checksum ^ (hash[i] ?? 0), 0x0100_0193);
   return checksum >>> 0;
 }
