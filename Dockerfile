@@ -35,7 +35,7 @@ VOLUME /data
 # The user `node`, as a number so that orchestrators can see that it is not root.
 USER 1000:1000
 EXPOSE 8080 8081 8082 8083 8084 8085 9080 7101 7201/udp
-# A node may have to convert or repair all its data first. The start period ends with the first success.
-HEALTHCHECK --start-period=168h --interval=10s --timeout=5s CMD ["node", "/opt/grapevine/healthcheck.mts"]
+# A node with a longer start is unhealthy until it is ready. Docker does not stop a container for that.
+HEALTHCHECK --start-period=60s --interval=10s --timeout=5s CMD ["node", "/opt/grapevine/healthcheck.mts"]
 ENTRYPOINT ["tini", "--", "grapevine"]
 CMD ["up", "--single"]

@@ -152,6 +152,11 @@ test('ports are those that services listen on', () => {
   }
 });
 
+test('a container that never becomes ready is reported as unhealthy within minutes', () => {
+  const [, seconds] = /^HEALTHCHECK --start-period=(\d+)s /m.exec(read('Dockerfile')) ?? [];
+  assert.ok(Number(seconds) <= 300);
+});
+
 test('liveness probes ask only whether the process runs, and readiness probes whether it can serve', () => {
   const { gateway } = loadConfig({ text: read('deploy/kubernetes/grapevine.yaml'), environment: {} });
   for (const { name, startupProbe, livenessProbe, readinessProbe } of readContainers()) {
