@@ -24,14 +24,20 @@ export async function waitForRepair(
   let report = first;
   try {
     while (!report.complete) {
-      const estimate = await fetchProgress(client, report.node);
-      if (estimate !== undefined) display.show(estimate);
-      report = await repeat();
+      // The node keeps a result only for seconds, and one hung member can delay the progress for as long.
+      const repeated = repeat();
+      const shown = fetchProgress(client, report.node).then((estimate) => estimate && display.show(estimate));
+      await Promise.allSettled([repeated, shown]);
+      report = await repeated;
     }
   } catch (error) {
-    if (!(error instanceof GrapevineError) || error.code !== 'REPAIR_UNDER_WAY') throw error;
+    if (!isRepairUnderWay(error)) throw error;
   }
   return report;
+}
+
+export function isRepairUnderWay(error: unknown): boolean {
+  return error instanceof GrapevineError && error.code === 'REPAIR_UNDER_WAY';
 }
 
 /** The repair does not depend on this, so a token that may not read it, or a bff-web of 0.7.0, is no error. */

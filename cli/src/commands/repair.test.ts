@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type CommandOptions, fakeGateway, runCommand, sendJson } from './command.fixture.ts';
+import { waitForRepair } from './repair-wait.ts';
 
 const origin = 'cd'.repeat(16);
 const sound = {
@@ -158,13 +159,15 @@ test('a damaged index is planned and repaired although all logs are sound', asyn
 });
 
 /** Runs a repair whose requests get these responses, in order. */
-async function longRepair(responses: object[]) {
+async function longRepair(responses: object[], args = ['--yes'], options: CommandOptions = {}) {
   await using gateway = await fakeGateway(({ body }, response) => {
     const isRepair = body.query.startsWith('mutation');
     sendJson(response, 200, isRepair ? responses.shift() : { data: { cluster: { nodes: [] } } });
   });
-  return await runCommand(['repair', 'node-1', '--yes', ...gateway.target]);
+  return await runCommand(['repair', 'node-1', ...args, ...gateway.target], options);
 }
+
+const refusal = { errors: [{ message: 'It is busy.', extensions: { code: 'REPAIR_UNDER_WAY' } }] };
 
 function responseWith(complete: boolean, one: object) {
   return { data: { repair: { node: 'node-1', dryRun: false, complete, indexes: 0, origins: [one] } } };
@@ -181,8 +184,33 @@ test('shows the first findings of a long repair at once, and waits for its resul
 });
 
 test('prints the partial report of a node of release 0.7.0, which refuses to be asked again', async () => {
-  const refusal = { errors: [{ message: 'It is busy.', extensions: { code: 'REPAIR_UNDER_WAY' } }] };
   const { code, stdout } = await longRepair([responseWith(false, { ...sound, state: 'unfinished' }), refusal]);
   assert.equal(code, 1);
   assert.match(stdout, /^node-1: no damage found so far/);
+});
+
+test('offers to wait for a running repair, during which the node refuses to make a plan', async () => {
+  const answering = (answer: string, args: string[] = []) =>
+    longRepair([refusal, responseWith(true, mended)], args, { isTerminal: true, stdin: [answer] });
+  const accepted = await answering('y\n');
+  assert.equal(accepted.code, 0);
+  assert.match(accepted.stderr, /^node-1 is already running a repair/);
+  const declined = await answering('n\n');
+  assert.deepEqual([declined.code, declined.stdout], [1, '']);
+  const adoption = await answering('y\n', ['--adopt', 'node-2']);
+  assert.match(adoption.stderr, /It is busy/, 'no history is replaced without a plan');
+});
+
+test('repeats its request before it asks for the progress, because the node keeps a result only briefly', async () => {
+  const calls: string[] = [];
+  const graphql = async () => {
+    calls.push('progress');
+    return { cluster: { nodes: [] } };
+  };
+  const repeat = async () => {
+    calls.push('repair');
+    return responseWith(true, mended).data.repair;
+  };
+  await waitForRepair(responseWith(false, damaged).data.repair, repeat, { graphql }, { write: () => {} });
+  assert.deepEqual(calls, ['repair', 'progress']);
 });

@@ -14,7 +14,7 @@ import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
-import { waitForRepair } from './repair-wait.ts';
+import { isRepairUnderWay, waitForRepair } from './repair-wait.ts';
 
 interface RepairOptions extends JsonOptions {
   readonly origin?: string;
@@ -93,15 +93,23 @@ Examples:
     };
     if (dryRun) return print(await call(true));
     if (yes) return repair();
-    const plan = await call(true);
+    const repairIfConfirmed = async (question: string): Promise<void> => {
+      if (!(await confirm(context, question))) throw new CommandError('nothing was changed.');
+      await repair();
+    };
+    const plan = await call(true).catch((error: unknown) => {
+      if (adopt !== undefined || !isRepairUnderWay(error)) throw error;
+    });
+    if (plan === undefined) {
+      return repairIfConfirmed(`${node} is already running a repair. Wait for it, or start another if it has ended?`);
+    }
     const toDo = adopt === undefined ? 'damaged' : 'forked';
     const hasWork = plan.indexes > 0 || plan.origins.some(({ state }) => state === toDo);
     if (isSound(plan) || (plan.complete && !hasWork)) return print(plan);
     context.stderr.write(`${describe(plan, adopt, context)}\n\n`);
     const question =
       adopt === undefined ? `Repair ${node} now?` : `Replace the forked history of ${node} by the one of ${adopt} now?`;
-    if (!(await confirm(context, question))) throw new CommandError('nothing was changed.');
-    await repair();
+    await repairIfConfirmed(question);
   });
 }
 
