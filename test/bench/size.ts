@@ -11,6 +11,9 @@ const stored: Setting = {
   isWhole: true,
 };
 
+/** Smaller costs, such as those of `cp`, are mostly noise. Growth counts from these. */
+const least: StepCost = { cpuSeconds: 0.5, megabytes: 10 };
+
 const growth = (what: string, must: number): Figure => ({
   what: `${what}, with ten times the messages`,
   unit: '×',
@@ -47,7 +50,9 @@ async function compareSizes(messages: number): Promise<number[]> {
   const [small, large] = [await costsAt(tenth), await costsAt(messages)];
   const rows = stepNames.map((name) => {
     const [before, after] = [small(name), large(name)];
-    const ratios = [after.cpuSeconds / before.cpuSeconds, after.megabytes / before.megabytes];
+    const growthOf = (cost: keyof StepCost): number =>
+      Math.max(after[cost], least[cost]) / Math.max(before[cost], least[cost]);
+    const ratios = [growthOf('cpuSeconds'), growthOf('megabytes')];
     return { ratios, cells: [name, describe(before), describe(after), ratios.map(times).join(', ')] };
   });
   const header = ['work', `${formatted(tenth)} messages`, `${formatted(messages)} messages`, 'growth'];
