@@ -443,7 +443,7 @@ tests:
               description: Their responses have the status 200, so other alerts do not count them.
               runbook_url: docs/reference/runbooks.md#grapevinegraphqlerrors
 
-  - name: a store that rejects writes and repaired damage raise alerts
+  - name: a store that rejects writes and repaired corruption raise alerts
     interval: 15s
     input_series:
       - series: 'grapevine_store_writable{service="node-1",instance="node-1"}'

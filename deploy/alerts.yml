@@ -232,7 +232,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} cannot repair {{ $value }} damaged segments"
+          summary: "{{ $labels.instance }} cannot repair {{ $value }} corrupted segments"
           description: "No peer has sent a healthy copy."
           runbook_url: '{{ or $externalLabels.runbooks "docs/reference/runbooks.md" }}#grapevinequarantine'
       - alert: GrapevineArchiveUnavailable
@@ -271,8 +271,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} found {{ $value | printf `%.0f` }} damaged records within 6 hours"
-          description: "They are repaired from peers, but a faulty disk or memory is likely to cause more damage."
+          summary: "{{ $labels.instance }} found {{ $value | printf `%.0f` }} corrupted records within 6 hours"
+          description: "They are repaired from peers, but a faulty disk or memory is likely to cause more corruption."
           runbook_url: '{{ or $externalLabels.runbooks "docs/reference/runbooks.md" }}#grapevinedatadamaged'
   - name: grapevine-queues
     rules:

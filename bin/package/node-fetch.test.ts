@@ -53,7 +53,7 @@ for (const [name, fetch] of Object.entries({ "the platform's fetch": globalThis.
       await assert.rejects(sendJson(fetch, { ...get, url }, {}), { failure: 'no response', message: /ECONNREFUSED/ });
     });
 
-    test('fails if a response is cut off or damaged', async (t) => {
+    test('fails if a response is cut off or corrupted', async (t) => {
       const gzip = { 'content-encoding': 'gzip' };
       for (const handle of [
         (_, response) => response.write('[1', () => response.socket.end()),

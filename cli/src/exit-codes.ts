@@ -2,7 +2,7 @@
 export const exitCodes = {
   /** Success; for `status`: replicas agree, or some are only behind. */
   ok: 0,
-  /** Failed, rejected or found damage; for `status`: forked. */
+  /** Failed, rejected or found corruption; for `status`: forked. */
   failed: 1,
   /** The gateway or a node was unreachable. */
   unreachable: 2,

@@ -82,7 +82,7 @@ export function buildProgram(context: Context, setExitCode: SetExitCode): Comman
     .addHelpText(
       'after',
       `
-Exit codes: ${exitCodes.ok} success · ${exitCodes.failed} failed, rejected or damaged · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
+Exit codes: ${exitCodes.ok} success · ${exitCodes.failed} failed, rejected or corrupted · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
 Set GRAPEVINE_URL and GRAPEVINE_TOKEN to use a remote cluster. Most commands print machine-readable output with --json.
 Examples:
   grapevine up                        a cluster of three nodes on this machine

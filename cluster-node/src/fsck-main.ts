@@ -3,8 +3,8 @@
  * with this configuration. Prints JSON, one object per line: its progress, and at the end the report. Exits
  * with 0 if the folder is sound, 1 if not, and 2 after invalid arguments.
  *
- * This is a separate process because LMDB trusts the structure of its file: if that is damaged, a read may crash the
- * process. Callers therefore treat an exit without a report as damage.
+ * This is a separate process because LMDB trusts the structure of its file: if that is corrupted, a read may crash the
+ * process. Callers therefore treat an exit without a report as corruption.
  */
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';

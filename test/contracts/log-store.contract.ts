@@ -143,9 +143,9 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
     withStore('throws for a missing tree node', async ({ log }) => {
       const origin = new OriginLog('a');
       await log.commit([origin.segment(messages(3))]);
-      const isDamage = (error: unknown) => error instanceof GrapevineError && error.code === 'DATA_DAMAGED';
-      assert.throws(() => log.tree(origin.id).node(0, 3), isDamage);
-      assert.throws(() => log.tree('0'.repeat(32)).node(0, 0), isDamage);
+      const isCorruption = (error: unknown) => error instanceof GrapevineError && error.code === 'DATA_DAMAGED';
+      assert.throws(() => log.tree(origin.id).node(0, 3), isCorruption);
+      assert.throws(() => log.tree('0'.repeat(32)).node(0, 0), isCorruption);
     });
 
     withStore(

@@ -10,7 +10,7 @@ export interface RegistryFixture {
   /** Changes the content of the source. */
   readonly write: (peers: readonly string[]) => Promise<void>;
   /** Ways to make the source invalid, each with the reason that must appear in the log. */
-  readonly damage: readonly { readonly reason: RegExp; readonly make: () => Promise<void> }[];
+  readonly corruption: readonly { readonly reason: RegExp; readonly make: () => Promise<void> }[];
   /** Lines that were logged. */
   readonly logged: readonly string[];
 }
@@ -59,9 +59,9 @@ export function changingRegistryContract(name: string, open: OpenChangingRegistr
   });
 
   test(`${name}: keeps its peers while its source is invalid, logs the reason, and recovers`, deadline, async (t) => {
-    const { registry, write, damage, logged } = await open(t, ['127.0.0.1:7201']);
+    const { registry, write, corruption, logged } = await open(t, ['127.0.0.1:7201']);
     const told = listen(registry);
-    for (const { reason, make } of damage) {
+    for (const { reason, make } of corruption) {
       await make();
       await until(`${reason} in the log`, () => logged.some((line) => reason.test(line)), 30_000);
       assert.deepEqual(namesOf(registry), ['127.0.0.1:7201']);

@@ -51,7 +51,7 @@ async function openDns(
   const servers = [server.address];
   const registry = await DnsRegistry.open({ ...question, family: 4, intervalMs: 20, servers, logger: log });
   t.after(() => registry.stop());
-  const damage = [
+  const corruption = [
     {
       reason: /ESERVFAIL/,
       make: async () => {
@@ -73,7 +73,7 @@ async function openDns(
       },
     },
   ];
-  return { registry, write, damage, logged: lines };
+  return { registry, write, corruption, logged: lines };
 }
 
 test('DNS, AAAA: a node that listens on IPv6 uses IPv6 addresses', async (t) => {
@@ -182,7 +182,7 @@ async function openFile(t: TestContext, peers: readonly string[]): Promise<Regis
   const { log, lines } = recordingLog();
   const registry = await FileRegistry.open({ path, logger: log, pollMs: 20 });
   t.after(() => registry.stop());
-  const damage = [
+  const corruption = [
     { reason: /expected a line break at the end/, make: () => writeFile(path, '127.0.0.2:7202\n127.0.0.2:72') },
     {
       reason: /peers:2: found \\"127.0.0.2\\", expected host:port/,
@@ -193,5 +193,5 @@ async function openFile(t: TestContext, peers: readonly string[]): Promise<Regis
     { reason: /more than 1048576 bytes/, make: () => writeFile(path, '#'.repeat(1024 * 1024 + 1)) },
     { reason: /ENOENT/, make: () => rm(path) },
   ];
-  return { registry, write, damage, logged: lines };
+  return { registry, write, corruption, logged: lines };
 }

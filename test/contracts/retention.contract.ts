@@ -203,7 +203,7 @@ class RetentionUnderTest {
       store,
       hash: nodeTreeHash,
       clock: this.#clock,
-      onDamage: (damage) => assert.fail(damage),
+      onCorruption: (corruption) => assert.fail(corruption),
     });
   }
 

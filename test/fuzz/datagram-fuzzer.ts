@@ -46,7 +46,7 @@ export class DatagramFuzzer {
     this.#plaintexts = fc.sample(messages, { seed, numRuns: 200 }).map((message) => encodeMessage(message));
   }
 
-  /** Returns the next datagram: random bytes, a damaged or repeated real one, or correctly sealed random bytes. */
+  /** Returns the next datagram: random bytes, a corrupted or repeated real one, or correctly sealed random bytes. */
   next(): Case {
     const real = this.#sealer.seal(this.#pick());
     switch (this.#random.below(8)) {

@@ -1,5 +1,6 @@
 /**
- * Passes damaged bytes to every decoder of unsealed data: requests from clients, streams from peers and files on disk.
+ * Passes corrupted bytes to every decoder of unsealed data: requests from clients, streams from peers and files on
+ * disk.
  */
 import assert from 'node:assert/strict';
 import { decodeSegment, encodeSegment } from '@grapevine/cluster-node/log/segment.ts';
@@ -50,7 +51,7 @@ export class DecoderFuzzer {
     this.#journal = journalOf([10, 5_000, 300].map((length) => this.#random.bytes(length)));
   }
 
-  /** Tests each decoder with one damaged input. Throws an `AssertionError` when a check fails. */
+  /** Tests each decoder with one corrupted input. Throws an `AssertionError` when a check fails. */
   check(): void {
     for (const { name, sound, roundTrip } of this.#decoders) {
       const bytes = this.#mutator.mutate(this.#pick(sound), this.#pick(sound));
@@ -61,17 +62,17 @@ export class DecoderFuzzer {
     this.#checkJournal();
   }
 
-  /** Checks that a damaged journal returns only complete records that were written. */
+  /** Checks that a corrupted journal returns only complete records that were written. */
   #checkJournal(): void {
-    const damage = this.#random.below(2) === 0 ? this.#mutator.flipBits(this.#journal) : this.#tear();
+    const corruption = this.#random.below(2) === 0 ? this.#mutator.flipBits(this.#journal) : this.#tear();
     const written = new Map(records(this.#journal).map((record) => [record.sequence, record]));
-    const found = records(damage);
+    const found = records(corruption);
     for (const record of found)
       assert.deepEqual(record, written.get(record.sequence), 'a record that was never written');
     this.#count('journal', found.length === written.size);
   }
 
-  /** Damages a journal like a crash: from some block on, it has bytes of an earlier time. */
+  /** Corrupts a journal like a crash: from some block on, it has bytes of an earlier time. */
   #tear(): Uint8Array {
     const torn = this.#journal.slice();
     torn.fill(this.#random.below(256), blockBytes + this.#random.below(torn.length - blockBytes));

@@ -1,6 +1,6 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
 
-/** Damages bytes, and changes lengths, counts and boundary values more often than chance would. */
+/** Corrupts bytes, and changes lengths, counts and boundary values more often than chance would. */
 export class Mutator {
   readonly #random: Random;
 

@@ -63,8 +63,8 @@ async function observed(): Promise<z.infer<typeof schema>> {
     await store.log.commit([early.segment(Array.from({ length: 256 }, () => ({ topic: 'many', erased: true })))]);
   }
   const stretch = { origin: early.id, firstSeq: 5, endSeq: 7, foundMs: 1_700_000_000_000, repairedMs: undefined };
-  const damage = { ...stretch, reason: 'Ü', bytes: Uint8Array.of(1, 2, 3) };
-  await store.log.maintain((batch) => putQuarantined(batch, damage));
+  const corruption = { ...stretch, reason: 'Ü', bytes: Uint8Array.of(1, 2, 3) };
+  await store.log.maintain((batch) => putQuarantined(batch, corruption));
   await store.log.maintain((batch) => {
     resumeProgress(batch, new Uint8Array(32).fill(7), 1_700_000_000_000);
     writeAgeCursor(batch, 3_600, early.id, 256);

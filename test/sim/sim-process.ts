@@ -306,7 +306,12 @@ export class SimProcess {
         throw new Error('These tasks set no timers.');
       },
     };
-    const erasing = { store, hash: nodeTreeHash, clock, onDamage: (damage: Error) => this.#world.fail(damage) };
+    const erasing = {
+      store,
+      hash: nodeTreeHash,
+      clock,
+      onCorruption: (corruption: Error) => this.#world.fail(corruption),
+    };
     const eraser = new Eraser({ ...erasing, erasures: store.erasures, wipe: () => Promise.resolve() });
     const closer = new LogCloser({
       replica: this.replica,

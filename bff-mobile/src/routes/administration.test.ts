@@ -235,7 +235,7 @@ describe('consistency', () => {
     assert.equal(pairs.length, 3);
   });
 
-  test('distinguishes lag from damage', async () => {
+  test('distinguishes lag from corruption', async () => {
     const [first, second, third] = mobile.cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
     third.connected = false;

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { damageTopic } from '@grapevine/test/fixtures/nodes/damage-topic.ts';
+import { corruptTopic } from '@grapevine/test/fixtures/nodes/corrupt-topic.ts';
 import { type MobileUnderTest, post, startMobile } from '../mobile.fixture.ts';
 import { overviewSchema } from './overview.ts';
 
@@ -155,8 +155,8 @@ const silent = () => new Promise(() => {});
 for (const [name, fault, expected] of [
   ['archive-down', (...place) => archiveTopic(...place, down), 'undefined 1 true'],
   ['archive-silent', (...place) => archiveTopic(...place, silent), 'undefined 1 true'],
-  ['damaged-last', (...place) => damageTopic(...place, 'page'), 'undefined 1 true'],
-  ['damaged-count', (...place) => damageTopic(...place, 'newestSince'), 'x 0 false'],
+  ['damaged-last', (...place) => corruptTopic(...place, 'page'), 'undefined 1 true'],
+  ['damaged-count', (...place) => corruptTopic(...place, 'newestSince'), 'x 0 false'],
 ]) {
   test(`${name}: only that topic is incomplete, by REST and GraphQL`, async (t) => {
     const topics = ['a', 'b', 'c'].map((room) => `${name}/${room}`);
@@ -180,14 +180,14 @@ for (const [name, fault, expected] of [
   });
 }
 
-test('a node reports its damaged data, and another one sends the whole screen', async (t) => {
+test('a node reports its corrupted data, and another one sends the whole screen', async (t) => {
   const two = await startMobile(2);
   t.after(() => two.stop());
   await two.publish('room', 'x');
   const reporters = [];
   for (const node of two.cluster.nodes) {
-    // Only the node that is asked first has the damage.
-    damageTopic(t, node, 'room', 'page', () => {
+    // Only the node that is asked first has the corruption.
+    corruptTopic(t, node, 'room', 'page', () => {
       reporters.push(node.name);
       t.mock.restoreAll();
     });

@@ -72,7 +72,7 @@ const unsettledMessageSchema = z.object({
   why: z
     .string()
     .describe(
-      'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`. Later releases can add reasons.',
+      'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is corrupted and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`. Later releases can add reasons.',
     ),
   until: z.iso.datetime().optional().describe('When that ends at the latest, if it is known.'),
   reason: z.string().optional().describe('Why the last attempt failed.'),

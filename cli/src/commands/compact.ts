@@ -21,7 +21,7 @@ export function addCompact(program: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-Exit codes: 0 done · 1 a node runs, its disk has too little room, or its file is damaged
+Exit codes: 0 done · 1 a node runs, its disk has too little room, or its file is corrupted
 It needs as much free disk space as the data uses, and can be stopped at any time. A node keeps its origin and its votes.
 Examples:
   grapevine compact
@@ -42,7 +42,7 @@ async function compact(folder: string, context: Context): Promise<CompactionResu
   if (result !== undefined) return compactionResultSchema.parse(result);
   if (signal === null) throw new CommandError(`${folder}: ${errors}`);
   throw new CommandError(
-    `${folder}: the compaction was ended by ${signal}, which loses no data; \`grapevine fsck\` shows whether the file is damaged.`,
+    `${folder}: the compaction was ended by ${signal}, which loses no data; \`grapevine fsck\` shows whether the file is corrupted.`,
   );
 }
 

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { damageSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
+import { corruptionSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
@@ -47,8 +47,8 @@ export function addFsck(program: Command, context: Context, setExitCode: SetExit
     .addHelpText(
       'after',
       `
-Exit codes: 0 sound · 1 damaged; with --rebuild, the state after the rebuild
-A rebuild needs as much free disk space as the data uses. It can be stopped at any time and started again. Damaged entries
+Exit codes: 0 sound · 1 corrupted; with --rebuild, the state after the rebuild
+A rebuild needs as much free disk space as the data uses. It can be stopped at any time and started again. Corrupted entries
 go to quarantine, and the node fetches them from its peers.
 Examples:
   grapevine fsck
@@ -80,7 +80,7 @@ function archiveFlags({ host }: Context, { archive, config }: Options): string[]
   );
 }
 
-/** Runs the check in a separate process, because reading a damaged store can crash the process that reads it. */
+/** Runs the check in a separate process, because reading a corrupted store can crash the process that reads it. */
 async function check(context: Context, folder: string, flags: readonly string[]): Promise<Report> {
   using display = new ProgressDisplay(context.stderr);
   const { result, code, signal, errors } = await runTool(context, ['fsck', folder, ...flags], display.note);
@@ -88,7 +88,7 @@ async function check(context: Context, folder: string, flags: readonly string[])
   if (report !== undefined) return report;
   const ending = signal ?? `code ${code}`;
   const words = errors.split('\n').at(-1) ?? '';
-  const advice = signal !== null && damageSignals.includes(signal) ? [rebuildAdvice(folder)] : [];
+  const advice = signal !== null && corruptionSignals.includes(signal) ? [rebuildAdvice(folder)] : [];
   const failure = `The check failed with ${ending}${words === '' ? '' : `: ${words}`}`;
   return { origins: [], unsigned: 0, problems: [[failure, ...advice].join('. ')] };
 }

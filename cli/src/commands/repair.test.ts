@@ -22,7 +22,7 @@ const range = {
   damage: 'It is missing.',
   why: 'It would be fetched from a peer that has it.',
 };
-const damaged = { ...sound, state: 'damaged', damaged: 1, left: [range] };
+const corrupted = { ...sound, state: 'damaged', damaged: 1, left: [range] };
 const mended = { ...sound, state: 'mended', damaged: 1, mended: 1 };
 const fork = { seq: 4, own: '01'.repeat(32), other: '02'.repeat(32), peer: 'node-2' };
 
@@ -41,7 +41,7 @@ async function repair(plan: object, outcome: object, args: readonly string[], op
 }
 
 test('shows the planned repairs, asks for confirmation, and repairs', async () => {
-  const { code, stdout, stderr, calls } = await repair(damaged, mended, [], { isTerminal: true, stdin: ['y', '\n'] });
+  const { code, stdout, stderr, calls } = await repair(corrupted, mended, [], { isTerminal: true, stdin: ['y', '\n'] });
   assert.equal(code, 0);
   assert.deepEqual(calls, [
     { node: 'node-1', dryRun: true },
@@ -49,45 +49,45 @@ test('shows the planned repairs, asks for confirmation, and repairs', async () =
   ]);
   assert.equal(
     stderr,
-    `node-1: 1 damaged range would be repaired
+    `node-1: 1 corrupted range would be repaired
 
-origin                            state    checked  damaged  repaired  tree nodes
-${origin}  damaged  9 of 9   1        0         0
+origin                            state    checked  corrupted  repaired  tree nodes
+${origin}  corrupted  9 of 9   1        0         0
 
 ${origin}:
   entries 3 to 4: It is missing. It would be fetched from a peer that has it.
 
 Repair node-1 now? [y/N] `,
   );
-  assert.match(stdout, /^node-1: 1 of 1 damaged range repaired\n/);
+  assert.match(stdout, /^node-1: 1 of 1 corrupted range repaired\n/);
 });
 
 test('changes nothing without confirmation', async () => {
   for (const stdin of [['n\n'], ['\n'], [], ['yesterday\n']]) {
-    const { code, stderr, calls } = await repair(damaged, mended, [], { isTerminal: true, stdin });
+    const { code, stderr, calls } = await repair(corrupted, mended, [], { isTerminal: true, stdin });
     assert.equal(code, 1);
     assert.match(stderr, /nothing was changed/);
     assert.deepEqual(calls, [{ node: 'node-1', dryRun: true }]);
   }
 });
 
-test('does not ask for confirmation if there is no damage', async () => {
+test('does not ask for confirmation if there is no corruption', async () => {
   const { code, stdout, calls } = await repair(sound, sound, [], { isTerminal: true });
-  assert.deepEqual([code, stdout, calls.length], [0, 'node-1: no damage found\n', 1]);
+  assert.deepEqual([code, stdout, calls.length], [0, 'node-1: no corruption found\n', 1]);
 });
 
 test('without a terminal or --yes, fails and names the missing flags', async () => {
-  const { code, stderr, calls } = await repair(damaged, mended, []);
+  const { code, stderr, calls } = await repair(corrupted, mended, []);
   assert.deepEqual([code, calls], [64, []]);
   assert.match(stderr, /not a terminal; add --yes to repair, or --dry-run/);
 });
 
 test('--yes skips the confirmation, --dry-run changes nothing, --json prints the report', async () => {
   const flags = ['--origin', origin, '--from', 'node-3'];
-  const done = await repair(damaged, mended, ['--yes', '--json', ...flags]);
+  const done = await repair(corrupted, mended, ['--yes', '--json', ...flags]);
   assert.deepEqual([done.code, done.calls], [0, [{ node: 'node-1', origin, from: 'node-3', dryRun: false }]]);
   assert.deepEqual(JSON.parse(done.stdout).origins, [mended]);
-  const dryRun = await repair(damaged, mended, ['--dry-run']);
+  const dryRun = await repair(corrupted, mended, ['--dry-run']);
   assert.deepEqual([dryRun.code, dryRun.calls], [1, [{ node: 'node-1', dryRun: true }]]);
   assert.match(dryRun.stdout, /would be repaired/);
 });
@@ -136,17 +136,17 @@ Repeat any changes of schemas and groups among them. See docs/operate/forks.md.
   );
 });
 
-test('damage that remains is printed with the reason, and the exit code is 1', async () => {
-  const left = { ...damaged, left: [{ ...range, endSeq: 4, why: 'Node node-2 does not have this segment.' }] };
-  const { code, stdout } = await repair(damaged, left, ['--yes']);
+test('corruption that remains is printed with the reason, and the exit code is 1', async () => {
+  const left = { ...corrupted, left: [{ ...range, endSeq: 4, why: 'Node node-2 does not have this segment.' }] };
+  const { code, stdout } = await repair(corrupted, left, ['--yes']);
   assert.equal(code, 1);
   assert.match(
     stdout,
-    /0 of 1 damaged range repaired(?:.|\n)*entry 3: It is missing\. Node node-2 does not have this segment\./,
+    /0 of 1 corrupted range repaired(?:.|\n)*entry 3: It is missing\. Node node-2 does not have this segment\./,
   );
 });
 
-test('a damaged index is planned and repaired although all logs are sound', async () => {
+test('a corrupted index is planned and repaired although all logs are sound', async () => {
   await using gateway = await fakeGateway(({ body }, response) => {
     const report = { node: 'node-1', dryRun: body.variables.dryRun, complete: true, indexes: 1, origins: [sound] };
     sendJson(response, 200, { data: { repair: report } });
@@ -174,19 +174,19 @@ function responseWith(complete: boolean, one: object) {
 }
 
 test('shows the first findings of a long repair at once, and waits for its result', async () => {
-  const partial = responseWith(false, damaged);
+  const partial = responseWith(false, corrupted);
   const { code, stdout } = await longRepair([partial, partial, responseWith(true, mended)]);
   assert.equal(code, 0);
   assert.deepEqual(stdout.match(/^node-1: .*/gm), [
-    'node-1: 0 of 1 damaged range repaired',
-    'node-1: 1 of 1 damaged range repaired',
+    'node-1: 0 of 1 corrupted range repaired',
+    'node-1: 1 of 1 corrupted range repaired',
   ]);
 });
 
 test('prints the partial report of a node of release 0.7.0, which refuses to be asked again', async () => {
   const { code, stdout } = await longRepair([responseWith(false, { ...sound, state: 'unfinished' }), refusal]);
   assert.equal(code, 1);
-  assert.match(stdout, /^node-1: no damage found so far/);
+  assert.match(stdout, /^node-1: no corruption found so far/);
 });
 
 test('offers to wait for a running repair, during which the node refuses to make a plan', async () => {

@@ -38,7 +38,7 @@ const mutation = `mutation ($node: ID!, $origin: ID, $from: ID, $adopt: ID, $dry
 export function addRepair(program: Command, context: Context, setExitCode: SetExitCode): void {
   const command = program
     .command('repair')
-    .description('Check the data of a running node now, and repair damage from its peers.')
+    .description('Check the data of a running node now, and repair corruption from its peers.')
     .argument('<node>', 'name of a node, such as node-1')
     .option('--origin <origin>', 'only the log of this origin')
     .option('--from <node>', 'fetch copies from this node only')
@@ -56,7 +56,7 @@ continues, and the same command waits again.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
 that of the other node, and keeps the old one in a separate folder. Its revocations and erasures stay in force. See docs/operate/forks.md.
 Needs a token with the scope cluster:admin.
-Exit codes: ${exitCodes.ok} no damage left · ${exitCodes.failed} damaged, forked, not fully checked, or not confirmed · ${exitCodes.unreachable} node unreachable · ${exitCodes.usage} wrong usage, or no terminal to ask and no --yes
+Exit codes: ${exitCodes.ok} no corruption left · ${exitCodes.failed} corrupted, forked, not fully checked, or not confirmed · ${exitCodes.unreachable} node unreachable · ${exitCodes.usage} wrong usage, or no terminal to ask and no --yes
 Examples:
   grapevine repair node-1
   grapevine repair node-1 --from node-2 --yes
@@ -122,8 +122,8 @@ function isSound({ origins, complete, dryRun, indexes }: RepairReport): boolean 
 function describe(report: RepairReport, adopt: string | undefined, { stdout }: Context): string {
   const { origins, complete, dryRun, indexes } = report;
   const { green, yellow, red } = painter(stdout);
-  const isDamaged = (dryRun && indexes > 0) || origins.some(({ state }) => state === 'damaged' || state === 'forked');
-  const colour = isDamaged ? red : complete ? green : yellow;
+  const isCorrupted = (dryRun && indexes > 0) || origins.some(({ state }) => state === 'damaged' || state === 'forked');
+  const colour = isCorrupted ? red : complete ? green : yellow;
   const rows = origins
     .filter(({ state }) => state !== 'sound' && state !== 'adopted')
     .map(({ origin, state, checked, size, damaged, mended, treeNodes }) => [
@@ -167,7 +167,7 @@ function sentence({ node, dryRun, origins, complete, indexes }: RepairReport): s
       : [`${indexes === 1 ? '1 index' : `${indexes} indexes`} ${dryRun ? 'would be ' : ''}repaired`]),
   ];
   if (parts.length > 0) return `${node}: ${parts.join(', ')}`;
-  return complete ? `${node}: no damage found` : `${node}: no damage found so far`;
+  return complete ? `${node}: no corruption found` : `${node}: no corruption found so far`;
 }
 
 function describeLeft({ origin, left, damaged, mended }: OriginRepair): string[] {
@@ -233,5 +233,5 @@ function logs(count: number): string {
 }
 
 function ranges(count: number): string {
-  return count === 1 ? '1 damaged range' : `${count} damaged ranges`;
+  return count === 1 ? '1 corrupted range' : `${count} corrupted ranges`;
 }

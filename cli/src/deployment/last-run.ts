@@ -22,7 +22,7 @@ export async function readLastRun(path: string): Promise<LastRun> {
   try {
     return lastRunSchema.parse(JSON.parse(text));
   } catch (cause) {
-    throw new CommandError(`${path} is damaged. Delete it, and run the command again.`, 1, { cause });
+    throw new CommandError(`${path} is corrupted. Delete it, and run the command again.`, 1, { cause });
   }
 }
 

@@ -10,7 +10,7 @@ import type { Service } from '@grapevine/shared/run-service/run-service.ts';
 const provenMs = 60_000;
 
 /**
- * A damaged database can crash the process that reads it, and with it all services of the host. So a file marks the
+ * A corrupted database can crash the process that reads it, and with it all services of the host. So a file marks the
  * node's first minute. If a process has left it behind, `crashesCheck` reads the database in another process first.
  */
 export function guardCrashes(

@@ -324,7 +324,7 @@ test('calls take null for an absent signal', async (context) => {
   await client.publish('news', 'mine', { signal: null });
 });
 
-test('a damaged token of copies does not affect other reads', async (context) => {
+test('a corrupted token of copies does not affect other reads', async (context) => {
   const { client, pass } = start(context);
   for (const since of [present.slice(0, -4), 'undefined', '', null]) {
     client.expirations('news', () => [], { since });

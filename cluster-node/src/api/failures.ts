@@ -2,7 +2,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorOf } from '@grapevine/shared/http/problem-handler.ts';
 import type { Logger } from 'pino';
 import type { ClusterNode } from '../node/cluster-node.ts';
-import { DataDamage } from '../store/damage.ts';
+import { DataCorruption } from '../store/corruption.ts';
 
 /** The request that failed, for the log. */
 export interface FailedRequest {
@@ -12,7 +12,7 @@ export interface FailedRequest {
 }
 
 /**
- * Converts what a request has thrown into the error for its caller. Reports damaged data, and logs unexpected errors.
+ * Converts what a request has thrown into the error for its caller. Reports corrupted data, and logs unexpected errors.
  */
 export class Failures {
   readonly #service: Pick<ClusterNode, 'suspect'>;
@@ -24,7 +24,7 @@ export class Failures {
   }
 
   errorFor(thrown: unknown, request: FailedRequest): GrapevineError {
-    if (thrown instanceof DataDamage) {
+    if (thrown instanceof DataCorruption) {
       this.#service.suspect(thrown);
       // Tells the caller to use another node.
       return new GrapevineError('QUARANTINED', thrown.message, { retryAfterSeconds: 1, cause: thrown });

@@ -25,7 +25,7 @@ export function observeArchive(
   });
   gauge(
     'grapevine_archive_broken_objects',
-    'Objects of the archive that this node has found missing, damaged or unreadable, and could not repair.',
+    'Objects of the archive that this node has found missing, corrupted or unreadable, and could not repair.',
     () => broken.count,
   );
   counter('grapevine_archive_stored_objects_total', 'Objects stored in the archive.', () => archived.uploads);

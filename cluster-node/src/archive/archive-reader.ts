@@ -7,7 +7,7 @@ import { type ArchivedRecord, isRecordOf } from '../log/archived-record.ts';
 import { encodeBodiless, entryLength, type Segment } from '../log/segment.ts';
 import { objectNamed, objectNameOf } from '../store/archive-blocks.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { overheadBytes } from '../views/reading/segment-cache.ts';
@@ -294,7 +294,7 @@ export class ArchiveReader implements Bodies {
   }
 
   #isSmall(name: string): boolean {
-    const object = unlessDamaged(() => objectNamed(this.#parts.data, name));
+    const object = unlessCorrupted(() => objectNamed(this.#parts.data, name));
     let bytes = 0;
     for (const segment of object?.segments ?? []) {
       for (const i of segment.records.keys()) bytes += entryLength(segment, segment.firstSeq + i);

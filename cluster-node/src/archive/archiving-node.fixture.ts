@@ -35,7 +35,7 @@ export async function archivingNode(settings: Settings) {
     hash,
     clock,
     logger,
-    onDamage: (damage) => assert.fail(damage),
+    onCorruption: (corruption) => assert.fail(corruption),
     onErased: () => reader.clear(),
     ...settings,
   };
@@ -47,7 +47,7 @@ export async function archivingNode(settings: Settings) {
         slice.erase(segmentAt(batch, own.id, seq) ?? assert.fail(), [seq]);
         if (isRequested) noteRemains(batch, own.id, seq);
       }
-      assert.deepEqual(slice.damage, []);
+      assert.deepEqual(slice.corruption, []);
     });
   return {
     clock,

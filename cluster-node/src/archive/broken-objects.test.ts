@@ -61,12 +61,12 @@ for (const [kind, breakObject] of Object.entries(faults)) {
       const node = await nodeWithTwoBlocks();
       const { archive, reader, has, name } = node;
       breakObject(node);
-      const damaged = archive.objects.get(name);
+      const corrupted = archive.objects.get(name);
       await node.erase(5, 300);
       await addBlock(node);
       await node.run(5_000);
       assert.deepEqual([has(300), has(600), reader.brokenObjects()], [false, true, [name]]);
-      assert.equal(archive.objects.get(name), damaged, 'what is left of the bodies stays');
+      assert.equal(archive.objects.get(name), corrupted, 'what is left of the bodies stays');
       assert.deepEqual(new BrokenObjects(node.log).names(9), [name], 'a restart forgets nothing');
       assert.equal((await reader.complete(node.page().slice(255))).length, 511);
       node.restore();
@@ -123,7 +123,7 @@ for (const kind of ['missing', 'truncated', 'altered']) {
   });
 }
 
-test('a damaged object is replaced at an erasure if the node has all its bodies', async () => {
+test('a corrupted object is replaced at an erasure if the node has all its bodies', async () => {
   const node = await nodeWithTwoBlocks({ options: {} });
   faults.truncated(node);
   await node.erase(200);

@@ -10,7 +10,7 @@ const all = keysUnder(prefix);
 const maxSuspects = 1_024;
 
 /**
- * The objects of the archive that are *broken*: damaged, unreadable, or without bodies that this node has removed.
+ * The objects of the archive that are *broken*: corrupted, unreadable, or without bodies that this node has removed.
  * They are in `meta` as `"archive broken " · name`. Such a note also stands for the writes and erasures that the node
  * still owes the object. Reads only report *suspects*, which `ObjectRepairer` examines.
  */
@@ -81,7 +81,7 @@ export class BrokenObjects {
   }
 }
 
-/** Whether an object that may have bodies of these segments is noted as broken. Throws `DataDamage`. */
+/** Whether an object that may have bodies of these segments is noted as broken. Throws `DataCorruption`. */
 export function hasBrokenObject(reader: KeyValueReader, segments: readonly Segment[]): boolean {
   const [first] = reader.range('meta', all);
   if (first === undefined) return false;

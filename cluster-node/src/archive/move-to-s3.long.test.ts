@@ -72,20 +72,20 @@ test('does not copy an outdated version from a server that is behind', async (t)
   assert.deepEqual(await contents(), [second]);
 });
 
-test('does not copy a response with a damaged body', async (t) => {
+test('does not copy a response with a corrupted body', async (t) => {
   const { source, move, contents } = await open('flipped', ['a']);
   const found = await source.get('a');
-  const damaged = { ...found, bytes: found.bytes.with(-1, found.bytes.at(-1) ^ 1) };
-  const faulty = t.mock.method(source, 'get', async () => damaged);
+  const corrupted = { ...found, bytes: found.bytes.with(-1, found.bytes.at(-1) ^ 1) };
+  const faulty = t.mock.method(source, 'get', async () => corrupted);
   assert.match((await move()).problems.join(), /^a: .*does not match its digest/);
   assert.deepEqual(await contents(), [undefined]);
   faulty.mock.restore();
-  t.mock.method(source, 'get', async () => damaged, { times: 1 });
+  t.mock.method(source, 'get', async () => corrupted, { times: 1 });
   assert.deepEqual((await move()).problems, []);
   assert.deepEqual(await contents(), [first]);
 });
 
-test('never replaces what a node has written, or a copy with a damaged object', async () => {
+test('never replaces what a node has written, or a copy with a corrupted object', async () => {
   const { source, moved, move, contents } = await open('late', ['a', 'b', 'c']);
   await move();
   await moved.put('a', second, await moved.get('a'));
@@ -94,7 +94,7 @@ test('never replaces what a node has written, or a copy with a damaged object', 
   const { problems } = await move();
   assert.match(
     problems.sort().join('\n'),
-    /^a: A node has written.*\nb: A node has written.*\nc: It is damaged in NATS\.$/,
+    /^a: A node has written.*\nb: A node has written.*\nc: It is corrupted in NATS\.$/,
   );
   assert.deepEqual(await contents(), [second, undefined, first]);
 });

@@ -66,8 +66,8 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
 
   const found = await source.get(name);
   if (found?.version !== version) throw archiveFailure('the object was changed while it was read');
-  const { segments, isDamaged } = decodeObject(found);
-  if (found !== undefined && (isDamaged || segments.size === 0)) throw new Error('It is damaged in NATS.');
+  const { segments, isCorrupted } = decodeObject(found);
+  if (found !== undefined && (isCorrupted || segments.size === 0)) throw new Error('It is corrupted in NATS.');
   // The move has no logs to verify bodies with. The next attempt may get a sound response.
   if (found !== undefined && !matchesDigest(found))
     throw archiveFailure('the object in NATS does not match its digest');

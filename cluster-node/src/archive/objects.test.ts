@@ -25,12 +25,12 @@ function flipped(bytes, text) {
 
 const withoutLastSegment = (bytes) => bytes.slice(0, 4 + Buffer.from(bytes).readUInt32BE(0));
 
-for (const [damage, change, settings] of [
+for (const [corruption, change, settings] of [
   ['a flipped bit', (bytes) => flipped(bytes, 'note-200-end'), { options: {} }],
   ['a missing segment', withoutLastSegment, { options: {} }],
   ['a missing segment whose bodies only the archive has', withoutLastSegment, {}],
 ]) {
-  test(`an erasure does not store a response with ${damage}`, async (t) => {
+  test(`an erasure does not store a response with ${corruption}`, async (t) => {
     const { archive, node, update, name } = await withBlock(settings);
     await node.erase(5);
     const found = await archive.get(name);
@@ -50,7 +50,7 @@ test('an erasure fails without a write while every response is different', async
   assert.equal(archive.objects.get(name), found);
 });
 
-test('a body that is damaged on the node does not replace the sound one in the archive', async () => {
+test('a body that is corrupted on the node does not replace the sound one in the archive', async () => {
   const { archive, node, update } = await withBlock({ options: {} });
   const key = seqKey(node.own.id, 128);
   await node.disk.write([{ table: 'segments', key, value: flipped(node.disk.get('segments', key), 'note-200-end') }]);

@@ -15,9 +15,9 @@ import { confirmRead } from './confirm-read.ts';
 export type Segments = ReadonlyMap<number, Segment>;
 
 export interface DecodedObject {
-  /** The object's segments. If it is damaged, only those before the damage. */
+  /** The object's segments. If it is corrupted, only those before the corruption. */
   readonly segments: Segments;
-  readonly isDamaged: boolean;
+  readonly isCorrupted: boolean;
 }
 
 /** What has to be true for an object. */
@@ -38,14 +38,14 @@ export interface UpdatedObject {
   readonly written: number;
   /** Segments with bodies that neither this node nor the object has. */
   readonly lacking: readonly Segment[];
-  /** Whether it lacks such bodies or is still damaged. The goal may not be reached then. */
+  /** Whether it lacks such bodies or is still corrupted. The goal may not be reached then. */
   readonly isBroken: boolean;
 }
 
 /** The most writes of one update. A write fails if another node was faster, but all work towards the same content. */
 const maxWrites = 8;
 
-/** A missing object has no segments, and is not damaged. */
+/** A missing object has no segments, and is not corrupted. */
 export function decodeObject(found: Pick<StoredObject, 'bytes'> | undefined): DecodedObject {
   const segments = new Map<number, Segment>();
   const reader = new ByteReader(found?.bytes ?? new Uint8Array(0));
@@ -54,10 +54,10 @@ export function decodeObject(found: Pick<StoredObject, 'bytes'> | undefined): De
       const segment = decodeSegment(reader.bytes(reader.u32()));
       segments.set(segment.firstSeq, segment);
     }
-    return { segments, isDamaged: false };
+    return { segments, isCorrupted: false };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    return { segments, isDamaged: true };
+    return { segments, isCorrupted: true };
   }
 }
 
@@ -111,7 +111,7 @@ export function hasKind({ records }: Segment, kind: SegmentRecord['kind']): bool
 
 /**
  * Changes an object so that it reaches `goal`, and deletes it if no body is left. Bodies that only the archive has stay
- * there. A damaged object is replaced only if no body is lost by that. To erase for good, call `Archive.purge` first,
+ * there. A corrupted object is replaced only if no body is lost by that. To erase for good, call `Archive.purge` first,
  * so that no earlier write can bring the bodies back.
  */
 export async function updateObject(
@@ -163,14 +163,14 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
   const lacking = known.filter((segment) => hasKind(segment, 'archived'));
   const isMissing = (record: SegmentRecord, seq: number): boolean =>
     record.kind === 'archived' || (record.kind === 'erased' && !goal.erases.has(seq));
-  const isDamaged = decoded.isDamaged || known.some((segment) => hasBodyOf(stored, segment, isMissing));
+  const isCorrupted = decoded.isCorrupted || known.some((segment) => hasBodyOf(stored, segment, isMissing));
   const mayLoseBodies =
     lacking.length > 0 || object.isIncomplete || erasedIn(known).some((seq) => !goal.erases.has(seq));
-  // The damaged bytes may be all that is left of a body, or the damage may be in this response only.
-  if (isDamaged && mayLoseBodies) return { stored, lacking, isBroken: true, next: undefined };
+  // The corrupted bytes may be all that is left of a body, or the corruption may be in this response only.
+  if (isCorrupted && mayLoseBodies) return { stored, lacking, isBroken: true, next: undefined };
   const state = { stored, lacking, isBroken: lacking.length > 0 };
   const byStart = new Map(known.map((segment) => [segment.firstSeq, segment]));
-  if (isDamaged || (goal.stores && !hasAll(stored, own))) {
+  if (isCorrupted || (goal.stores && !hasAll(stored, own))) {
     const inQuarantine = object.isIncomplete
       ? [...stored.values()].filter(({ firstSeq }) => !byStart.has(firstSeq))
       : [];
@@ -185,7 +185,7 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
   return { ...state, next, reliesOnRead: !isKnown };
 }
 
-/** Returns a segment with the archive's bodies in place of those that are damaged on this node. */
+/** Returns a segment with the archive's bodies in place of those that are corrupted on this node. */
 function withSoundBodies(local: Segment, stored: Segments, tree: NodeReader, hash: TreeHash): Segment {
   const copy = stored.get(local.firstSeq);
   if (copy === undefined || isSame(local.bytes, copy.bytes)) return local;

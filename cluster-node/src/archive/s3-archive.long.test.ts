@@ -146,9 +146,9 @@ test('a purge writes nothing after a lost race, and only once for the writes bef
   }
 });
 
-describe('one damaged response does not replace an object', () => {
+describe('one corrupted response does not replace an object', () => {
   /** Opens an archive with the object `a`, whose next read returns `body` with the right ETag. */
-  async function withDamagedRead(body) {
+  async function withCorruptedRead(body) {
     let version: string | undefined;
     const endpoint = await proxy(({ method, url }, response) => {
       if (version === undefined || method !== 'GET' || !/\/a(\?|$)/.test(url)) return false;
@@ -164,13 +164,13 @@ describe('one damaged response does not replace an object', () => {
   }
 
   test('in a purge', async () => {
-    const archive = await withDamagedRead(new Uint8Array(17));
+    const archive = await withCorruptedRead(new Uint8Array(17));
     await archive.purge('a');
     assert.deepEqual((await archive.get('a'))?.bytes, one);
   });
 
   test('if it looks like a tombstone', async () => {
-    const archive = await withDamagedRead(new Uint8Array(16));
+    const archive = await withCorruptedRead(new Uint8Array(16));
     await assert.rejects(archive.put('a', Uint8Array.of(2), undefined), { code: 'ARCHIVE_UNAVAILABLE' });
     assert.deepEqual((await archive.get('a'))?.bytes, one);
   });

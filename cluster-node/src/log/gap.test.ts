@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash as hash } from '../network/crypto/node-tree-hash.ts';
 import { tipsOver } from '../replication/core/commits/origin.fixture.ts';
-import { readStored, unlessDamaged } from '../store/damage.ts';
+import { readStored, unlessCorrupted } from '../store/corruption.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { gapOf, joinGaps } from './gap.ts';
 import { decodeReceived } from './segment.ts';
@@ -40,7 +40,7 @@ test('a gap with any byte changed does not extend a log', async () => {
   const extend = (bytes) => {
     const tips = tipsOver();
     tips.extend(gap(0, 3), 'peer');
-    return unlessDamaged(() => readStored('Gap', () => tips.extend(decodeReceived(bytes), 'peer').kind));
+    return unlessCorrupted(() => readStored('Gap', () => tips.extend(decodeReceived(bytes), 'peer').kind));
   };
   const { bytes } = gap(3, 11);
   assert.equal(extend(bytes), 'extended');

@@ -154,7 +154,7 @@ export class TileWriter {
   /**
    * A `NodeSink`. Nodes must arrive in the order of `Frontier.append`. Throws `DecodeError` if the stored tile does not
    * contain exactly the nodes before `first`: the tiles then no longer match the tree, and writing would make the
-   * damage permanent.
+   * corruption permanent.
    */
   add(level: number, first: number, hashes: Uint8Array): void {
     const local = level % tileLevels;

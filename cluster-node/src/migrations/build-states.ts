@@ -5,7 +5,7 @@ import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { Segment } from '../log/segment.ts';
 import { Batch } from '../store/batch.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import { entriesIn, readHeads } from '../store/head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from '../store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom, successor } from '../store/keys.ts';
@@ -89,7 +89,7 @@ async function addFrom(data: KeyValueStore, origin: string, seq: number): Promis
       next = firstSeq;
       break;
     }
-    const segment = unlessDamaged(() => decodeStoredSegment(origin, firstSeq, bytes));
+    const segment = unlessCorrupted(() => decodeStoredSegment(origin, firstSeq, bytes));
     if (segment !== undefined) addSegment(batch, segment);
   }
   if (next !== undefined) batch.add(viewsUpTo(origin, next));
@@ -100,7 +100,7 @@ async function addFrom(data: KeyValueStore, origin: string, seq: number): Promis
 function addSegment(batch: Batch, segment: Segment): void {
   for (const [i, record] of segment.records.entries()) {
     if (record.kind === 'erased' || !isKeyed(record.kind === 'entry' ? record.bytes : record.fields)) continue;
-    const entry = unlessDamaged(() => entryIn(segment, segment.firstSeq + i));
+    const entry = unlessCorrupted(() => entryIn(segment, segment.firstSeq + i));
     if (entry === undefined || isHidden(batch, entry)) continue;
     addToState(batch, entry, segment.firstSeq);
   }

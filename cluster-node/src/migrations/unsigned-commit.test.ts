@@ -71,7 +71,7 @@ async function start(folder, origin, before = async (_log) => {}) {
   return { segments, errors };
 }
 
-const damage = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
+const corrupt = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
 
 const linesOf = (file) =>
   readFileSync(file, 'utf8')
@@ -108,12 +108,12 @@ test('if the power fails while the next commit is written, whichever of its sect
   }
 });
 
-test('fsck counts the unsigned entries, and reports if they are damaged', async (t) => {
+test('fsck counts the unsigned entries, and reports if they are corrupted', async (t) => {
   const { folder } = await crashed(t);
   const { origins, unsigned, problems } = await fsck(folder);
   assert.deepEqual([origins[0]?.size, unsigned, problems], [1, 2, []]);
   const store = await openNodeStore(folder);
-  await damage(store.log);
+  await corrupt(store.log);
   await store.close();
   assert.match((await fsck(folder)).problems.join(), /^Last commit: Unsigned segment/);
 });
@@ -161,11 +161,11 @@ test('if an earlier release has continued the log, its messages are set aside', 
   assert.equal(linesOf(errors[0].file)[0].body, 'the last text');
 });
 
-test('an unsigned segment that is damaged does not prevent the start', async (t) => {
+test('an unsigned segment that is corrupted does not prevent the start', async (t) => {
   const { folder, origin, segments } = await crashed(t);
-  const started = await start(folder, origin, damage);
+  const started = await start(folder, origin, corruption);
   assert.deepEqual(started.segments, segments.slice(0, 1));
-  assert.match(started.errors[0].msg, /damaged/);
+  assert.match(started.errors[0].msg, /corrupted/);
 });
 
 test('wiping the files leaves nothing of the unsigned segment', async (t) => {

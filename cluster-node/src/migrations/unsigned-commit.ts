@@ -14,7 +14,7 @@ import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { LogTips } from '../replication/core/commits/log-tips.ts';
 import { signSegment } from '../replication/core/commits/sign-segment.ts';
-import { DataDamage, unlessDamaged } from '../store/damage.ts';
+import { DataCorruption, unlessCorrupted } from '../store/corruption.ts';
 import { unusable } from '../store/disk/disk-trouble.ts';
 import { replaceDurably } from '../store/disk/durable-file.ts';
 import { sizeOf } from '../store/head-record.ts';
@@ -28,9 +28,9 @@ import { findSigner } from './find-signer.ts';
  * fails.
  */
 export async function signLastCommit(log: LogStore, dataDir: string, logger: Logger): Promise<void> {
-  const entries = unlessDamaged(() => readUnsigned(log.flushed));
+  const entries = unlessCorrupted(() => readUnsigned(log.flushed));
   if (entries?.length === 0) return;
-  if (entries === undefined) logger.error('the last commit before a crash is damaged; only other nodes can have it');
+  if (entries === undefined) logger.error('the last commit before a crash is corrupted; only other nodes can have it');
   else await complete(log, dataDir, entries, logger);
   await log.maintain((batch) => batch.delete(unsignedPlace.table, unsignedPlace.key));
 }
@@ -39,7 +39,7 @@ async function complete(log: LogStore, dataDir: string, entries: readonly Entry[
   const [first] = entries;
   if (first === undefined) return;
   const obstacle = await append(log, dataDir, first, entries).catch((error: unknown) => {
-    if (error instanceof DataDamage) return error.message;
+    if (error instanceof DataCorruption) return error.message;
     throw error;
   });
   if (obstacle !== undefined) {

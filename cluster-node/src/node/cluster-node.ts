@@ -22,8 +22,8 @@ import { release } from '@grapevine/shared/process/release.ts';
 import type { ProgressLog } from '@grapevine/shared/progress/progress-log.ts';
 import type { Bodies } from '../archive/bodies.ts';
 import { signCheckpoint } from '../integrity/checkpoint.ts';
-import type { Repairs } from '../integrity/damage/repairs.ts';
-import type { Scrubber } from '../integrity/damage/scrubber.ts';
+import type { Repairs } from '../integrity/corruption/repairs.ts';
+import type { Scrubber } from '../integrity/corruption/scrubber.ts';
 import type { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { headToJson } from '../integrity/forks/signed-head.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
@@ -41,7 +41,7 @@ import type { ClockWindow } from '../replication/core/commits/clock-window.ts';
 import type { Replica } from '../replication/core/replica.ts';
 import { type OwnReport, reportMembers, reportMembership } from '../replication/membership-report.ts';
 import { Revocations } from '../revocations/revocations.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import type { WriteKind } from '../store/disk/reserve-shares.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { Versions } from '../views/erasure/erased-versions.ts';
@@ -52,7 +52,7 @@ import type { QueueFacts } from './queue-facts.ts';
 import type { ReplicaDriver } from './replica-driver.ts';
 import type { StoreHealth } from './store-health.ts';
 
-/** What finds and repairs damage and forks in a node's logs. */
+/** What finds and repairs corruption and forks in a node's logs. */
 export interface Integrity {
   readonly scrubber: Scrubber;
   readonly repairs: Repairs;
@@ -292,13 +292,13 @@ export class ClusterNode {
     return this.fitness.whyUnfit('accept')?.found;
   }
 
-  /** Reports damaged data that a read found. The node examines it, takes it out of service and repairs it. */
-  suspect(damage: DataDamage): void {
-    this.integrity.scrubber.suspect(damage);
+  /** Reports corrupted data that a read found. The node examines it, takes it out of service and repairs it. */
+  suspect(corruption: DataCorruption): void {
+    this.integrity.scrubber.suspect(corruption);
   }
 
   /**
-   * Checks the stored data immediately and repairs damage. Throws `REPAIR_UNDER_WAY` during another repair, or the
+   * Checks the stored data immediately and repairs corruption. Throws `REPAIR_UNDER_WAY` during another repair, or the
    * reason if the disk accepts no writes.
    */
   async repair(request: RepairRequest): Promise<RepairReport> {

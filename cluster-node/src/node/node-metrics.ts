@@ -15,7 +15,7 @@ export function observeNode(
   udp: UdpCounts,
 ): void {
   const { replica, integrity } = node;
-  const damage = integrity.scrubber.counts;
+  const corruption = integrity.scrubber.counts;
   const forks = integrity.forks.counts;
   const { counter, gauge } = scrapedMetrics(registry);
   const counterBy = (name: string, help: string, label: string, values: Readonly<Record<string, number>>): void =>
@@ -72,22 +72,22 @@ export function observeNode(
     'Segments rejected because their origin did not write them.',
     () => log.segmentsRefused,
   );
-  gauge('grapevine_quarantined_segments', 'Damaged segments out of service.', () => damage.quarantined);
-  counter('grapevine_segments_damaged_total', 'Segments found damaged.', () => damage.found);
-  counter('grapevine_segments_mended_total', 'Damaged segments repaired from peers.', () => damage.repaired);
+  gauge('grapevine_quarantined_segments', 'Corrupted segments out of service.', () => corruption.quarantined);
+  counter('grapevine_segments_damaged_total', 'Segments found corrupted.', () => corruption.found);
+  counter('grapevine_segments_mended_total', 'Corrupted segments repaired from peers.', () => corruption.repaired);
   counter(
     'grapevine_segment_copies_refused_total',
-    'Invalid copies of damaged segments received from peers.',
-    () => damage.refused,
+    'Invalid copies of corrupted segments received from peers.',
+    () => corruption.refused,
   );
   counter(
     'grapevine_view_records_mended_total',
-    'Damaged records of topics and indexes rebuilt from the logs.',
-    () => damage.viewRecords,
+    'Corrupted records of topics and indexes rebuilt from the logs.',
+    () => corruption.viewRecords,
   );
-  counter('grapevine_tree_nodes_mended_total', 'Damaged tree nodes recomputed.', () => damage.treeNodes);
-  counter('grapevine_scrubbed_bytes_total', 'Bytes of segments checked by the scrub.', () => damage.scrubbedBytes);
-  counter('grapevine_scrub_passes_total', 'Completed scrubs of all logs.', () => damage.passes);
+  counter('grapevine_tree_nodes_mended_total', 'Corrupted tree nodes recomputed.', () => corruption.treeNodes);
+  counter('grapevine_scrubbed_bytes_total', 'Bytes of segments checked by the scrub.', () => corruption.scrubbedBytes);
+  counter('grapevine_scrub_passes_total', 'Completed scrubs of all logs.', () => corruption.passes);
   gauge('grapevine_forks', 'Open forks between logs of this node and of others.', () => forks.open);
   counter('grapevine_forks_found_total', 'Forks found.', () => forks.found);
   counterBy('grapevine_comparisons_total', 'Comparisons with a peer, by outcome.', 'outcome', forks.comparisons);

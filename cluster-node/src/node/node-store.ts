@@ -1,6 +1,6 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
-import { recoverLogs } from '../integrity/damage/recover.ts';
+import { recoverLogs } from '../integrity/corruption/recover.ts';
 import { buildMissingStates } from '../migrations/build-states.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
@@ -30,7 +30,7 @@ export interface NodeStore {
   readonly pack: JournaledKeyValue['pack'];
   readonly schemas: TopicSchemas;
   readonly revocations: LoggedRevocations;
-  /** Origins whose head or tree was damaged and has been rebuilt. */
+  /** Origins whose head or tree was corrupted and has been rebuilt. */
   readonly recovered: readonly string[];
   /** Waits for pending commits, then releases the folder. */
   close(): Promise<void>;

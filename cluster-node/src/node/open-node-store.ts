@@ -1,5 +1,5 @@
 import { accessSync, constants } from 'node:fs';
-import { damageSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
+import { corruptionSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -11,7 +11,7 @@ import { lockFolder } from '../store/data-folder/folder-lock.ts';
 import { markInUse } from '../store/data-folder/use-mark.ts';
 import { isSystemError, orUnusable, unusable } from '../store/disk/disk-trouble.ts';
 import { JournaledKeyValue } from '../store/journal/journaled-key-value.ts';
-import { explainDamage } from '../store/lmdb/lmdb-damage.ts';
+import { explainCorruption } from '../store/lmdb/lmdb-corruption.ts';
 import { LmdbKeyValue } from '../store/lmdb/lmdb-key-value.ts';
 import { ParityDatabase } from '../store/parity/parity-database.ts';
 import { checkSchema } from '../store/schema.ts';
@@ -51,18 +51,18 @@ export async function openNodeStore(
     held.dispose();
     throw isSystemError(error)
       ? unusable(`use the data folder ${dataDir}`, error)
-      : withAdvice(explainDamage(error), dataDir);
+      : withAdvice(explainCorruption(error), dataDir);
   }
 }
 
 /** The warning is written before the database is opened, because that may crash this process too. */
 async function warnOfCrash(dataDir: string, logger: Logger): Promise<void> {
-  const condition = `If it has ended with one of the signals ${damageSignals.join(', ')}, its database is probably damaged.`;
+  const condition = `If it has ended with one of the signals ${corruptionSignals.join(', ')}, its database is probably corrupted.`;
   logger.warn(`the node did not close its database last time. ${condition} ${rebuildAdvice(dataDir)}`);
   await flushLog(logger);
 }
 
-/** Gives each kind of damage the command for this folder. */
+/** Gives each kind of corruption the command for this folder. */
 function withAdvice(error: unknown, dataDir: string): unknown {
   if (!(error instanceof GrapevineError) || error.code !== 'DATA_DAMAGED') return error;
   const finding = error.message.replace(` ${rebuildAdvice()}`, '');

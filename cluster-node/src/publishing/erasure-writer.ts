@@ -1,7 +1,7 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import type { WriteKind } from '../store/disk/reserve-shares.ts';
 import { endRecord } from '../views/erasure/ended-repetitions.ts';
 import { spentKeyOf } from '../views/erasure/erased-publishes.ts';
@@ -39,7 +39,7 @@ export class ErasureWriter {
   ): Promise<PublishOutcome> {
     using _wait = this.#publisher.reserveWait(requester, concern);
     while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)));
-    const known = ids.flatMap((id) => unlessDamaged(() => this.#views.erasureOf(id)) ?? []);
+    const known = ids.flatMap((id) => unlessCorrupted(() => this.#views.erasureOf(id)) ?? []);
     if (known.length === ids.length) return await this.#publisher.awaitCopies(known.map(knownEntry), concern);
     const written = this.#write(requester, ids, versions).finally(() => {
       for (const id of ids) this.#writing.delete(id);
@@ -84,7 +84,7 @@ function erasureRecords(
   messages: readonly ErasedMessage[],
   nowMs: number,
 ): EntryDraft[] {
-  const stored = messages.flatMap(({ id }) => unlessDamaged(() => views.message(id)) ?? []);
+  const stored = messages.flatMap(({ id }) => unlessCorrupted(() => views.message(id)) ?? []);
   const keys = stored.flatMap((message) => spentKeyOf(message, 0) ?? []);
   const byId = erasureRecord(requester, messages);
   if (keys.length === 0) return [byId];
@@ -99,7 +99,7 @@ function erasureKind(views: Views, messages: readonly ErasedMessage[]): WriteKin
   const stored = messages.flatMap(({ id }) => views.message(id)?.entry ?? []);
   // A late copy cannot be read, but has a known topic, and no record names it yet.
   const isLateCopy = ({ id, topic }: ErasedMessage): boolean =>
-    topic !== '' && unlessDamaged(() => views.erasureOf(id)) === undefined;
+    topic !== '' && unlessCorrupted(() => views.erasureOf(id)) === undefined;
   if (stored.length === 0 && !messages.some(isLateCopy)) return 'new';
   const freedBytes = stored.reduce((sum, { body }) => sum + (body?.length ?? 0), 0);
   return freedBytes > bytesPerMessage * messages.length ? 'upkeep' : 'freeing';

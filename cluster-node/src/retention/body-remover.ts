@@ -18,7 +18,7 @@ type Work = Pick<UnfinishedWork, 'isNeeded'>;
 /**
  * Returns the entries of a stored segment whose bodies can be removed from this node once the archive has them. None if
  * a work queue still has to process one of them, or if that saves no space. Records of the nodes stay, because nodes
- * read them at any time. Throws `DataDamage`.
+ * read them at any time. Throws `DataCorruption`.
  */
 export function removableBodies({ firstSeq, records, ...segment }: Segment, work: Work): number[] {
   const removable: number[] = [];
@@ -36,7 +36,7 @@ export function removableBodies({ firstSeq, records, ...segment }: Segment, work
 /**
  * Prepares to remove the bodies of the entries `seqs` from a stored segment. Leaves out those that `copy`, the
  * archive's copy of the segment, does not have as the tree requires. Returns undefined if nothing is left to remove.
- * Throws `DataDamage`.
+ * Throws `DataCorruption`.
  */
 export function removalOf(
   segment: Segment,
@@ -62,7 +62,7 @@ export function removalOf(
 
 /**
  * Applies the removals of one object, if it can still be found. Leaves out segments that have changed since
- * `removalOf`. Returns the number of bytes that this saved. Throws `DataDamage`.
+ * `removalOf`. Returns the number of bytes that this saved. Throws `DataCorruption`.
  */
 export function applyRemovals(batch: Batch, removals: readonly Rewrite[]): number {
   if (removals[0] === undefined || objectNameOf(batch, removals[0].before) === undefined) return 0;

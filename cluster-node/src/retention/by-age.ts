@@ -16,8 +16,8 @@ import type { RetentionRules } from './rules.ts';
 import type { Slice } from './slice.ts';
 import type { UnfinishedMessage } from './unfinished-work.ts';
 
-/** Time until a damaged segment is tried again, in milliseconds. Each attempt reports the damage. */
-const damagedRetryMs = 60_000;
+/** Time until a corrupted segment is tried again, in milliseconds. Each attempt reports the corruption. */
+const corruptedRetryMs = 60_000;
 
 /** What decides whether a message has expired. */
 export interface Expiry {
@@ -75,7 +75,7 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
       if (eraseExpired(slice, expiry, segment).length > 0) postpone(slice.batch, { ...place, untilMs: 0 });
       next = segment.head.size;
     } catch (error) {
-      skipDamaged(slice, expiry, place, error);
+      skipCorrupted(slice, expiry, place, error);
       next = place.firstSeq + 1;
     }
     slice.spend(bytes.length);
@@ -94,13 +94,13 @@ function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array
     if (untilMs !== undefined) postpone(slice.batch, { ...place, untilMs });
     return untilMs === undefined;
   } catch (error) {
-    skipDamaged(slice, expiry, place, error);
+    skipCorrupted(slice, expiry, place, error);
     return false;
   }
 }
 
 /**
- * Returns when a postponed segment has to be checked again; undefined if never. While the segment was damaged,
+ * Returns when a postponed segment has to be checked again; undefined if never. While the segment was corrupted,
  * `eraseInLog` may have skipped it for ages that it has not reached yet, and will not come back to it. The result is
  * the time at which the segment reaches the lowest of those ages.
  */
@@ -111,14 +111,14 @@ function skippedExpiryMs({ batch }: Slice, expiry: Expiry, segment: Segment): nu
   return skipped.length === 0 ? undefined : hlcMs(segment.head.hlc) + Math.min(...skipped) * 1_000 + 1;
 }
 
-function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'untilMs'>, error: unknown): void {
+function skipCorrupted(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'untilMs'>, error: unknown): void {
   slice.skip(error);
-  postpone(slice.batch, { ...place, untilMs: nowMs + damagedRetryMs });
+  postpone(slice.batch, { ...place, untilMs: nowMs + corruptedRetryMs });
 }
 
 /**
  * Erases the expired entries of a segment, except those that have to stay for unsettled jobs. Returns these jobs.
- * Throws `DataDamage`.
+ * Throws `DataCorruption`.
  */
 function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): UnfinishedMessage[] {
   const needed: UnfinishedMessage[] = [];
@@ -129,7 +129,7 @@ function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): Unfinishe
     needed.push(...jobs);
     if (jobs.length === 0) due.push(entry.seq);
   }
-  // A damaged time in its head must not turn jobs into dead letters. Erasing notices it by the postings.
+  // A corrupted time in its head must not turn jobs into dead letters. Erasing notices it by the postings.
   if (needed.length > 0) withCheckedClock(segment);
   if (due.length > 0) slice.eraseOrThrow(segment, due);
   return needed;

@@ -41,7 +41,7 @@ function collect(
   let topic: string | undefined;
   for (const [key, value] of slice.batch.range('meta', { ...allOlder, from })) {
     slice.spend(value.length);
-    const found = slice.unlessDamaged(() => decodeRecord(key, value));
+    const found = slice.unlessCorrupted(() => decodeRecord(key, value));
     if (found?.kind !== 'older') continue;
     const isNext = topic !== undefined && topic !== found.key.topic;
     if (isNext || slice.isFull) return key.slice();
@@ -58,7 +58,7 @@ function collect(
 function addSegment(slice: Slice, due: DueEntries, rules: RetentionRules, message: PostedMessage, nowMs: number): void {
   const segment = due.segmentOf(message);
   if (segment === undefined) return;
-  slice.unlessDamaged(() => {
+  slice.unlessCorrupted(() => {
     for (const one of replacedIn(slice, rules, segment, nowMs)) due.add(one);
   });
 }

@@ -1,4 +1,4 @@
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { lastKey, listedTopic, successor } from '../store/keys.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
@@ -26,14 +26,14 @@ export function eraseBySize(
     const topic = listedTopic(key);
     if (topic === undefined) continue;
     const maxBytes = rules.of(topic)?.maxBytes;
-    const record = maxBytes === undefined ? undefined : slice.unlessDamaged(() => decodeTopicRecord(topic, value));
+    const record = maxBytes === undefined ? undefined : slice.unlessCorrupted(() => decodeTopicRecord(topic, value));
     if (maxBytes !== undefined && record !== undefined) {
       const excess = counts.of(slice.batch, topic, record.bytes, maxBytes);
       if (excess === undefined) {
         due.erase();
         return key;
       }
-      counts.erased(topic, slice.unlessDamaged(() => collect(slice, due, topic, excess)) ?? excess);
+      counts.erased(topic, slice.unlessCorrupted(() => collect(slice, due, topic, excess)) ?? excess);
     }
     // The topic is charged to the slice only after its turn. Otherwise it could fill the slice before having one.
     slice.spend(value.length);
@@ -53,7 +53,7 @@ export function eraseBySize(
  * be erased instead. Nor does it add any after a message that a work queue needs. Returns the bytes added.
  */
 function collect(slice: Slice, due: DueEntries, topic: string, excess: number): number {
-  const cut = unlessDamaged(() => readCut(slice.batch, topic));
+  const cut = unlessCorrupted(() => readCut(slice.batch, topic));
   let isSoundCut: boolean | undefined;
   let left = excess;
   let added = 0;
@@ -66,7 +66,7 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
     if ((left <= 0 && !isLate) || slice.isFull) break;
     const jobs = slice.unfinishedFor({ ...message, topic }, () => {
       const segment = due.segmentOf(message);
-      return segment && unlessDamaged(() => entryIn(segment, message.seq));
+      return segment && unlessCorrupted(() => entryIn(segment, message.seq));
     });
     slice.unfinished.push(...jobs);
     isHeld ||= jobs.length > 0;
@@ -82,6 +82,6 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
 
 /** The log has to confirm the time of a cut. Otherwise one wrong bit in it would erase all messages of the topic. */
 function fitsLog(reader: KeyValueReader, { hlc, origin, seq }: TopicPlace): boolean {
-  const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+  const segment = unlessCorrupted(() => segmentAt(reader, origin, seq));
   return segment !== undefined && hlc <= segment.head.hlc;
 }

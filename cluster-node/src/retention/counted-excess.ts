@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { postedBytes, postingsOf } from '../views/postings.ts';
 
@@ -56,7 +56,7 @@ export class CountedExcess {
 function advanceCount(reader: KeyValueReader, count: Count, postings: KeyRange): KeyRange | undefined {
   let counted = 0;
   for (const [key, posting] of reader.range('postings', postings)) {
-    count.excess += unlessDamaged(() => postedBytes(posting)) ?? 0;
+    count.excess += unlessCorrupted(() => postedBytes(posting)) ?? 0;
     if (++counted === slicePostings) return { ...postings, to: Uint8Array.from(key) };
   }
   return undefined;

@@ -56,7 +56,7 @@ export class DueEntries {
   }
 
   #read(origin: string, firstSeq: number): DueInSegment | undefined {
-    return this.#slice.unlessDamaged(() => {
+    return this.#slice.unlessCorrupted(() => {
       const segment = segmentFrom(this.#slice.batch, origin, firstSeq);
       this.#slice.spend(segment.bytes.length);
       return { segment, seqs: [] };

@@ -16,12 +16,12 @@ export function endedKeys(rules: RetentionRules, grace: GracePeriod): Sweep<Uint
   function collect(slice: Slice, due: DueEntries, from: Uint8Array, nowMs: number): Uint8Array | undefined {
     for (const [key, value] of slice.batch.range('meta', { ...allNewest, from })) {
       slice.spend(value.length);
-      const found = slice.unlessDamaged(() => decodeRecord(key, value));
+      const found = slice.unlessCorrupted(() => decodeRecord(key, value));
       if (found?.kind === 'newest') {
         const ageSeconds = rules.replacedAgeOf(found.key.topic);
         if (ageSeconds === undefined) return newestIn(found.key.topic).to;
         const isOldEnd = found.message.endsKey && hasOutlived(grace, found.message, nowMs - ageSeconds * 1_000);
-        if (isOldEnd) slice.unlessDamaged(() => addUnlessNeeded(slice, due, found));
+        if (isOldEnd) slice.unlessCorrupted(() => addUnlessNeeded(slice, due, found));
       }
       if (slice.isFull) return successor(key);
     }

@@ -92,7 +92,7 @@ test('a key stays spent after its entry is pruned', async () => {
   await log.maintain((batch, indexes) => indexes.flush(batch));
   for (const message of messages) await erase(message);
   const common = { includes: () => true };
-  const pruner = new Pruner({ afterMs: 1_000, store: log, common, checks, clock, onDamage: assert.fail });
+  const pruner = new Pruner({ afterMs: 1_000, store: log, common, checks, clock, onCorruption: assert.fail });
   while (await pruner.slice(true));
   clock.advance(1_000);
   while (await pruner.slice(true));
@@ -108,7 +108,7 @@ test('the keys of a branch that is given up are free', async () => {
   assert.deepEqual([idOf(log, 'k'), notes()], [undefined, []]);
 });
 
-test('notes are deleted when they have ended or are damaged, in every log', async () => {
+test('notes are deleted when they have ended or are corrupted, in every log', async () => {
   const { disk, log, clock, own, add, erase, notes, idOf } = await openNode();
   const origins = [own, new OriginLog('b')];
   for (const origin of origins) await erase(await add([`old ${origin.id}`], origin));

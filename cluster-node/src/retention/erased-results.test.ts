@@ -24,7 +24,7 @@ async function storeWithResults() {
   await addResult(0, 'result 0');
   await addResult(1, 'result 1');
   const logger = createLogger({ name: 'test', level: 'silent' });
-  const parts = { store: log, hash: nodeTreeHash, clock: new ManualClock(), logger, onDamage: assert.fail };
+  const parts = { store: log, hash: nodeTreeHash, clock: new ManualClock(), logger, onCorruption: assert.fail };
   const onDisk = () =>
     Buffer.concat(Array.from(disk.range('segments', everything), ([, value]) => value))
       .toString('latin1')

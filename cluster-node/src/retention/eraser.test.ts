@@ -22,7 +22,7 @@ import { Slice } from './slice.ts';
 
 const clock = new ManualClock();
 
-function newEraser({ log }, wipe = async () => undefined, onDamage = (damage) => assert.fail(damage)) {
+function newEraser({ log }, wipe = async () => undefined, onCorruption = (corruption) => assert.fail(corruption)) {
   return new Eraser({
     erasures: log.erasures,
     store: log,
@@ -30,7 +30,7 @@ function newEraser({ log }, wipe = async () => undefined, onDamage = (damage) =>
     hash: nodeTreeHash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
-    onDamage,
+    onCorruption,
   });
 }
 
@@ -175,7 +175,7 @@ test('a message is erased in the next pass if the disk fails in one', async () =
   assert.deepEqual(textsIn(store), []);
 });
 
-test('damaged bytes that are kept of an erased message are deleted too', async () => {
+test('corrupted bytes that are kept of an erased message are deleted too', async () => {
   const store = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const segment = origin.segment([{ body: 'x' }, { body: 'y' }]);
@@ -263,7 +263,7 @@ test('a body that a repair brought back is erased again', async () => {
   assert.deepEqual(textsIn(store), []);
 });
 
-test('an erasure that damage prevents is repeated after a minute, and finished ones are not checked again', async () => {
+test('an erasure that corruption prevents is repeated after a minute, and finished ones are not checked again', async () => {
   const store = await MemoryLogStore.open(nodeTreeHash);
   const [author, other] = [new OriginLog('a'), new OriginLog('b')];
   const segments = [0, 1].map((i) => author.segment([{ body: `secret ${i}` }]));
@@ -271,10 +271,10 @@ test('an erasure that damage prevents is repeated after a minute, and finished o
   const replaceFirst = (value) => store.disk.write([{ table: 'segments', key: seqKey(author.id, 0), value }]);
   await replaceFirst(segments[0].segment.bytes.subarray(0, -1));
   await store.log.commit([other.segment([request(segments.flatMap(idsOf))])]);
-  const damage = [];
-  const eraser = newEraser(store, undefined, (one) => damage.push(one));
+  const corruption = [];
+  const eraser = newEraser(store, undefined, (one) => corruption.push(one));
   while (await eraser.slice());
-  assert.equal(damage.length, 1);
+  assert.equal(corruption.length, 1);
   await replaceFirst(segments[0].segment.bytes);
   assert.equal(await eraser.slice(), false);
   assert.deepEqual(textsIn(store), ['secret 0']);

@@ -3,13 +3,13 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Hurry, Pause, Task } from '../background/scheduler.ts';
 import type { Segment } from '../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import { wasRequested } from '../store/erasure-notes/erased-on-request.ts';
 import { forgetRemains, noteRemains, remains } from '../store/erasure-notes/remains.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
 import type { TableKey } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { forgetDamagedBytes } from '../store/quarantine.ts';
+import { forgetCorruptedBytes } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
 import type { DueErasure, RequestedErasures } from '../views/erasure/requested-erasures.ts';
 import { locate } from '../views/reading/locate.ts';
@@ -28,8 +28,8 @@ const gatherMs = 5;
  * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and commits wait meanwhile.
  */
 const maxIds = 16;
-/** Time until messages are tried again that could not be erased because of damage, in milliseconds. */
-const damagedRetryMs = 60_000;
+/** Time until messages are tried again that could not be erased because of corruption, in milliseconds. */
+const corruptedRetryMs = 60_000;
 /** Time between two passes of a node that has never erased a message, in milliseconds. */
 const idleMs = 3_600_000;
 /**
@@ -47,7 +47,7 @@ export interface EraserParts {
   readonly hash: TreeHash;
   readonly clock: Clock;
   /** Called for segments that could not be read. */
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
 }
 
 /**
@@ -62,8 +62,8 @@ export class Eraser implements Task {
   readonly #parts: EraserParts;
   /** The messages of the last transaction if it failed. */
   #failed: readonly DueErasure[] = [];
-  /** The ids in transactions that found damage, and when they are tried again. */
-  readonly #damaged = new Set<string>();
+  /** The ids in transactions that found corruption, and when they are tried again. */
+  readonly #corrupted = new Set<string>();
   #retryAtMs = 0;
   /** When the files may be wiped again. */
   #wipeAtMs = 0;
@@ -102,30 +102,30 @@ export class Eraser implements Task {
 
   /** Runs one transaction. Returns whether more is left to do immediately. */
   async slice(): Promise<boolean> {
-    const { erasures, store, hash, onDamage } = this.#parts;
-    this.#retryDamaged();
+    const { erasures, store, hash, onCorruption } = this.#parts;
+    this.#retryCorrupted();
     const messages = this.#failed.length > 0 ? this.#failed : erasures.takeDue(maxIds);
     if (messages.length === 0) return false;
     this.#failed = messages;
-    const { erased, damage } = await store.maintain((batch, indexes) => {
+    const { erased, corruption } = await store.maintain((batch, indexes) => {
       const slice = new Slice(batch, indexes, hash, noWork, this.#parts.clock.wallMs());
       eraseMessages(slice, batch, indexes, messages);
       return slice;
     });
     this.#failed = [];
     this.erased += erased.length;
-    for (const one of damage) onDamage(one);
-    if (damage.length > 0) for (const { id } of messages) this.#damaged.add(id);
+    for (const one of corruption) onCorruption(one);
+    if (corruption.length > 0) for (const { id } of messages) this.#corrupted.add(id);
     return true;
   }
 
-  #retryDamaged(): void {
+  #retryCorrupted(): void {
     const { erasures, clock } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (this.#damaged.size > 0 && nowMs < this.#retryAtMs) return;
-    this.#retryAtMs = nowMs + damagedRetryMs;
-    for (const id of this.#damaged) erasures.addDue({ id, isNew: false });
-    this.#damaged.clear();
+    if (this.#corrupted.size > 0 && nowMs < this.#retryAtMs) return;
+    this.#retryAtMs = nowMs + corruptedRetryMs;
+    for (const id of this.#corrupted) erasures.addDue({ id, isNew: false });
+    this.#corrupted.clear();
   }
 }
 
@@ -134,7 +134,7 @@ function eraseMessages(slice: Slice, batch: Batch, indexes: Indexes, messages: r
   const add = ({ origin, seq }: { readonly origin: string; readonly seq: number }, isNew: boolean): void => {
     // The entry may be a hole that is not marked as requested, if the node stopped before it processed the request.
     const isUnnoted = isNew || !wasRequested(batch, origin, seq);
-    if (forgetDamagedBytes(batch, origin, seq) || isUnnoted) noteRemains(batch, origin, seq);
+    if (forgetCorruptedBytes(batch, origin, seq) || isUnnoted) noteRemains(batch, origin, seq);
     const segment = segmentAt(batch, origin, seq);
     if (segment === undefined || entryIn(segment, seq) === undefined) return;
     noteRemains(batch, origin, seq);

@@ -14,8 +14,8 @@ const maxWaitMs = 24 * 3_600_000;
 
 /**
  * The jobs that have a result, but whose ids this node does not find. Such a job is pruned, unless it has not arrived
- * yet, or a damaged index has lost its id. Only the scrub notices that damage, so a job counts as pruned only after a
- * wait in which the scrub can repair the index.
+ * yet, or a corrupted index has lost its id. Only the scrub notices that corruption, so a job counts as pruned only
+ * after a wait in which the scrub can repair the index.
  */
 export class MissingJobs {
   readonly #grace: GracePeriod;

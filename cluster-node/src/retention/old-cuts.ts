@@ -15,7 +15,7 @@ export function oldCuts(grace: GracePeriod): Sweep<string> {
       if (slice.hasQuarantine) return undefined;
       for (const topic of topicsWithCuts(slice.batch, after)) {
         slice.spend(topic.length);
-        slice.unlessDamaged(() => {
+        slice.unlessCorrupted(() => {
           const cut = readCut(slice.batch, topic);
           if (cut === undefined || !hasOutlived(grace, cut, nowMs)) return;
           const [oldest] = walkForward(slice.batch, topic);

@@ -14,7 +14,7 @@
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Batch } from '../store/batch.ts';
-import { readStored, unlessDamaged } from '../store/damage.ts';
+import { readStored, unlessCorrupted } from '../store/corruption.ts';
 import { encodeNote } from '../store/erasure-notes/pruning-notes.ts';
 import { sharedRules } from '../store/erasure-notes/shared-rules.ts';
 import { doubtedHoles, uncheckAllHoles, uncheckedHoles } from '../store/erasure-notes/unchecked-holes.ts';
@@ -52,7 +52,7 @@ export function endOtherRules(batch: Batch, rules: Uint8Array, nowMs: number): v
   if (hadOtherRules(batch, rules)) resumeProgress(batch, rules, nowMs);
 }
 
-/** A damaged cursor is 0, so that the log is checked again. */
+/** A corrupted cursor is 0, so that the log is checked again. */
 export function readAgeCursor(reader: KeyValueReader, maxAgeSeconds: number, origin: string): number {
   const value = reader.get('retention', ageKey(maxAgeSeconds, origin));
   return value === undefined ? 0 : decodeNumber(value);
@@ -146,5 +146,5 @@ function postponedKey({ origin, firstSeq }: Postponed): Uint8Array {
 }
 
 function decodeNumber(value: Uint8Array): number {
-  return unlessDamaged(() => readStored('Progress of retention', () => new ByteReader(value).u48())) ?? 0;
+  return unlessCorrupted(() => readStored('Progress of retention', () => new ByteReader(value).u48())) ?? 0;
 }

@@ -9,7 +9,7 @@ import { type Sweep, Sweeper, type SweeperParts } from './sweeper.ts';
 /** Records of the nodes that lose their meaning. */
 export interface ExpiringRecords extends Pick<Sweep<TopicPlace>, 'name' | 'everyMs'> {
   readonly topic: string;
-  /** A record stays if this throws `DataDamage`. */
+  /** A record stays if this throws `DataCorruption`. */
   readonly isObsolete: (entry: LocalEntry, nowMs: number, slice: Slice) => boolean;
   /** Makes further changes in the transaction that erases an obsolete record. */
   readonly beforeErasing?: (entry: LocalEntry, slice: Slice) => void;
@@ -50,7 +50,7 @@ function eraseObsolete(
     const ageMs = nowMs - hlcMs(message.hlc);
     if (ageMs <= Math.min(minAgeMs, grace?.ms ?? minAgeMs)) break;
     const segment = due.segmentOf(message);
-    slice.unlessDamaged(() => {
+    slice.unlessCorrupted(() => {
       const mayGo = ageMs > minAgeMs || grace?.history.includes(message) === true;
       const entry = mayGo ? segment && entryIn(segment, message.seq) : undefined;
       if (entry === undefined || !records.isObsolete(entry, nowMs, slice)) return;

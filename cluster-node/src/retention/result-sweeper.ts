@@ -27,7 +27,7 @@ function eraseResults(
   const due = new DueEntries(slice);
   let next: TopicPlace | undefined;
   for (const result of walkForward(slice.batch, resultsTopic, after)) {
-    slice.unlessDamaged(() => {
+    slice.unlessCorrupted(() => {
       const segment = due.segmentOf(result);
       const id = segment && entryIn(segment, result.seq)?.key;
       if (segment === undefined || id === undefined || !/^[0-9a-f]{64}$/.test(id)) return;

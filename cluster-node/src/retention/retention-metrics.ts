@@ -13,6 +13,6 @@ export function observeRetention(registry: Registry, retention: Retention): void
     ({ entries }) => entries,
   );
   byRule('grapevine_retention_erased_bytes_total', 'Bytes that were erased, by rule.', ({ bytes }) => bytes);
-  const help = 'Segments that retention skipped because they are damaged.';
+  const help = 'Segments that retention skipped because they are corrupted.';
   scrapedMetrics(registry).counter('grapevine_retention_skipped_segments_total', help, () => retention.skipped);
 }

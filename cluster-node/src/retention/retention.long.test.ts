@@ -9,7 +9,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { openNodeStore } from '../node/open-node-store.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import { databaseFolder } from '../store/data-folder/database-identity.ts';
 import { everything as allKeys, postingKey, seqKey, topicKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
@@ -27,7 +27,7 @@ function retentionOf(
   clock = new ManualClock(),
   work?: UnfinishedWork,
 ) {
-  const damage: DataDamage[] = [];
+  const corruption: DataCorruption[] = [];
   const retention = new Retention({
     rules: new RetentionRules(rules),
     store,
@@ -35,12 +35,12 @@ function retentionOf(
     hash: nodeTreeHash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
-    onDamage: (one) => damage.push(one),
+    onCorruption: (one) => corruption.push(one),
   });
   const run = async (): Promise<void> => {
-    while (await retention.slice()) assert.ok(damage.length < 100, 'retention finishes');
+    while (await retention.slice()) assert.ok(corruption.length < 100, 'retention finishes');
   };
-  return { retention, damage, run };
+  return { retention, corruption, run };
 }
 
 describe('rules', () => {
@@ -91,7 +91,7 @@ test('a backlog is reported until its end, and the next one is counted from zero
     store: log,
     hash: nodeTreeHash,
     clock: new ManualClock(1_800_000_000_000),
-    onDamage: assert.ifError,
+    onCorruption: assert.ifError,
     onProgress: (progress) => reports.push(progress),
   });
   for (const round of [1, 2]) {
@@ -102,11 +102,11 @@ test('a backlog is reported until its end, and the next one is counted from zero
   }
 });
 
-describe('retention and damage', () => {
+describe('retention and corruption', () => {
   const everything = [{ topics: '*', maxAgeSeconds: 1 }];
   const clock = new ManualClock(1_800_000_000_000);
 
-  async function damagedStore(change: (bytes: Uint8Array) => Uint8Array | undefined) {
+  async function corruptedStore(change: (bytes: Uint8Array) => Uint8Array | undefined) {
     const store = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('a');
     for (let i = 0; i < 3; i++) await store.log.commit([origin.segment([{}, {}])]);
@@ -122,11 +122,11 @@ describe('retention and damage', () => {
     ['has other bytes than the tree names', (bytes: Uint8Array) => bytes.with(-1, 0)],
   ] as const) {
     test(`a segment that ${what} is skipped and reported, and erased a minute later if it was repaired`, async () => {
-      const { log, repair } = await damagedStore(change);
-      const { retention, damage, run } = retentionOf(log, everything, clock);
+      const { log, repair } = await corruptedStore(change);
+      const { retention, corruption, run } = retentionOf(log, everything, clock);
       await run();
-      assert.deepEqual([damage.length, retention.skipped, retention.counts[0]?.entries], [1, 1, 4]);
-      assert.ok([2, 3].includes(damage[0]?.place?.seq ?? -1));
+      assert.deepEqual([corruption.length, retention.skipped, retention.counts[0]?.entries], [1, 1, 4]);
+      assert.ok([2, 3].includes(corruption[0]?.place?.seq ?? -1));
       await repair();
       await run();
       assert.equal(log.views.topic('news')?.count, 2);
@@ -137,20 +137,20 @@ describe('retention and damage', () => {
   }
 
   test('a missing segment is skipped', async () => {
-    const { log } = await damagedStore(() => undefined);
+    const { log } = await corruptedStore(() => undefined);
     const { retention, run } = retentionOf(log, everything, clock);
     await run();
     assert.equal(retention.counts[0]?.entries, 4);
   });
 
-  test('a damaged record of one topic does not stop the retention of others', async () => {
+  test('a corrupted record of one topic does not stop the retention of others', async () => {
     const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('a');
     await log.commit(['a', 'b'].map((topic) => origin.segment([{ topic }])));
     await disk.write([{ table: 'topics', key: topicKey('a'), value: Uint8Array.of(1) }]);
-    const { damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
+    const { corruption, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
     await run();
-    assert.deepEqual([damage.length, log.views.topic('b')], [1, undefined]);
+    assert.deepEqual([corruption.length, log.views.topic('b')], [1, undefined]);
   });
 
   test('a total that is too high erases no more than the sound one, however many slices the count takes', async () => {
@@ -192,7 +192,7 @@ describe('retention and damage', () => {
     });
   }
 
-  test('a topic whose name is damaged stops neither retention nor the list of topics, and can be removed', async () => {
+  test('a topic whose name is corrupted stops neither retention nor the list of topics, and can be removed', async () => {
     const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     await log.commit([new OriginLog('a').segment([{}])]);
     const key = Uint8Array.of(0xee, 0x65);
@@ -204,10 +204,10 @@ describe('retention and damage', () => {
   });
 
   test('by size, no newer messages are erased instead of unreadable ones', async () => {
-    const { log } = await damagedStore((bytes) => bytes.subarray(0, 20));
-    const { retention, damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
+    const { log } = await corruptedStore((bytes) => bytes.subarray(0, 20));
+    const { retention, corruption, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
     await run();
-    assert.deepEqual([damage.length > 0, retention.counts[0]?.entries], [true, 2]);
+    assert.deepEqual([corruption.length > 0, retention.counts[0]?.entries], [true, 2]);
     assert.equal(log.views.entry(new OriginLog('a').id, 4)?.entry.topic, 'news');
   });
 });
@@ -350,12 +350,12 @@ test('a topic is kept to its size wherever it lies among many that need no work'
 });
 
 test('the current value of a key stays although the record that names it is wrong or missing', async () => {
-  for (const damage of [(bytes) => bytes.with(7, bytes[7] ^ 64), () => undefined]) {
+  for (const corruption of [(bytes) => bytes.with(7, bytes[7] ^ 64), () => undefined]) {
     const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('a');
     await log.commit([origin.segment([{ key: 'changed' }, { key: 'changed' }, { key: 'current' }])]);
     const key = newestKey(keyOfTopic('news', 'current'));
-    await disk.write([{ table: 'meta', key, value: damage(disk.get('meta', key)) }]);
+    await disk.write([{ table: 'meta', key, value: corruption(disk.get('meta', key)) }]);
     await retentionOf(log, [{ topics: '*', keep: 'newest-per-key' }], new ManualClock(1_800_000_000_000)).run();
     assert.deepEqual(
       [0, 1, 2].map((seq) => log.views.entry(origin.id, seq)?.entry.key),

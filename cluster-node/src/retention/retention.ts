@@ -4,7 +4,7 @@ import { ignoreProgress, type OnProgress } from '@grapevine/shared/progress/prog
 import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { Pause, Task } from '../background/scheduler.ts';
 import type { Batch } from '../store/batch.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { firstKey } from '../store/keys.ts';
@@ -48,7 +48,7 @@ export interface RetentionParts {
   readonly hash: TreeHash;
   readonly clock: Clock;
   /** Called for segments that could not be read. */
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
   readonly onProgress?: OnProgress;
 }
 
@@ -70,7 +70,7 @@ export class Retention implements Task {
   readonly everyMs = passEveryMs;
   readonly firstMs = 0;
   readonly counts: readonly RetentionCount[];
-  /** Damaged segments that were skipped since the start. */
+  /** Corrupted segments that were skipped since the start. */
   skipped = 0;
   readonly #parts: RetentionParts;
   readonly #excess = new CountedExcess();
@@ -111,9 +111,9 @@ export class Retention implements Task {
     );
     this.#nextTopic = nextTopic;
     this.#continueSearch(nextReplaced);
-    for (const damage of slices.flatMap((slice) => slice.damage)) {
+    for (const corruption of slices.flatMap((slice) => slice.corruption)) {
       this.skipped += 1;
-      this.#parts.onDamage(damage);
+      this.#parts.onCorruption(corruption);
     }
     const erased = slices.flatMap((slice) => slice.erased);
     for (const entry of erased) this.#count(entry);

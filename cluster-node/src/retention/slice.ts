@@ -2,7 +2,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
 import type { Segment } from '../log/segment.ts';
 import { Batch } from '../store/batch.ts';
-import { DataDamage, unlessDamaged } from '../store/damage.ts';
+import { DataCorruption, unlessCorrupted } from '../store/corruption.ts';
 import { uncheckedHoles } from '../store/erasure-notes/unchecked-holes.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
 import { hasQuarantine } from '../store/quarantine.ts';
@@ -31,7 +31,7 @@ export class Slice {
   readonly #hash: TreeHash;
   readonly erased: ErasedEntry[] = [];
   /** Segments that could not be read, to be reported for repair. */
-  readonly damage: DataDamage[] = [];
+  readonly corruption: DataCorruption[] = [];
   /** Messages that would be erased if no work queue needed them. */
   readonly unfinished: UnfinishedMessage[] = [];
   readonly #work: UnfinishedWork;
@@ -58,7 +58,7 @@ export class Slice {
 
   /**
    * Returns the unsettled jobs for which a message has to stay: itself, or else its other copies. Without the message,
-   * a group would take such a copy for a job of its own. `read` returns its entry. Throws `DataDamage`.
+   * a group would take such a copy for a job of its own. `read` returns its entry. Throws `DataCorruption`.
    */
   unfinishedFor(message: UnfinishedMessage, read: () => LocalEntry | undefined): UnfinishedMessage[] {
     const { topic, origin, seq } = message;
@@ -67,7 +67,9 @@ export class Slice {
     this.#hasDuplicates ??= hasHidden(this.batch);
     const entry = this.#hasDuplicates ? read() : undefined;
     if (entry?.idempotencyKey === undefined) return [];
-    return carriersOf(this.batch, this.#indexes, entry.author, entry.idempotencyKey, (damage) => this.skip(damage))
+    return carriersOf(this.batch, this.#indexes, entry.author, entry.idempotencyKey, (corruption) =>
+      this.skip(corruption),
+    )
       .map((found) => found.entry)
       .filter((other) => other.topic === topic && this.isNeeded(topic, other))
       .map((other) => ({ topic, origin: other.origin, seq: other.seq }))
@@ -91,7 +93,7 @@ export class Slice {
 
   /**
    * What this node has of the message `id`. One that is pruned or has not arrived is unknown. One that is erased, but
-   * perhaps by mistake, is unchecked. Throws `DataDamage`.
+   * perhaps by mistake, is unchecked. Throws `DataCorruption`.
    */
   stateOf(id: string): 'stored' | 'erased' | 'unchecked' | 'unknown' {
     this.spend(minBytes);
@@ -101,7 +103,7 @@ export class Slice {
     return uncheckedHoles.has(this.batch, place.origin, place.seq) ? 'unchecked' : 'erased';
   }
 
-  /** Returns undefined if the entry is erased. Throws `DataDamage`. */
+  /** Returns undefined if the entry is erased. Throws `DataCorruption`. */
   entryAt({ origin, seq }: Pick<PostedMessage, 'origin' | 'seq'>): LocalEntry | undefined {
     if (this.#segment?.origin !== origin || seq < this.#segment.firstSeq || seq >= this.#segment.head.size) {
       this.#segment = segmentAt(this.batch, origin, seq);
@@ -114,40 +116,40 @@ export class Slice {
   *duplicatesOf(entry: LocalEntry): Generator<PostedMessage> {
     const { author, idempotencyKey } = entry;
     if (idempotencyKey === undefined) return;
-    const onDamage = (damage: DataDamage): void => this.skip(damage);
-    for (const found of carriersOf(this.batch, this.#indexes, author, idempotencyKey, onDamage)) {
+    const onCorruption = (corruption: DataCorruption): void => this.skip(corruption);
+    for (const found of carriersOf(this.batch, this.#indexes, author, idempotencyKey, onCorruption)) {
       const { hlc, origin, seq } = found.entry;
       if (hlc !== entry.hlc || origin !== entry.origin) yield { hlc, origin, seq, firstSeq: found.segment.firstSeq };
     }
   }
 
-  /** Whether this node still stores a late copy of an erased message. Throws `DataDamage`. */
+  /** Whether this node still stores a late copy of an erased message. Throws `DataCorruption`. */
   hasCopiesOf(erased: ErasedKey): boolean {
     this.spend(minBytes);
     return storedCopiesOf(this.batch, this.#indexes, erased).length > 0;
   }
 
-  /** Erases the entries `seqs`, in ascending order, of a segment. Leaves a damaged segment as it is. */
+  /** Erases the entries `seqs`, in ascending order, of a segment. Leaves a corrupted segment as it is. */
   erase(segment: Segment, seqs: readonly number[]): void {
-    this.unlessDamaged(() => this.eraseOrThrow(segment, seqs));
+    this.unlessCorrupted(() => this.eraseOrThrow(segment, seqs));
   }
 
   eraseOrThrow(segment: Segment, seqs: readonly number[]): void {
     this.#segment = undefined;
-    // Use a separate batch, because partial changes to a damaged segment must not be written.
+    // Use a separate batch, because partial changes to a corrupted segment must not be written.
     const own = new Batch(this.batch);
     this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs, this.#nowMs));
     for (const change of own.changes()) this.batch.add(change);
   }
 
-  /** Returns what `read` returns. If that finds damage, records it and returns undefined. */
-  unlessDamaged<Result>(read: () => Result): Result | undefined {
-    return unlessDamaged(read, (damage) => this.damage.push(damage));
+  /** Returns what `read` returns. If that finds corruption, records it and returns undefined. */
+  unlessCorrupted<Result>(read: () => Result): Result | undefined {
+    return unlessCorrupted(read, (corruption) => this.corruption.push(corruption));
   }
 
-  /** Records an error caused by damage. Throws any other error. */
+  /** Records an error caused by corruption. Throws any other error. */
   skip(error: unknown): void {
-    if (!(error instanceof DataDamage)) throw error;
-    this.damage.push(error);
+    if (!(error instanceof DataCorruption)) throw error;
+    this.corruption.push(error);
   }
 }

@@ -1,7 +1,7 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Task } from '../background/scheduler.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { GracePeriod } from './grace-period.ts';
 import { Slice } from './slice.ts';
@@ -25,7 +25,7 @@ export interface SweeperParts {
   readonly hash: TreeHash;
   readonly clock: Clock;
   /** Called for segments that could not be read. */
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
   /** Undefined without pruning. */
   readonly grace?: GracePeriod | undefined;
   readonly work?: UnfinishedWork | undefined;
@@ -63,7 +63,7 @@ export class Sweeper<Position> implements Task {
 
   /** Runs one transaction. Returns the pause before the next one, in milliseconds. */
   async step(): Promise<number> {
-    const { store, hash, work, clock, onDamage } = this.#parts;
+    const { store, hash, work, clock, onCorruption } = this.#parts;
     if (this.#position === undefined) this.#inVainMs = 0;
     const { slice, next, tookMs } = await store.maintain((batch, indexes) => {
       const startedMs = clock.monotonicMs();
@@ -73,7 +73,7 @@ export class Sweeper<Position> implements Task {
     });
     this.#position = next;
     if (slice.erased.length === 0) this.#inVainMs += tookMs;
-    for (const damage of slice.damage) onDamage(damage);
+    for (const corruption of slice.corruption) onCorruption(corruption);
     return next === undefined ? Math.max(this.everyMs, pauseFactor * this.#inVainMs) : tookMs;
   }
 }

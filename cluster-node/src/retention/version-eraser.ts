@@ -41,7 +41,7 @@ async function eraseDue(node: ErasingNode, due: Map<string, Versions>, stop: Abo
     try {
       await eraseVersions(node, versions, () => stop.throwIfAborted());
     } catch (error) {
-      // The failed erasure moves to the end of the map, so that damaged data does not hold up the others.
+      // The failed erasure moves to the end of the map, so that corrupted data does not hold up the others.
       due.getOrInsert(name, versions);
       throw error;
     }

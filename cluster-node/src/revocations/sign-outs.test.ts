@@ -24,7 +24,7 @@ test('a start does not read sign-outs that have expired', async () => {
   ];
   await log.commit([origin.segment(revocations.map((one) => revocationRecord('ada', one)))]);
   const logger = createLogger({ name: 'test', level: 'silent' });
-  const parts = { store: log, hash: nodeTreeHash, clock: new ManualClock(nowMs), logger, onDamage: assert.fail };
+  const parts = { store: log, hash: nodeTreeHash, clock: new ManualClock(nowMs), logger, onCorruption: assert.fail };
   await new RecordEraser({ ...parts, records: signOuts }).run();
 
   const restarted = await IndexedLogStore.open(disk, nodeTreeHash, systemClock);

@@ -10,7 +10,7 @@ import { hasHoles } from '../reconciliation/comparison/holes-in.ts';
 import { LeftoverFile } from '../reconciliation/comparison/leftover-file.ts';
 import { RoundPace, usualPauseMs } from '../reconciliation/comparison/round-pace.ts';
 import type { Members } from '../reconciliation/members/members.ts';
-import { DataDamage } from '../store/damage.ts';
+import { DataCorruption } from '../store/corruption.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
@@ -81,7 +81,7 @@ function inRounds(
     firstMs: soonMs,
     async step(stop, tookMs) {
       const isUndecided = await round(stop).catch((error: unknown) => {
-        if (error instanceof DataDamage) node.suspect(error);
+        if (error instanceof DataCorruption) node.suspect(error);
         throw error;
       });
       node.fitness.events.emit('compared');

@@ -1,10 +1,10 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { requireMember } from '../api/cluster/require-member.ts';
 import { TransferLimit } from '../background/transfer-limit.ts';
-import { RememberedHeads } from '../integrity/damage/remembered-heads.ts';
-import { Repairer } from '../integrity/damage/repairer.ts';
-import { Repairs } from '../integrity/damage/repairs.ts';
-import { Scrubber } from '../integrity/damage/scrubber.ts';
+import { RememberedHeads } from '../integrity/corruption/remembered-heads.ts';
+import { Repairer } from '../integrity/corruption/repairer.ts';
+import { Repairs } from '../integrity/corruption/repairs.ts';
+import { Scrubber } from '../integrity/corruption/scrubber.ts';
 import { type AdoptParts, AdoptRun } from '../integrity/forks/adopt-run.ts';
 import { ForkWatch } from '../integrity/forks/fork-watch.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
@@ -25,7 +25,7 @@ import type { Startup } from './startup.ts';
  */
 const comparisonMs = 30_000;
 
-/** Creates what finds and repairs damage and forks. `stopping` ends its requests. */
+/** Creates what finds and repairs corruption and forks. `stopping` ends its requests. */
 export function createIntegrity(
   { config, folder, clock, random, logger, progress }: Startup,
   { store, bodies, signer }: NodeData,
@@ -67,7 +67,7 @@ export function createIntegrity(
       members,
       head: (origin) => replica.flushed.head(origin),
       root: () => ({ root: toHex(replica.flushed.root()) }),
-      suspect: (damage) => scrubber.suspect(damage),
+      suspect: (corruption) => scrubber.suspect(corruption),
     },
     historyOf: (peer) => new PeerClient(peer, access, stopping, new TransferLimit(clock, comparisonMs)),
     intervalMs: scrub.compareMs,

@@ -9,7 +9,7 @@ import { Members } from '../reconciliation/members/members.ts';
 import { PeerClient } from '../reconciliation/peers/peer-client.ts';
 import type { Replica } from '../replication/core/replica.ts';
 import { httpUrl } from '../replication/membership-report.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
@@ -29,7 +29,7 @@ export function createMembers(
   { config, clock }: Startup,
   { store }: NodeData,
   network: NodeNetwork,
-  { replica, onDamage }: { readonly replica: Replica; readonly onDamage: (damage: DataDamage) => void },
+  { replica, onCorruption }: { readonly replica: Replica; readonly onCorruption: (corruption: DataCorruption) => void },
   stopping: AbortSignal,
 ): Members {
   const { gossip } = config.node;
@@ -40,7 +40,7 @@ export function createMembers(
     store: store.log,
     views: store.views,
     hash: nodeTreeHash,
-    onDamage,
+    onCorruption,
     replica,
     clock,
     peerNamed(name) {

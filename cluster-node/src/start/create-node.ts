@@ -4,7 +4,7 @@ import { observeNode } from '../node/node-metrics.ts';
 import { OwnFitness } from '../node/own-fitness.ts';
 import type { QueueFacts } from '../node/queue-facts.ts';
 import type { Members } from '../reconciliation/members/members.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import { createComparison } from './create-comparison.ts';
 import { createDriver } from './create-driver.ts';
 import { createIntegrity } from './create-integrity.ts';
@@ -29,11 +29,11 @@ export function createNode(
 
   // These three functions lead to parts that are built further down. Only a running node calls them.
   const hasDiskTrouble = (): boolean => driver.diskTrouble !== undefined;
-  const onDamage = (damage: DataDamage): void => node.suspect(damage);
+  const onCorruption = (corruption: DataCorruption): void => node.suspect(corruption);
   const writeSchema: ClusterNode['writeRecord'] = (record, concern) => node.writeRecord(record, concern);
 
   const replica = createReplica(startup, data, network, { ...queues, hasDiskTrouble });
-  const members = createMembers(startup, data, network, { replica, onDamage }, stopping);
+  const members = createMembers(startup, data, network, { replica, onCorruption }, stopping);
   const schemas = new MessageSchemas(store.schemas, writeSchema);
   const driver = createDriver(startup, data, network, { replica, members, schemas });
   const comparison = createComparison(startup, data, driver, members);
@@ -51,7 +51,7 @@ export function createNode(
     driver,
     members,
     comparison,
-    pruning: createPruning(startup, data, { replica, members, comparison, onDamage }),
+    pruning: createPruning(startup, data, { replica, members, comparison, onCorruption }),
     integrity: createIntegrity(startup, data, network, { driver, roster: members.roster }, stopping),
     fitness: new OwnFitness({ driver, cluster, queues, reserve, clock }),
     queues,

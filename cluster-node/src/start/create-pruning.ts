@@ -10,7 +10,7 @@ import type { Startup } from './startup.ts';
 export function createPruning(
   { metrics }: Omit<Startup, 'config'>,
   { store }: NodeData,
-  others: Pick<PruningParts, 'replica' | 'comparison' | 'onDamage'> & { readonly members: Members },
+  others: Pick<PruningParts, 'replica' | 'comparison' | 'onCorruption'> & { readonly members: Members },
 ): Pruning {
   const { pruneAfterSeconds, archive } = others.members.settings.own;
   const pruning = new Pruning({

@@ -48,7 +48,7 @@ async function openNode({ prunes = true } = {}) {
     hash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
-    onDamage: assert.fail,
+    onCorruption: assert.fail,
     grace: prunes ? { ms: graceMs, history: { includes: () => node.isCommon } } : undefined,
     work: { isNeeded: () => node.isNeeded },
   };
@@ -144,7 +144,7 @@ const lasting = {
   'the result of a pruned job': { topic: resultsTopic, key: unknownId },
 };
 for (const [name, draft] of Object.entries(lasting)) {
-  test(`${name} goes when it is old, every member has it, and nothing is damaged`, async () => {
+  test(`${name} goes when it is old, every member has it, and nothing is corrupted`, async () => {
     const node = await openNode();
     await node.add(draft);
     assert.equal(await node.left(draft.topic, 0.4 * graceMs), 1, 'young');

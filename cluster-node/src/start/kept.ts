@@ -2,7 +2,7 @@ import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import type { Members } from '../reconciliation/members/members.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { DataCorruption } from '../store/corruption.ts';
 import type { NodeData } from './open-data.ts';
 
 /** The parts of a node that its background work uses. */
@@ -15,6 +15,6 @@ export interface Kept {
 
 /** What all tasks need that destroy data. Their clock is never ahead of those of most members. */
 export function erasing({ data, node, members }: Kept) {
-  const onDamage = (damage: DataDamage): void => node.suspect(damage);
-  return { store: data.store.log, hash: nodeTreeHash, clock: members.clock, onDamage };
+  const onCorruption = (corruption: DataCorruption): void => node.suspect(corruption);
+  return { store: data.store.log, hash: nodeTreeHash, clock: members.clock, onCorruption };
 }

@@ -37,7 +37,7 @@ export async function openData(startup: Startup): Promise<NodeData> {
   opened.defer(() => store.close());
   claimFolder(folder, config.node.name);
   observeUsedBytes(metrics, () => store.database.usedBytes);
-  if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
+  if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt corrupted trees or heads');
 
   const identity = await waitForRoom(async () => {
     await startup.finishLeftWork(store.log);

@@ -9,7 +9,7 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { entryLength, type Gap, isGap, maxSharedRecordBytes, type Segment } from '../log/segment.ts';
 import { lacksBodies } from './archived-segment.ts';
-import { unlessDamaged } from './damage.ts';
+import { unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { seqKey, seqOfKey } from './keys.ts';
@@ -34,7 +34,7 @@ export function blockStart(seq: number): number {
 
 /**
  * The objects of the block that starts at `start`. Undefined if the log does not have the whole block yet. Leaves out
- * segments in quarantine. Throws `DataDamage`.
+ * segments in quarantine. Throws `DataCorruption`.
  */
 export function objectsOf(reader: KeyValueReader, origin: string, start: number): ArchivedObject[] | undefined {
   if (sizeOf(reader, origin) < start + blockEntries) return undefined;
@@ -57,7 +57,7 @@ export function nextBlock(reader: KeyValueReader, origin: string, start: number)
   return blockStart(gapAt(reader, origin, next)?.head.size ?? next);
 }
 
-/** The object with this name. Undefined if the log has no such object. Throws `DataDamage`. */
+/** The object with this name. Undefined if the log has no such object. Throws `DataCorruption`. */
 export function objectNamed(reader: KeyValueReader, name: string): ArchivedObject | undefined {
   const [, origin = '', large, seq] = /^(\w+)\/(large\/)?(\d+)-/.exec(name) ?? [];
   if (large === undefined) return objectsOf(reader, origin, Number(seq))?.find((object) => object.name === name);
@@ -67,18 +67,18 @@ export function objectNamed(reader: KeyValueReader, name: string): ArchivedObjec
     : undefined;
 }
 
-/** The name of the object with a segment's bodies. Undefined if its block has no object. Throws `DataDamage`. */
+/** The name of the object with a segment's bodies. Undefined if its block has no object. Throws `DataCorruption`. */
 export function objectNameOf(reader: KeyValueReader, segment: Segment): string | undefined {
   return isLarge(segment) ? largeName(segment) : blockName(reader, segment.origin, blockStart(segment.firstSeq));
 }
 
-/** The name of the object of the block with entry `seq`. Undefined if there is none. Throws `DataDamage`. */
+/** The name of the object of the block with entry `seq`. Undefined if there is none. Throws `DataCorruption`. */
 export function sharedNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
   return segment === undefined || isGap(segment) ? undefined : blockName(reader, origin, blockStart(segment.firstSeq));
 }
 
-/** The name that entry `seq` would give its own object. Undefined if it shares its segment. Throws `DataDamage`. */
+/** The name that entry `seq` would give its own object. Undefined if it shares its segment. Throws `DataCorruption`. */
 export function largeNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
   return segment?.records.length === 1 ? largeName(segment) : undefined;
@@ -86,7 +86,7 @@ export function largeNameAt(reader: KeyValueReader, origin: string, seq: number)
 
 /**
  * The name of the object of the block that starts at `start`. Undefined if the block is incomplete, or if its last
- * entry is pruned: nodes with an archive prune that entry last. Throws `DataDamage`.
+ * entry is pruned: nodes with an archive prune that entry last. Throws `DataCorruption`.
  */
 export function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
   // Segments have at most as many entries as a block, so the one with its last entry starts in it.
@@ -122,7 +122,7 @@ function isIncomplete(reader: KeyValueReader, start: number, segments: readonly 
   return segments.some(({ origin, firstSeq }, i) => {
     if (i > 0) return firstSeq !== segments[i - 1]?.head.size;
     // The last segment of the block before may reach into this one.
-    return firstSeq > start && unlessDamaged(() => segmentAt(reader, origin, start))?.head.size !== firstSeq;
+    return firstSeq > start && unlessCorrupted(() => segmentAt(reader, origin, start))?.head.size !== firstSeq;
   });
 }
 

@@ -39,12 +39,12 @@ describe('a segment without some of its bodies', () => {
     assert.equal(lacksBodies(segment.bytes), false);
   });
 
-  test('is not decoded after any damage', () => {
+  test('is not decoded after any corruption', () => {
     const bytes = encodeStoredSegment(archivedFirst());
     for (let i = 1; i < bytes.length; i++) {
-      const damaged = bytes.slice();
-      damaged[i] ^= 1;
-      assert.throws(() => decodeArchivedSegment(damaged), DecodeError, `byte ${i}`);
+      const corrupted = bytes.slice();
+      corrupted[i] ^= 1;
+      assert.throws(() => decodeArchivedSegment(corrupted), DecodeError, `byte ${i}`);
       assert.throws(() => decodeArchivedSegment(bytes.subarray(0, i)), DecodeError, `${i} bytes`);
     }
   });

@@ -54,7 +54,7 @@ export function withRecords(segment: Segment, records: readonly SegmentRecord[])
   return { ...segment, records, bytes: encodeStoredSegment({ ...segment, records }) };
 }
 
-/** Decodes what `encodeStoredSegment` has encoded. Throws `DecodeError` if the bytes are damaged. */
+/** Decodes what `encodeStoredSegment` has encoded. Throws `DecodeError` if the bytes are corrupted. */
 export function decodeArchivedSegment(bytes: Uint8Array): Segment {
   const end = new ByteReader(bytes.subarray(Math.max(0, bytes.length - endBytes)));
   const recordBytes = end.u32();

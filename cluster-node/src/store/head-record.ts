@@ -1,7 +1,7 @@
 /** A value of the table `heads`: `ordinal u16 · size u48 · root 32 · hlc u64 · publicKey 32 · signature 64`. */
 import { ByteReader, ByteWriter, equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import { readStored } from './damage.ts';
+import { readStored } from './corruption.ts';
 import type { StoredPlace } from './indexes/place-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { everything, ordinalKey, originKey } from './keys.ts';

@@ -88,7 +88,7 @@ export interface Database extends KeyValueStore {
 
 export interface ScannedReader extends KeyValueReader {
   /**
-   * All records of a table as they lie in the file, even if damage has put keys out of order. The iterator holds a
+   * All records of a table as they lie in the file, even if corruption has put keys out of order. The iterator holds a
    * snapshot, so finish or close it before the next write.
    */
   scan(table: Table): Iterable<KeyValue>;

@@ -100,7 +100,9 @@ export function topicOfKey(key: Uint8Array): string {
   return new ByteReader(key).utf8(key.length);
 }
 
-/** The topic of a key of the table `topics`. Undefined if damage has left no valid name; the scrub removes these. */
+/**
+ * The topic of a key of the table `topics`. Undefined if corruption has left no valid name; the scrub removes these.
+ */
 export function listedTopic(key: Uint8Array): string | undefined {
   const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
   return topicName.test(name) ? name : undefined;

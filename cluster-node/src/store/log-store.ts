@@ -5,7 +5,7 @@ import type { LocalEntry } from '../log/archived-record.ts';
 import type { NodeRun } from '../log/grown-tree.ts';
 import type { Segment } from '../log/segment.ts';
 import type { Batch } from './batch.ts';
-import type { DataDamage } from './damage.ts';
+import type { DataCorruption } from './corruption.ts';
 import type { Indexes } from './indexes/indexes.ts';
 import type { KeyValueReader } from './key-value.ts';
 
@@ -52,13 +52,13 @@ export interface LogStore {
   maintain<Result>(change: Maintenance<Result>): Promise<Result>;
   /**
    * The stored bytes of segments of `origin`, from the one that contains entry `seq`. Stops before exceeding
-   * `maxBytes`, but returns at least one segment if there is one. Stops before a segment with damage that can be
+   * `maxBytes`, but returns at least one segment if there is one. Stops before a segment with corruption that can be
    * detected without hashing, and before one whose bodies are in the archive, unless `restoreWith` provides them.
    */
   segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[];
   /** The logs of nodes that are gone, according to the flushed records. */
   readonly closedLogs: ClosedLogs;
-  /** The complete tree nodes of `origin`. Reading a missing node throws `PRUNED` or `DataDamage`. */
+  /** The complete tree nodes of `origin`. Reading a missing node throws `PRUNED` or `DataCorruption`. */
   tree(origin: string): NodeReader;
   /** All flushed data, for checks. */
   readonly flushed: KeyValueReader;
@@ -70,5 +70,5 @@ export interface LogStore {
   /** Call it when a repair has added a missing id to the index, because an erasure may have missed that message. */
   reindexed(id: string): void;
   /** Sets the listener for segments that `segmentsFrom` could not read. There is only one. */
-  onDamage(listener: (damage: DataDamage) => void): void;
+  onCorruption(listener: (corruption: DataCorruption) => void): void;
 }

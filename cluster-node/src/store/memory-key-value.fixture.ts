@@ -28,7 +28,7 @@ export class MemoryKeyValue implements RawDatabase {
     const pairs = this.#pairs(table);
     const inside = pairs.slice(lowerBound(pairs, from), lowerBound(pairs, to));
     for (const pair of reverse ? inside.reverse() : inside) {
-      // A damaged key can lie among those of another range.
+      // A corrupted key can lie among those of another range.
       if (compareBytes(pair[0], from) >= 0 && compareBytes(pair[0], to) < 0) yield pair;
     }
   }
@@ -72,9 +72,9 @@ export class MemoryKeyValue implements RawDatabase {
     return Promise.resolve();
   }
 
-  /** Replaces a record where it lies, as damage does, even if its key is then out of order. */
-  overwrite(table: Table, key: Uint8Array, damaged: KeyValue | undefined): void {
-    const replace = (pair: KeyValue): KeyValue | undefined => (compareBytes(pair[0], key) === 0 ? damaged : pair);
+  /** Replaces a record where it lies, as corruption does, even if its key is then out of order. */
+  overwrite(table: Table, key: Uint8Array, corrupted: KeyValue | undefined): void {
+    const replace = (pair: KeyValue): KeyValue | undefined => (compareBytes(pair[0], key) === 0 ? corrupted : pair);
     this.#tables.set(
       table,
       this.#pairs(table)

@@ -8,7 +8,7 @@ export type MetaName =
   | 'archive until ' // archive/archiving/progress.ts
   | `archive ${'used' | 'without ' | 'expired ' | 'pruned '}` // erasure-notes/archived-remains.ts
   | 'checkpoint' // store/indexes/indexes.ts
-  | 'damage' // integrity/damage/damage-history.ts
+  | 'damage' // integrity/corruption/corruption-history.ts
   | 'filler ' // store/lmdb/wipe-pages.ts
   | 'horizon ' // views/erasure/horizons.ts
   | ('journal' | 'journal copy') // store/journal/journal-position.ts
@@ -17,7 +17,7 @@ export type MetaName =
   | 'remains ' // erasure-notes/remains.ts
   | `runs/${number | ''}` // store/indexes/run-manifest.ts
   | ('schema' | 'later views') // store/schema.ts
-  | 'scrub' // integrity/damage/scrub-position.ts
+  | 'scrub' // integrity/corruption/scrub-position.ts
   | 'spent ' // store/indexes/spent-keys.ts
   | 'unsigned' // store/old-formats/unsigned-record.ts
   | 'unused'; // store/lmdb/lmdb-key-value.ts

@@ -4,9 +4,9 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { Batch } from './batch.ts';
 import { seqKey } from './keys.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';
-import { forgetDamagedBytes, listQuarantined, putQuarantined } from './quarantine.ts';
+import { forgetCorruptedBytes, listQuarantined, putQuarantined } from './quarantine.ts';
 
-test('an erasure removes the kept bytes of its segment, also under a damaged key or behind another record', () => {
+test('an erasure removes the kept bytes of its segment, also under a corrupted key or behind another record', () => {
   const [log, other] = [new OriginLog('a'), new OriginLog('b')];
   const [first, second] = [0, 1].map(() => log.segment([{}, {}, {}]).segment.bytes);
   const batch = new Batch(new MemoryKeyValue());
@@ -20,16 +20,16 @@ test('an erasure removes the kept bytes of its segment, also under a damaged key
   ]) {
     putQuarantined(batch, { origin, firstSeq, endSeq, foundMs: 1, repairedMs: 2, reason, bytes });
   }
-  assert.equal(forgetDamagedBytes(batch, log.id, 5), true);
+  assert.equal(forgetCorruptedBytes(batch, log.id, 5), true);
   const kept = [...listQuarantined(batch)].filter(({ bytes }) => bytes.length > 0);
   assert.deepEqual(kept.map(({ reason }) => reason).sort(), ['another segment', 'unreadable in another log']);
-  assert.equal(forgetDamagedBytes(batch, log.id, 5), false);
+  assert.equal(forgetCorruptedBytes(batch, log.id, 5), false);
 });
 
 test('an erasure removes records that cannot be read, because they may contain its text', () => {
   const { id } = new OriginLog('a');
   const batch = new Batch(new MemoryKeyValue());
   batch.put('quarantine', seqKey(id, 0), Buffer.from('a secret'));
-  assert.equal(forgetDamagedBytes(batch, id, 5), true);
+  assert.equal(forgetCorruptedBytes(batch, id, 5), true);
   assert.equal(batch.get('quarantine', seqKey(id, 0)), undefined);
 });

@@ -1,18 +1,18 @@
 /**
- * The table `quarantine`: stretches of logs that were found damaged. While a stretch is in quarantine, its segment is
+ * The table `quarantine`: stretches of logs that were found corrupted. While a stretch is in quarantine, its segment is
  * not in the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went
  * wrong on a disk. A record that cannot be read counts as missing: the scrub finds its stretch again.
  *
  * ```
  * key    origin 16 · firstSeq u48
- * value  endSeq u48 · foundMs u48 · repairedMs u48 (0: not yet) · reason u16 length + UTF-8 · the damaged bytes
+ * value  endSeq u48 · foundMs u48 · repairedMs u48 (0: not yet) · reason u16 length + UTF-8 · the corrupted bytes
  * ```
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { minSegmentBytes, segmentFirstSeq, segmentHeadSize } from '../log/segment.ts';
 import type { Batch } from './batch.ts';
-import { readStored, unlessDamaged } from './damage.ts';
+import { readStored, unlessCorrupted } from './corruption.ts';
 import type { KeyRange, KeyValue, KeyValueReader } from './key-value.ts';
 import { everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom } from './keys.ts';
 
@@ -30,10 +30,12 @@ export function contains({ firstSeq, endSeq }: Omit<Stretch, 'origin'>, seq: num
 export interface Quarantined extends Stretch {
   /** Wall clock in milliseconds. */
   readonly foundMs: number;
-  /** Undefined while the stretch is damaged. */
+  /** Undefined while the stretch is corrupted. */
   readonly repairedMs: number | undefined;
   readonly reason: string;
-  /** The damaged bytes, or their beginning. Empty if nothing was stored, or if enough other places have theirs kept. */
+  /**
+   * The corrupted bytes, or their beginning. Empty if nothing was stored, or if enough other places have theirs kept.
+   */
   readonly bytes: Uint8Array;
 }
 
@@ -102,8 +104,8 @@ export function putQuarantined(batch: Batch, record: Quarantined): void {
   batch.put('quarantine', seqKey(record.origin, record.firstSeq), encode({ ...record, bytes }));
 }
 
-/** Deletes the damaged bytes that are kept of entry `seq`, because they may contain an erased text. */
-export function forgetDamagedBytes(batch: Batch, origin: string, seq: number): boolean {
+/** Deletes the corrupted bytes that are kept of entry `seq`, because they may contain an erased text. */
+export function forgetCorruptedBytes(batch: Batch, origin: string, seq: number): boolean {
   const records = Array.from(batch.range('quarantine', everything), (pair) => ({ key: pair[0], record: decode(pair) }));
   const holders = records.filter(({ record }) => record === undefined || mayHold(record, origin, seq));
   for (const { key, record } of holders) {
@@ -113,7 +115,7 @@ export function forgetDamagedBytes(batch: Batch, origin: string, seq: number): b
   return holders.length > 0;
 }
 
-/** A segment whose key was damaged can be kept under any place. Only its own header tells which entries it has. */
+/** A segment whose key was corrupted can be kept under any place. Only its own header tells which entries it has. */
 function mayHold(record: Quarantined, origin: string, seq: number): boolean {
   const { bytes } = record;
   if (record.origin === origin && contains(record, seq)) return bytes.length > 0;
@@ -134,7 +136,7 @@ function encode({ endSeq, foundMs, repairedMs = 0, reason, bytes }: Quarantined)
 }
 
 function decode(pair: KeyValue): Quarantined | undefined {
-  return unlessDamaged(() => decodeOrThrow(pair));
+  return unlessCorrupted(() => decodeOrThrow(pair));
 }
 
 function decodeOrThrow([key, value]: KeyValue): Quarantined {

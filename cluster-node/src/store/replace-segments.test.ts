@@ -8,7 +8,7 @@ import { appendSegment } from '../views/append-segment.ts';
 import { eraseEntries } from '../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { withRecords } from './archived-segment.ts';
-import { DataDamage } from './damage.ts';
+import { DataCorruption } from './corruption.ts';
 import { everything, seqKey } from './keys.ts';
 import { replaceSegments } from './replace-segments.ts';
 import { entryIn, segmentFrom } from './stored-log.ts';
@@ -108,7 +108,7 @@ test('a segment or gap is appended only at the end of its log, also outside a co
   const early = origin.segment([{}]);
   await assert.rejects(
     log.maintain((batch, indexes) => appendSegment(batch, indexes, early)),
-    (error) => error instanceof DataDamage && /D3/.test(error.message),
+    (error) => error instanceof DataCorruption && /D3/.test(error.message),
   );
 });
 

@@ -3,7 +3,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { type Gap, isAllErased, isGap, type Segment, type SegmentRecord } from '../log/segment.ts';
 import type { Batch } from './batch.ts';
-import { damaged } from './damage.ts';
+import { corrupted } from './corruption.ts';
 import { seqKey } from './keys.ts';
 
 /** Replaces a segment by the same one with other records. Records that stay must be the same objects as before. */
@@ -29,8 +29,8 @@ const recordChanges: Record<Rewrite['kind'], { from: readonly SegmentRecord['kin
 
 /**
  * Stores or deletes a segment. A gap replaces all segments that it covers. If that would break an invariant, this
- * changes nothing and throws `DataDamage`, because callers know how to pass over that. It never refuses to quarantine,
- * repair or cut, and it hashes no entry: callers compare those with the tree.
+ * changes nothing and throws `DataCorruption`, because callers know how to pass over that. It never refuses to
+ * quarantine, repair or cut, and it hashes no entry: callers compare those with the tree.
  */
 export function replaceSegments(batch: Batch, transition: Transition): void {
   if ('key' in transition) {
@@ -42,7 +42,7 @@ export function replaceSegments(batch: Batch, transition: Transition): void {
   const broken = brokenInvariant(batch, key, transition);
   if (broken !== undefined) {
     const message = `Refused to ${transition.kind} ${origin}/${firstSeq}. Invariant ${broken}.`;
-    throw damaged(message, { origin, seq: firstSeq });
+    throw corrupted(message, { origin, seq: firstSeq });
   }
   if (isGap(transition.after)) {
     const covered = batch.range('segments', { from: key, to: seqKey(origin, head.size) });

@@ -1,6 +1,6 @@
 import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { damaged, readStored } from './damage.ts';
+import { corrupted, readStored } from './corruption.ts';
 import { readHeads } from './head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from './key-value.ts';
 import { metaKey } from './keys.ts';
@@ -12,7 +12,8 @@ const versionWithGaps = 2;
 const schemaKey = metaKey('schema');
 
 /**
- * Written with the first gap. Releases before 0.4.0 would take gaps for damage, and this makes them refuse the data.
+ * Written with the first gap. Releases before 0.4.0 would take gaps for corruption, and this makes them refuse the
+ * data.
  */
 export const gapsMark: Change = { table: 'meta', key: schemaKey, value: Uint8Array.of(0, versionWithGaps) };
 
@@ -46,7 +47,7 @@ export async function requireSchema(data: KeyValueStore): Promise<void> {
 export function checkSchema(data: KeyValueReader): boolean {
   const mark = data.get('meta', schemaKey);
   if (mark === undefined) {
-    if (readHeads(data).length > 0) throw damaged('Expected a schema version beside the logs, found none.');
+    if (readHeads(data).length > 0) throw corrupted('Expected a schema version beside the logs, found none.');
     return false;
   }
   const found = readStored('Schema version', () => new ByteReader(mark).u16());

@@ -23,7 +23,7 @@ import { hashIn, locate, TileReader, tileWidth } from '../log/tiles.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';
-import { damaged, leafMismatch, readStored, unlessDamaged } from './damage.ts';
+import { corrupted, leafMismatch, readStored, unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
@@ -48,8 +48,8 @@ export function* originsIn(reader: KeyValueReader, table: 'heads' | 'segments' |
 }
 
 /**
- * The segment of `origin` that contains entry `seq`; `undefined` if the log is shorter. Throws `DataDamage` if the log
- * has the entry, but its segment cannot be read or is in quarantine.
+ * The segment of `origin` that contains entry `seq`; `undefined` if the log is shorter. Throws `DataCorruption` if the
+ * log has the entry, but its segment cannot be read or is in quarantine.
  */
 export function segmentAt(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
   for (const [key, bytes] of reader.range('segments', seqsDownFrom(origin, seq))) {
@@ -57,7 +57,7 @@ export function segmentAt(reader: KeyValueReader, origin: string, seq: number): 
     if (seq < segment.head.size) return segment;
     break;
   }
-  if (seq < sizeOf(reader, origin)) throw damaged(`Entry ${origin}/${seq}: its segment is missing.`, { origin, seq });
+  if (seq < sizeOf(reader, origin)) throw corrupted(`Entry ${origin}/${seq}: its segment is missing.`, { origin, seq });
   return undefined;
 }
 
@@ -71,28 +71,28 @@ export function datedSegmentAt(reader: KeyValueReader, origin: string, seq: numb
 export function hasSoundClock(segment: Segment): boolean {
   const { firstSeq, records } = segment;
   const at = records.findIndex(({ kind }) => kind !== 'erased');
-  const entry = unlessDamaged(() => entryIn(segment, firstSeq + at));
+  const entry = unlessCorrupted(() => entryIn(segment, firstSeq + at));
   return entry?.hlc === segmentFirstHlc(segment) + BigInt(at) || nodeHeadVerifier.verify(segment.head);
 }
 
-/** Throws `DataDamage` unless the segment has a sound clock value. */
+/** Throws `DataCorruption` unless the segment has a sound clock value. */
 export function withCheckedClock(segment: Segment): Segment {
   if (hasSoundClock(segment)) return segment;
   const { origin, firstSeq } = segment;
-  throw damaged(`Segment ${origin}/${firstSeq}: the time in its head is not signed.`, { origin, seq: firstSeq });
+  throw corrupted(`Segment ${origin}/${firstSeq}: the time in its head is not signed.`, { origin, seq: firstSeq });
 }
 
 /** The gap that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */
 export function gapAt(reader: KeyValueReader, origin: string, seq: number): Gap | undefined {
-  const segment = mayHaveGaps(reader) ? unlessDamaged(() => segmentAt(reader, origin, seq)) : undefined;
+  const segment = mayHaveGaps(reader) ? unlessCorrupted(() => segmentAt(reader, origin, seq)) : undefined;
   return isGap(segment) ? segment : undefined;
 }
 
-/** The segment that starts with entry `firstSeq`. Throws `DataDamage` if it is missing. */
+/** The segment that starts with entry `firstSeq`. Throws `DataCorruption` if it is missing. */
 export function segmentFrom(reader: KeyValueReader, origin: string, firstSeq: number): Segment {
   const bytes = reader.get('segments', seqKey(origin, firstSeq));
   if (bytes !== undefined) return decodeStoredSegment(origin, firstSeq, bytes);
-  throw damaged(`Expected a segment at ${origin}/${firstSeq}, found none.`, { origin, seq: firstSeq });
+  throw corrupted(`Expected a segment at ${origin}/${firstSeq}, found none.`, { origin, seq: firstSeq });
 }
 
 /**
@@ -130,13 +130,14 @@ export function entriesLeftIn(segment: Segment): LocalEntry[] {
 
 /**
  * The complete tree nodes of `origin`. Use the result immediately, because it caches tiles of the snapshot that it
- * reads first. It throws `PRUNED` for a node that a gap has replaced, and `DataDamage` for any other that is missing.
+ * reads first. It throws `PRUNED` for a node that a gap has replaced, and `DataCorruption` for any other that is
+ * missing.
  */
 export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   const tiles = new TileReader((group, tile) => reader.get('tiles', tileKey(origin, group, tile)));
   return {
     node(level, index) {
-      // Attribute damage to the last entry under the node, whose segment completed it.
+      // Attribute corruption of the last entry under the node, whose segment completed it.
       const place = { origin, seq: (index + 1) * 2 ** level - 1 };
       try {
         return readStored(`Tree of ${origin}`, () => tiles.node(level, index), place);
@@ -156,15 +157,15 @@ function prunedError(reader: KeyValueReader, origin: string, { level, index }: N
   return new GrapevineError('PRUNED', `The entries ${entries} of origin ${origin} have been pruned.`);
 }
 
-/** The id of an entry of the log, also of an erased one. Undefined if it is pruned. Throws `DataDamage`. */
+/** The id of an entry of the log, also of an erased one. Undefined if it is pruned. Throws `DataCorruption`. */
 export function idAt(reader: KeyValueReader, origin: string, seq: number): Uint8Array | undefined {
   return gapAt(reader, origin, seq) === undefined ? treeOf(reader, origin).node(0, seq) : undefined;
 }
 
-/** The id of an entry by the tree. Throws `DataDamage` if its segment can be read, and contradicts that id. */
+/** The id of an entry by the tree. Throws `DataCorruption` if its segment can be read, and contradicts that id. */
 export function checkedIdAt(reader: KeyValueReader, { origin, seq }: LogPosition): string {
   const id = treeOf(reader, origin).node(0, seq);
-  const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+  const segment = unlessCorrupted(() => segmentAt(reader, origin, seq));
   const record = segment?.records[seq - segment.firstSeq];
   if (record === undefined || equalBytes(leafOf(nodeTreeHash, record), id)) return toHex(id);
   throw leafMismatch({ origin, seq });
@@ -186,8 +187,8 @@ export function* storedLeaves(
 }
 
 /**
- * Decodes the stored segment of `origin` that starts with entry `firstSeq`. Throws `DataDamage` if the bytes are not
- * that segment.
+ * Decodes the stored segment of `origin` that starts with entry `firstSeq`. Throws `DataCorruption` if the bytes are
+ * not that segment.
  */
 export function decodeStoredSegment(origin: string, firstSeq: number, bytes: Uint8Array): Segment {
   const place = { origin, seq: firstSeq };
@@ -197,7 +198,7 @@ export function decodeStoredSegment(origin: string, firstSeq: number, bytes: Uin
     place,
   );
   if (segment.origin === origin && segment.firstSeq === firstSeq) return segment;
-  throw damaged(`Segment ${origin}/${firstSeq}: found ${segment.origin}/${segment.firstSeq} in its place.`, place);
+  throw corrupted(`Segment ${origin}/${firstSeq}: found ${segment.origin}/${segment.firstSeq} in its place.`, place);
 }
 
 export interface FoundEntry {
@@ -205,7 +206,7 @@ export interface FoundEntry {
   readonly segment: Segment;
 }
 
-/** Returns an entry with its segment, or undefined if the log is shorter or it is erased. Throws `DataDamage`. */
+/** Returns an entry with its segment, or undefined if the log is shorter or it is erased. Throws `DataCorruption`. */
 export function findEntry(reader: KeyValueReader, origin: string, seq: number): FoundEntry | undefined {
   const segment = segmentAt(reader, origin, seq);
   const entry = segment && entryIn(segment, seq);

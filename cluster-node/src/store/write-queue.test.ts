@@ -95,7 +95,7 @@ describe('a write queue', () => {
     });
     append('b');
     await turn();
-    assert.deepEqual(events, ['bad: damaged', 'b: damaged']);
+    assert.deepEqual(events, ['bad: corrupted', 'b: corrupted']);
     append('c');
     await turn();
     disk.release();
@@ -120,9 +120,9 @@ describe('a write queue', () => {
   });
 
   test('rejects all writes as long as it cannot start over', async () => {
-    let isDamaged = true;
+    let isCorrupted = true;
     const { disk, queue, events, append, content } = heldQueue(() => {
-      if (isDamaged) throw new Error('damaged');
+      if (isCorrupted) throw new Error('damaged');
     });
     append('a');
     await turn();
@@ -130,8 +130,8 @@ describe('a write queue', () => {
     await turn();
     append('b');
     await queue.idle();
-    assert.deepEqual(events, ['a: full', 'start over', 'start over', 'b: damaged']);
-    isDamaged = false;
+    assert.deepEqual(events, ['a: full', 'start over', 'start over', 'b: corrupted']);
+    isCorrupted = false;
     append('c');
     disk.release();
     await queue.idle();

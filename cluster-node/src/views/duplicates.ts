@@ -1,5 +1,5 @@
 import type { LogPosition } from '../log/log-position.ts';
-import { type DataDamage, damaged, unlessDamaged } from '../store/damage.ts';
+import { corrupted, type DataCorruption, unlessCorrupted } from '../store/corruption.ts';
 import { originAt } from '../store/head-record.ts';
 import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
@@ -9,8 +9,8 @@ import { compareMessages } from './postings.ts';
 
 /**
  * The message that owns an author's idempotency key: the first one in topic order that has it. All nodes with the same
- * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataDamage` if one
- * of them cannot be read.
+ * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataCorruption` if
+ * one of them cannot be read.
  */
 export function ownerOf(
   reader: KeyValueReader,
@@ -21,7 +21,7 @@ export function ownerOf(
   const owner = firstOf(carriersOf(reader, indexes, author, idempotencyKey, rethrow));
   if (owner === undefined || !isHidden(reader, owner.entry)) return owner;
   // The message that hid this one was not found: after a restart, the keys of quarantined entries are not indexed.
-  throw damaged(`The first message of ${author} with the idempotency key ${idempotencyKey} cannot be read now.`);
+  throw corrupted(`The first message of ${author} with the idempotency key ${idempotencyKey} cannot be read now.`);
 }
 
 /** Whether the entry is hidden because another message owns its idempotency key. */
@@ -49,7 +49,7 @@ export function firstOf<Found extends Pick<FoundEntry, 'entry'>>(carriers: Itera
 }
 
 /**
- * The messages with an author's idempotency key. The same message may be returned twice. Calls `onDamage` for each
+ * The messages with an author's idempotency key. The same message may be returned twice. Calls `onCorruption` for each
  * message that cannot be read.
  */
 export function* carriersOf(
@@ -57,17 +57,17 @@ export function* carriersOf(
   indexes: Indexes,
   author: string,
   idempotencyKey: string,
-  onDamage: (damage: DataDamage) => void,
+  onCorruption: (corruption: DataCorruption) => void,
 ): Generator<FoundEntry> {
   for (const place of indexes.keys.find(reader, hashOfKey(author, idempotencyKey))) {
     const origin = originAt(reader, place);
     const found =
-      origin === undefined ? undefined : unlessDamaged(() => findEntry(reader, origin, place.seq), onDamage);
+      origin === undefined ? undefined : unlessCorrupted(() => findEntry(reader, origin, place.seq), onCorruption);
     if (found?.entry.author === author && found.entry.idempotencyKey === idempotencyKey) yield found;
   }
 }
 
-/** The `onDamage` to pass to `carriersOf` when every message has to be readable. */
-export function rethrow(damage: DataDamage): never {
-  throw damage;
+/** The `onCorruption` to pass to `carriersOf` when every message has to be readable. */
+export function rethrow(corruption: DataCorruption): never {
+  throw corruption;
 }

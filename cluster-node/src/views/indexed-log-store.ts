@@ -14,7 +14,7 @@ import type { LocalEntry } from '../log/archived-record.ts';
 import { isGap, type Segment, segmentFirstSeq } from '../log/segment.ts';
 import { lacksBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
-import { type DataDamage, unlessDamaged } from '../store/damage.ts';
+import { type DataCorruption, unlessCorrupted } from '../store/corruption.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes/indexes.ts';
 import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
@@ -53,7 +53,7 @@ export class IndexedLogStore implements LogStore {
   readonly closedLogs: ClosedLogs;
   readonly #segments: SegmentCache;
   readonly #writes: WriteQueue;
-  #onDamage: (damage: DataDamage) => void = () => undefined;
+  #onCorruption: (corruption: DataCorruption) => void = () => undefined;
   #restore: (segment: Segment) => Uint8Array | undefined = () => undefined;
 
   private constructor(data: KeyValueStore, hash: TreeHash, clock: Clock) {
@@ -158,7 +158,7 @@ export class IndexedLogStore implements LogStore {
   segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[] {
     const segments: Uint8Array[] = [];
     let bytes = 0;
-    unlessDamaged(() => {
+    unlessCorrupted(() => {
       for (const stored of segmentBytesFrom(this.flushed, origin, seq)) {
         const segment = lacksBodies(stored)
           ? this.#restore(decodeStoredSegment(origin, segmentFirstSeq(stored), stored))
@@ -168,7 +168,7 @@ export class IndexedLogStore implements LogStore {
         if (segments.length > 0 && bytes > maxBytes) break;
         segments.push(segment);
       }
-    }, this.#onDamage);
+    }, this.#onCorruption);
     return segments;
   }
 
@@ -180,8 +180,8 @@ export class IndexedLogStore implements LogStore {
     this.#restore = restore;
   }
 
-  onDamage(listener: (damage: DataDamage) => void): void {
-    this.#onDamage = listener;
+  onCorruption(listener: (corruption: DataCorruption) => void): void {
+    this.#onCorruption = listener;
   }
 
   async close(): Promise<void> {
@@ -219,8 +219,8 @@ export class IndexedLogStore implements LogStore {
 
   *#entriesOf(topic: string): Generator<LocalEntry> {
     for (const { origin, firstSeq, seq } of walkForward(this.flushed, topic)) {
-      // The repair of a damaged segment adds its records again.
-      const record = unlessDamaged(() => this.#segments.entry(origin, firstSeq, seq));
+      // The repair of a corrupted segment adds its records again.
+      const record = unlessCorrupted(() => this.#segments.entry(origin, firstSeq, seq));
       if (record !== undefined) yield record.entry;
     }
   }
@@ -240,7 +240,7 @@ function erasedRecords(topic: string, before: KeyValueReader, change: Batch): Lo
   const prefix = Uint8Array.of(...topicKey(topic), 0);
   return [...change.changesTo('postings')]
     .filter(({ key }) => equalBytes(key.subarray(0, prefix.length), prefix))
-    .flatMap(({ key }) => unlessDamaged(() => erasedIn(key, before, change)) ?? [])
+    .flatMap(({ key }) => unlessCorrupted(() => erasedIn(key, before, change)) ?? [])
     .filter((entry) => entry.topic === topic);
 }
 

@@ -187,7 +187,7 @@ describe('opening a log store with invalid data', () => {
     assert.equal(await opening(disk), 'DATA_FORMAT_UNKNOWN');
   });
 
-  test("reports damage if the layout's version is invalid or missing", async () => {
+  test("reports corruption if the layout's version is invalid or missing", async () => {
     const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     await log.commit([new OriginLog('a').segment([{}])]);
     assert.equal(await opening(disk.copy()), 'open');

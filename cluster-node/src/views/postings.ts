@@ -11,7 +11,7 @@ import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { maxSegmentRecords } from '../log/segment.ts';
-import { readStored } from '../store/damage.ts';
+import { readStored } from '../store/corruption.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { type PostingPlace, postingOfKey, postingsBetween } from '../store/keys.ts';
 

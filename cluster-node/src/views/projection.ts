@@ -9,7 +9,7 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
 import { entryLength } from '../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import { hashOfKey, type Indexes } from '../store/indexes/indexes.ts';
 import { seqKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
@@ -54,7 +54,8 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
   if (idempotencyKey === undefined) return true;
   // If the first message with the key cannot be read now, its duplicate stays visible until the repair: see
   // `settleDuplicates`. If the index cannot be read, the scrub hides it later.
-  const carriers = unlessDamaged(() => [...carriersOf(batch, indexes, author, idempotencyKey, () => undefined)]) ?? [];
+  const carriers =
+    unlessCorrupted(() => [...carriersOf(batch, indexes, author, idempotencyKey, () => undefined)]) ?? [];
   // After a fork, the index can have a record of the rejected branch that leads to this very entry.
   const owner = firstOf(carriers.filter((carrier) => compareMessages(carrier.entry, entry) !== 0));
   indexes.keys.add(hashOfKey(author, idempotencyKey), { ordinal, seq });
@@ -127,10 +128,10 @@ export function showReturned(batch: Batch, { segment, entries }: Pick<CheckedSeg
  */
 export function settleKey(batch: Batch, indexes: Indexes, author: string, idempotencyKey: string): void {
   let isComplete = true;
-  const onDamage = (): void => {
+  const onCorruption = (): void => {
     isComplete = false;
   };
-  const carriers = [...carriersOf(batch, indexes, author, idempotencyKey, onDamage)];
+  const carriers = [...carriersOf(batch, indexes, author, idempotencyKey, onCorruption)];
   const owner = firstOf(carriers)?.entry;
   for (const carrier of carriers) {
     const isOwner = owner !== undefined && compareMessages(carrier.entry, owner) === 0;
@@ -146,9 +147,9 @@ export const hiddenMark = new Uint8Array(0);
 function hide(batch: Batch, found: FoundEntry): void {
   const { entry } = found;
   batch.put('hidden', seqKey(entry.origin, entry.seq), hiddenMark);
-  // Missing and damaged records must not block new messages. The scrub corrects them.
-  unlessDamaged(() => removeFromPosting(batch, entry.topic, postingPlaceOfOne(found), postingOfOne(batch, found)));
-  unlessDamaged(() => removeFromState(batch, entry));
+  // Missing and corrupted records must not block new messages. The scrub corrects them.
+  unlessCorrupted(() => removeFromPosting(batch, entry.topic, postingPlaceOfOne(found), postingOfOne(batch, found)));
+  unlessCorrupted(() => removeFromState(batch, entry));
 }
 
 function show(batch: Batch, found: FoundEntry): void {

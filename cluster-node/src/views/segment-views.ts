@@ -133,11 +133,11 @@ function losesItsKey(
 ): boolean | undefined {
   const { author, origin, seq } = entry;
   let isComplete = true;
-  const onDamage = (): void => {
+  const onCorruption = (): void => {
     isComplete = false;
   };
-  // Add the entry itself, since a damaged index may not return it.
-  const carriers = [...carriersOf(reader, indexes, author, idempotencyKey, onDamage)].map((found) => found.entry);
+  // Add the entry itself, since a corrupted index may not return it.
+  const carriers = [...carriersOf(reader, indexes, author, idempotencyKey, onCorruption)].map((found) => found.entry);
   const owner = firstOf([...carriers, entry].map((one) => ({ entry: one })));
   if (!isComplete) return undefined;
   return owner?.entry.origin !== origin || owner.entry.seq !== seq;

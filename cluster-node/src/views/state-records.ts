@@ -17,7 +17,7 @@ import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
-import { readStored } from '../store/damage.ts';
+import { readStored } from '../store/corruption.ts';
 import type { KeyRange } from '../store/key-value.ts';
 import { afterPrefix, keysUnder, topicOfKey } from '../store/keys.ts';
 import type { PostedMessage, TopicPlace } from './postings.ts';

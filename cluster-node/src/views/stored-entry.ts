@@ -12,7 +12,9 @@ export interface CompleteEntry extends StoredEntry {
   readonly entry: Entry;
 }
 
-/** Returns an entry by its place and the start of its segment; undefined if it has been erased. Throws `DataDamage`. */
+/**
+ * Returns an entry by its place and the start of its segment; undefined if it has been erased. Throws `DataCorruption`.
+ */
 export type EntryReader = (origin: string, firstSeq: number, seq: number) => LocalEntry | undefined;
 
 export function isComplete(item: StoredEntry): item is CompleteEntry {

@@ -4,7 +4,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { gapOf } from '../log/gap.ts';
 import { type Gap, isGap, type Segment } from '../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
-import { damaged } from '../store/damage.ts';
+import { corrupted } from '../store/corruption.ts';
 import { countDeadRecords } from '../store/erasure-notes/dead-records.ts';
 import { forgetRequested } from '../store/erasure-notes/erased-on-request.ts';
 import { forgetBlocksIn } from '../store/erasure-notes/loose-blocks.ts';
@@ -15,13 +15,14 @@ import { type LogChecks, treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
 
 /**
- * The gap from `firstSeq` to `head`. Throws `DataDamage` unless the stored tree leads to a head with a valid signature.
+ * The gap from `firstSeq` to `head`. Throws `DataCorruption` unless the stored tree leads to a head with a valid
+ * signature.
  */
 export function provenGap(reader: KeyValueReader, checks: LogChecks, firstSeq: number, head: SignedHead): Gap {
   const { origin, size } = head;
   const gap = gapOf(checks.hash, treeOf(reader, origin), firstSeq, head);
   if (gap !== undefined && checks.verifier.verify(head)) return gap;
-  throw damaged(`The stored tree of ${origin} does not lead to a signed head at ${size}.`, { origin, seq: size - 1 });
+  throw corrupted(`The stored tree of ${origin} does not lead to a signed head at ${size}.`, { origin, seq: size - 1 });
 }
 
 /**
@@ -38,7 +39,7 @@ export function settleGap(batch: Batch, gap: Gap): void {
 
 /**
  * Replaces neighbouring segments and gaps, whose entries are all erased, by one gap. Returns the number of entries
- * that this has pruned. Throws `DataDamage` without any change.
+ * that this has pruned. Throws `DataCorruption` without any change.
  */
 export function pruneSegments(batch: Batch, checks: LogChecks, segments: readonly Segment[]): number {
   const first = segments[0];

@@ -2,7 +2,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { Batch } from '../store/batch.ts';
-import { readStored, unlessDamaged } from '../store/damage.ts';
+import { readStored, unlessCorrupted } from '../store/corruption.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { postingOfKey, successor, topicKey } from '../store/keys.ts';
 import { treeOf } from '../store/stored-log.ts';
@@ -19,8 +19,8 @@ export interface TopicDifference {
 
 /**
  * Counts the postings of one topic in steps. Changes behind the current position make the result wrong, which must not
- * be mistaken for damage. So the record is only wrong if two counts in a row return the same difference. A false alarm
- * would require changes to the same messages during both counts.
+ * be mistaken for corruption. So the record is only wrong if two counts in a row return the same difference. A false
+ * alarm would require changes to the same messages during both counts.
  */
 export class TopicCount {
   readonly topic: string;
@@ -39,7 +39,7 @@ export class TopicCount {
 
   /**
    * Counts about `messages` more messages. Once `isDone` is true, `difference` returns the result, provided that
-   * nothing has changed since. Throws `DataDamage` if ids cannot be read.
+   * nothing has changed since. Throws `DataCorruption` if ids cannot be read.
    */
   advance(messages: number): { readonly counted: number; readonly isDone: boolean } {
     const trees = new Map<string, NodeReader>();
@@ -64,7 +64,7 @@ export class TopicCount {
   /** Returns undefined if the stored record is correct. */
   difference(): TopicDifference | undefined {
     const bytes = this.#reader.get('topics', topicKey(this.topic));
-    const found = bytes === undefined ? emptyTopic : unlessDamaged(() => decodeTopicRecord(this.topic, bytes));
+    const found = bytes === undefined ? emptyTopic : unlessCorrupted(() => decodeTopicRecord(this.topic, bytes));
     const { count, bytes: length, digest, lastHlc } = found ?? emptyTopic;
     const difference = {
       count: this.#sum.count - count,

@@ -2,7 +2,7 @@
 
 import { entryLength, type Segment, segmentFirstHlc } from '../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import { type PostingPlace, postingKey, topicKey } from '../store/keys.ts';
 import { type FoundEntry, hasSoundClock, treeOf } from '../store/stored-log.ts';
 import { encodePosting, newestHlc, postedBytes, postedRecords } from './postings.ts';
@@ -48,7 +48,9 @@ export function postingPlaceOf(segment: Segment): PostingPlace {
   return { hlc: segmentFirstHlc(segment), origin: segment.origin, firstSeq: segment.firstSeq };
 }
 
-/** The place of a stored entry's posting. If the time in its segment's head is damaged, the entry's own time counts. */
+/**
+ * The place of a stored entry's posting. If the time in its segment's head is corrupted, the entry's own time counts.
+ */
 export function postingPlaceOfOne({ entry, segment }: FoundEntry): PostingPlace {
   const place = postingPlaceOf(segment);
   return hasSoundClock(segment) ? place : { ...place, hlc: entry.hlc - BigInt(entry.seq - segment.firstSeq) };
@@ -106,10 +108,12 @@ function countIn(batch: Batch, topic: string, place: PostingPlace, posting: Post
   writeTopic(batch, totalsKey, { count, bytes: before.bytes + posting.bytes, digest, lastHlc });
 }
 
-/** A damaged record counts as missing, because it must not block commits and erasures. The scrub recounts the topic. */
+/**
+ * A corrupted record counts as missing, because it must not block commits and erasures. The scrub recounts the topic.
+ */
 export function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRecord {
   const bytes = batch.get('topics', key);
-  return (bytes && unlessDamaged(() => decodeTopicRecord(topic, bytes))) ?? emptyTopic;
+  return (bytes && unlessCorrupted(() => decodeTopicRecord(topic, bytes))) ?? emptyTopic;
 }
 
 /**

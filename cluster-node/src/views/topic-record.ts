@@ -3,7 +3,7 @@
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { readStored } from '../store/damage.ts';
+import { readStored } from '../store/corruption.ts';
 
 export interface TopicRecord {
   /** Number of visible messages. */
@@ -31,7 +31,7 @@ export function encodeTopicRecord({ count, bytes, digest, lastHlc }: TopicRecord
   return writer.finishPooled();
 }
 
-/** A total that comes from a damaged record can be out of range. It must be storable until the scrub recounts it. */
+/** A total that comes from a corrupted record can be out of range. It must be storable until the scrub recounts it. */
 function withinField(total: number): number {
   if (total < 0) return 0;
   return total < 2 ** 48 ? total : total - 2 ** 48;

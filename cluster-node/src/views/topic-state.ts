@@ -9,7 +9,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
 import type { Batch } from '../store/batch.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { unlessCorrupted } from '../store/corruption.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { compareMessages, type PostedMessage, type TopicPlace } from './postings.ts';
 import {
@@ -44,8 +44,8 @@ export function addToState(batch: Batch, entry: LocalEntry, firstSeq: number): v
 
 /** Like `addToState`, for a message of which only the records are known. */
 export function addKeyed(batch: Batch, key: KeyOfTopic, message: KeyedMessage): void {
-  // Damaged views must not block new messages. The scrub corrects them.
-  const newest = unlessDamaged(() => readNewest(batch, key));
+  // Corrupted views must not block new messages. The scrub corrects them.
+  const newest = unlessCorrupted(() => readNewest(batch, key));
   const order = newest === undefined ? 1 : compareMessages(message, newest);
   if (order < 0) {
     batch.put('meta', olderKey(key, message), encodeRest(message));
@@ -107,7 +107,7 @@ export function isInState(reader: KeyValueReader, entry: LocalEntry, firstSeq: n
     const found = reader.get('meta', record);
     return value === undefined || found === undefined ? found === value : equalBytes(found, value);
   };
-  const newest = unlessDamaged(() => readNewest(reader, key));
+  const newest = unlessCorrupted(() => readNewest(reader, key));
   const order = newest === undefined ? 1 : compareMessages(message, newest);
   if (order < 0) return has(olderKey(key, message), encodeRest(message));
   const shown = message.endsKey ? undefined : encodeRest(message);

@@ -134,7 +134,7 @@ export class Views {
 
   /**
    * The messages of a topic that `since` does not cover, newest first; see `walkUnread`. One that waits for its erasure
-   * is undefined. Read them without an `await` in between. Throws `DataDamage`.
+   * is undefined. Read them without an `await` in between. Throws `DataCorruption`.
    */
   *newestSince(topic: string, since: Vector): Iterable<StoredEntry | undefined | 'read' | 'gave up'> {
     if (isInternalTopic(topic)) return;
@@ -182,7 +182,7 @@ export class Views {
   /**
    * All readable messages in this message's topic that have its author and idempotency key, hidden ones too, in topic
    * order: two nodes can store one message when a client retries. Empty if the index knows no second one. Throws
-   * `DataDamage` if a copy is damaged.
+   * `DataCorruption` if a copy is corrupted.
    */
   copiesOfEntry({ topic, author, idempotencyKey }: LocalEntry): StoredEntry[] {
     if (idempotencyKey === undefined) return [];
@@ -198,7 +198,7 @@ export class Views {
 
   /**
    * The messages of a key, newest first: those that come before a place, or else all. Read them without an `await` in
-   * between. Throws `DataDamage`.
+   * between. Throws `DataCorruption`.
    */
   *earlierOfKey(key: KeyOfTopic, before?: TopicPlace): Generator<StoredEntry> {
     for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, { forward: false, from: before })) {
@@ -235,7 +235,7 @@ export class Views {
   /**
    * What a publish with this author and idempotency key would repeat: the message that owns the key, which is the one
    * with the smallest `(hlc, origin, seq)`, or else the note of one that is erased. Undefined if the key is free.
-   * `agreedClock` says when a spent key ends, so it must not be ahead of most members. Throws `DataDamage`.
+   * `agreedClock` says when a spent key ends, so it must not be ahead of most members. Throws `DataCorruption`.
    */
   earlierPublish(author: string, key: string, agreedClock: Clock): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);

@@ -69,7 +69,7 @@ const scrub = z
     passMs: intBetween(0, 30 * 24 * 3_600_000)
       .default(3_600_000)
       .describe(
-        'Milliseconds over which one complete check is spread. It takes longer if `bytesPerSecond` requires that. Lower: damage is found sooner, and an idle node uses more CPU time. 0: always at the full rate.',
+        'Milliseconds over which one complete check is spread. It takes longer if `bytesPerSecond` requires that. Lower: corruption is found sooner, and an idle node uses more CPU time. 0: always at the full rate.',
       ),
     pauseMs: intBetween(100, 7 * 24 * 3_600_000)
       .default(60_000)

@@ -141,7 +141,7 @@ export const originComparisonSchema = z.object({
 });
 export type OriginComparison = z.infer<typeof originComparisonSchema>;
 
-/** `verdict` is the worst of the origins; a node both behind and ahead is `diverged`, which is lag, not damage. */
+/** `verdict` is the worst of the origins; a node both behind and ahead is `diverged`, which is lag, not corruption. */
 export const comparisonSchema = z.object({
   a: z.string(),
   b: z.string(),
@@ -201,9 +201,9 @@ export const catchUpSchema = z.object({
 });
 export type CatchUp = z.infer<typeof catchUpSchema>;
 
-/** The damaged segments, tree nodes and view records that a node has ever found in its data, repaired or not. */
-const damageHistorySchema = z.object({ records: sizeSchema, lastFoundMs: z.int().min(0).nullable() });
-export type DamageHistory = z.infer<typeof damageHistorySchema>;
+/** The corrupted segments, tree nodes and view records that a node has ever found in its data, repaired or not. */
+const corruptionHistorySchema = z.object({ records: sizeSchema, lastFoundMs: z.int().min(0).nullable() });
+export type DamageHistory = z.infer<typeof corruptionHistorySchema>;
 
 const memberSchema = z.object({
   name: z.string(),
@@ -236,11 +236,11 @@ const memberSchema = z.object({
   /** The code that the node runs. */
   version: z.string().optional(),
   commit: z.string().optional(),
-  /** Damaged segments in quarantine that are not repaired yet. */
+  /** Corrupted segments in quarantine that are not repaired yet. */
   quarantined: z.int().min(0).optional(),
-  /** Damaged records of views that were rebuilt from the logs since the node started. */
+  /** Corrupted records of views that were rebuilt from the logs since the node started. */
   mendedViews: z.int().min(0).optional(),
-  damage: damageHistorySchema.optional(),
+  damage: corruptionHistorySchema.optional(),
   /** The names of the first few objects of the archive that the node has found broken and could not repair. */
   brokenObjects: z.array(z.string()).optional(),
   /** Why the node rejects publishes, such as a full disk; null if it accepts them. */

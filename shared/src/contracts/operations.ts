@@ -567,7 +567,7 @@ const clusterOperations = {
   },
   /** The evidence of all forks that the node has recorded, open forks first. */
   forks: { ...ofNode, path: '/v1/forks', response: api.forksResponseSchema },
-  /** Makes the node check its stored data immediately and repair damage. */
+  /** Makes the node check its stored data immediately and repair corruption. */
   repair: {
     ...adminCommand,
     path: '/v1/repair',

@@ -420,7 +420,7 @@ export const catalogue = {
   DATA_DAMAGED: {
     status: 500,
     title: 'Stored data failed verification',
-    remedy: 'Stop the node and run `grapevine fsck` on its data folder; it lists what is damaged.',
+    remedy: 'Stop the node and run `grapevine fsck` on its data folder; it lists what is corrupted.',
     retryable: false,
   },
   DATA_DIR_UNUSABLE: {

@@ -47,9 +47,9 @@ test('good news needs a proof, and bad news does not', () => {
   }
 });
 
-test('repaired damage is a problem for six hours', () => {
+test('repaired corruption is a problem for six hours', () => {
   const after = (lastFoundAt) => sentences({ nodes: [node('a', { damage: { records: 11, lastFoundAt } })] });
-  assert.match(after('2030-01-01T06:01:00Z')[0], /^a has found 11 damaged records so far/);
+  assert.match(after('2030-01-01T06:01:00Z')[0], /^a has found 11 corrupted records so far/);
   assert.deepEqual(after('2030-01-01T05:59:00Z'), []);
   assert.deepEqual(after('2040-01-01T00:00:00Z'), [], 'it was found while the clock was wrong');
 });

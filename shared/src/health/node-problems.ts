@@ -16,8 +16,8 @@ export interface NodeFacts extends NodeSpace, Omit<OwnerFacts & GossipFacts, 'na
   readonly brokenObjects: readonly string[] | null;
 }
 
-/** Repaired damage is a problem for six hours, as in the alert. */
-const recentDamageMs = 6 * 3_600_000;
+/** Repaired corruption is a problem for six hours, as in the alert. */
+const recentCorruptionMs = 6 * 3_600_000;
 
 const runbookOfDifference = {
   clocks: 'docs/reference/runbooks.md#grapevineclocksdiffer',
@@ -55,7 +55,7 @@ export function nodeProblems(nodes: readonly NodeFacts[], nowMs: number): Proble
         rank: 'warning',
       };
     }),
-    ...ofEach((node) => [...quarantine(node), ...recentDamage(node, nowMs)]),
+    ...ofEach((node) => [...quarantine(node), ...recentCorruption(node, nowMs)]),
     ...brokenObjects(nodes),
   ];
 }
@@ -102,20 +102,20 @@ function fillingDisk(node: NodeFacts): Found[] {
 
 function quarantine({ name, quarantined }: NodeFacts): Found[] {
   if (!quarantined) return [];
-  const sentence = `${name} has ${oneOrMany(quarantined, 'damaged segment')} in quarantine and is fetching copies from its peers`;
+  const sentence = `${name} has ${oneOrMany(quarantined, 'corrupted segment')} in quarantine and is fetching copies from its peers`;
   return [{ sentence, runbook: 'docs/reference/runbooks.md#grapevinequarantine' }];
 }
 
-function recentDamage({ name, damage }: NodeFacts, nowMs: number): Found[] {
+function recentCorruption({ name, damage }: NodeFacts, nowMs: number): Found[] {
   if (damage === null) return [];
   const { records, lastFoundAt } = damage;
   // A node's clock may have been far ahead at that time, and the problem must still end.
-  if (lastFoundAt === null || Math.abs(nowMs - Date.parse(lastFoundAt)) > recentDamageMs) return [];
-  const found = `${oneOrMany(records, 'damaged record')} so far, most recently at ${lastFoundAt}`;
+  if (lastFoundAt === null || Math.abs(nowMs - Date.parse(lastFoundAt)) > recentCorruptionMs) return [];
+  const found = `${oneOrMany(records, 'corrupted record')} so far, most recently at ${lastFoundAt}`;
   const sentence = `${name} has found ${found}: check its disk and memory`;
   return [
     {
-      headline: `${name} has found ${oneOrMany(records, 'damaged record')}`,
+      headline: `${name} has found ${oneOrMany(records, 'corrupted record')}`,
       sentence,
       runbook: 'docs/reference/runbooks.md#grapevinedatadamaged',
       rank: 'warning',
@@ -133,9 +133,9 @@ function brokenObjects(nodes: readonly NodeFacts[]): Problem[] {
   );
   return [
     {
-      headline: 'Objects of the archive are missing, damaged or unreadable',
+      headline: 'Objects of the archive are missing, corrupted or unreadable',
       sentence:
-        'objects of the archive are missing, damaged or unreadable, so their messages cannot be read or erased there',
+        'objects of the archive are missing, corrupted or unreadable, so their messages cannot be read or erased there',
       details: [
         ...objects,
         'restore them from a backup of the bucket, and the nodes use them again',

@@ -22,7 +22,7 @@ test('consistency of all sizes is proven', () => {
 });
 
 test('every change to an inclusion proof is detected', () => {
-  let damaged = 0;
+  let corrupted = 0;
   for (const [index, size] of [
     [0, 1],
     [0, 2],
@@ -36,7 +36,7 @@ test('every change to an inclusion proof is detected', () => {
   ] as const) {
     const good = inclusion(index, size);
     const claims: InclusionClaim[] = [
-      ...damagedPaths(good.path).map((path) => ({ ...good, path })),
+      ...corruptedPaths(good.path).map((path) => ({ ...good, path })),
       ...flips(good.leafHash).map((leafHash) => ({ ...good, leafHash })),
       ...flips(good.root).map((root) => ({ ...good, root })),
       ...[index - 1, index + 1, index ^ 2, index + 0.5, Number.NaN, 2 ** 53].map((other) => ({
@@ -48,13 +48,13 @@ test('every change to an inclusion proof is detected', () => {
       { ...good, root: new Uint8Array(0) },
     ];
     for (const claim of claims) assert.equal(verifyInclusion(claim), false, JSON.stringify(claim));
-    damaged += claims.length;
+    corrupted += claims.length;
   }
-  assert.ok(damaged >= 200, `${damaged} damaged proofs`);
+  assert.ok(corrupted >= 200, `${corrupted} corrupted proofs`);
 });
 
 test('every change to a consistency proof is detected', () => {
-  let damaged = 0;
+  let corrupted = 0;
   for (const [from, to] of [
     [1, 2],
     [3, 4],
@@ -68,7 +68,7 @@ test('every change to a consistency proof is detected', () => {
   ] as const) {
     const good = consistency(from, to);
     const claims: ConsistencyClaim[] = [
-      ...damagedPaths(good.path).map((path) => ({ ...good, path })),
+      ...corruptedPaths(good.path).map((path) => ({ ...good, path })),
       ...flips(good.fromRoot).map((fromRoot) => ({ ...good, fromRoot })),
       ...flips(good.toRoot).map((toRoot) => ({ ...good, toRoot })),
       ...[0, to, to + 1, -1, from + 0.5, Number.NaN].map((other) => ({ ...good, from: other })),
@@ -77,9 +77,9 @@ test('every change to a consistency proof is detected', () => {
       { ...good, fromRoot: emptyRoot() },
     ];
     for (const claim of claims) assert.equal(verifyConsistency(claim), false, JSON.stringify(claim));
-    damaged += claims.length;
+    corrupted += claims.length;
   }
-  assert.ok(damaged >= 200, `${damaged} damaged proofs`);
+  assert.ok(corrupted >= 200, `${corrupted} corrupted proofs`);
 });
 
 test('an inclusion proof is not valid for any other position of the leaf', () => {
@@ -132,21 +132,21 @@ function consistency(from: number, to: number): ConsistencyClaim {
 }
 
 /** Paths that are empty, have flipped bits, an added, missing or repeated node, or swapped neighbours. */
-function damagedPaths(path: readonly Uint8Array[]): Uint8Array[][] {
+function corruptedPaths(path: readonly Uint8Array[]): Uint8Array[][] {
   const extra = hash.leaf(Uint8Array.of(255));
-  const damaged: Uint8Array[][] = [
+  const corrupted: Uint8Array[][] = [
     ...(path.length > 0 ? [[]] : []),
     [...path, extra],
     [extra, ...path],
     [...path, new Uint8Array(31)],
   ];
   for (const [i, node] of path.entries()) {
-    damaged.push(...flips(node).map((flipped) => path.with(i, flipped)));
-    damaged.push(path.toSpliced(i, 1), path.toSpliced(i, 0, node), path.with(i, node.subarray(1)));
+    corrupted.push(...flips(node).map((flipped) => path.with(i, flipped)));
+    corrupted.push(path.toSpliced(i, 1), path.toSpliced(i, 0, node), path.with(i, node.subarray(1)));
     const next = path[i + 1];
-    if (next !== undefined) damaged.push(path.toSpliced(i, 2, next, node));
+    if (next !== undefined) corrupted.push(path.toSpliced(i, 2, next, node));
   }
-  return damaged;
+  return corrupted;
 }
 
 function flips(bytes: Uint8Array): Uint8Array[] {

@@ -79,10 +79,10 @@ test('a parsed body counts as its JSON', () => {
   assert.deepEqual(received.compare(sent.checkpoint()), { valid: true, messages: 3 });
 });
 
-test('rejects damaged checkpoints and other trees', () => {
+test('rejects corrupted checkpoints and other trees', () => {
   const whole = checkpointOf('abc');
-  const damaged = Array.from(whole, (byte, i) => whole.with(i, byte ^ 1));
-  for (const bytes of [...damaged, whole.subarray(1), serializeTree([Uint8Array.of(1), Uint8Array.of(48)]), 'text']) {
+  const corrupted = Array.from(whole, (byte, i) => whole.with(i, byte ^ 1));
+  for (const bytes of [...corrupted, whole.subarray(1), serializeTree([Uint8Array.of(1), Uint8Array.of(48)]), 'text']) {
     assert.equal(compare(bytes, 'abc').problem, 'checkpoint-invalid');
   }
 });

@@ -91,7 +91,7 @@ export class SentMessages {
 /** The consumer's side, for the messages of one producer. */
 export class ReceivedMessages {
   #leaves: Uint8Array[] = [];
-  /** Undefined after a damaged checkpoint. */
+  /** Undefined after a corrupted checkpoint. */
   #nextNumber: number | undefined = 0;
   #lastHash: Uint8Array = new Uint8Array();
 

@@ -60,17 +60,17 @@ test('each step rejects the errors that it checks for, with a reason', () => {
 });
 
 test('no field of a message proof can be changed', () => {
-  let damaged = 0;
+  let corrupted = 0;
   const proofs = [origin.proof(0, 1), origin.proof(5, 13), origin.proof(12, 13), origin.proof(20, 21)];
   for (const proof of [...proofs, { ...origin.proof(5, 13), entry: null }]) {
     for (const [place, document] of mutations(proof)) {
       // Without the entry, the proof is still valid but proves less.
       if (place === 'entry missing') continue;
       assert.equal(verifyMessageProof(document).valid, false, place);
-      damaged++;
+      corrupted++;
     }
   }
-  assert.ok(damaged >= 200, `${damaged} damaged proofs`);
+  assert.ok(corrupted >= 200, `${corrupted} corrupted proofs`);
 });
 
 test('consistency between any two heads is proven', () => {
@@ -89,14 +89,14 @@ test('consistency between any two heads is proven', () => {
 });
 
 test('no field of a consistency proof can be changed', () => {
-  let damaged = 0;
+  let corrupted = 0;
   for (const proof of [origin.consistency(5, 13), origin.consistency(8, 16), origin.consistency(20, 21)]) {
     for (const [place, document] of mutations(proof)) {
       assert.equal(verifyConsistencyProof(document).valid, false, place);
-      damaged++;
+      corrupted++;
     }
   }
-  assert.ok(damaged >= 200, `${damaged} damaged proofs`);
+  assert.ok(corrupted >= 200, `${corrupted} corrupted proofs`);
 });
 
 test('a fork by the origin is distinguished from a forged head', () => {

@@ -6,7 +6,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
-import { flipBitIn } from './damage/stored-text.ts';
+import { flipBitIn } from './corruption/stored-text.ts';
 
 /** At the slowest, a scrub takes a second for each segment: it is minutes away from the last of so many. */
 const slowScrub = { GRAPEVINE_NODE__SCRUB__BYTES_PER_SECOND: `${16 * 1024}` };
@@ -31,8 +31,8 @@ test('a flipped bit in a stopped node is repaired by `grapevine repair` long bef
   await flipBitIn(join(dataDir, 'node-2'), body);
 
   const again = await start();
-  const damaged = nodeApis(again).find(({ name }) => name === 'node-2');
-  assert.ok(damaged !== undefined);
+  const corrupted = nodeApis(again).find(({ name }) => name === 'node-2');
+  assert.ok(corrupted !== undefined);
   const target = ['--data-dir', dataDir] as const;
   const refused = await grapevine('repair', 'node-2', '--yes', '--token', again.tokens.web, ...target);
   assert.equal(refused.ending, 1);
@@ -40,14 +40,14 @@ test('a flipped bit in a stopped node is repaired by `grapevine repair` long bef
 
   const planned = await grapevine('repair', 'node-2', '--dry-run', ...target);
   assert.equal(planned.ending, 1, planned.stderr);
-  assert.match(planned.stdout, /1 damaged range would be repaired/);
-  assert.equal((await damaged.members())[0]?.quarantined, 0, 'neither a dry run nor a scrub has done anything');
+  assert.match(planned.stdout, /1 corrupted range would be repaired/);
+  assert.equal((await corrupted.members())[0]?.quarantined, 0, 'neither a dry run nor a scrub has done anything');
   const mended = await grapevine('repair', 'node-2', '--from', 'node-3', '--yes', '--json', ...target);
   assert.equal(mended.ending, 0, mended.stdout + mended.stderr);
   const { origins } = repairReportSchema.parse(JSON.parse(mended.stdout));
   const [repaired] = origins.filter(({ damaged: count }) => count > 0);
   assert.deepEqual([repaired?.state, repaired?.damaged, repaired?.mended], ['mended', 1, 1]);
-  const shown = await damaged.topic('repair');
+  const shown = await corrupted.topic('repair');
   assert.deepEqual(
     shown.map((message) => message.body),
     bodies,

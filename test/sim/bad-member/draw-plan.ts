@@ -46,7 +46,7 @@ function drawSettings(seed: number, random: SeededRandom, wanted: number | undef
     forgetAfterMs: forgetsSoon ? 3_000 : usualSettings.forgetAfterMs,
     catchUpBytes: pick(random, [1_024, usualSettings.catchUpBytes, 4 * 1024 * 1024]),
     fewestToClose: pick(random, [1, usualSettings.fewestToClose]),
-    // Other sweeps cover damage, fast gossip and small datagrams, which would take most of the time here.
+    // Other sweeps cover corruption, fast gossip and small datagrams, which would take most of the time here.
     intervalMs: 500,
     scrubs: false,
     maxDatagramBytes: 9_000,

@@ -238,13 +238,13 @@ test('a node prunes no segment whose first entry it has yet to fetch', async () 
   assert.ok(shows(c, id));
 });
 
-test('a node does not give up a message because a damaged copy looks expired', async () => {
+test('a node does not give up a message because a corrupted copy looks expired', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const id = await eraseByMistake(scenario);
-  const damaged = Buffer.from(a.segments(c.origin)[0]);
-  damaged.write(topics.expiring, damaged.indexOf(topics.kept));
-  for (const { node } of [a, b]) node.log.segmentsFrom = () => [new Uint8Array(damaged)];
+  const corrupted = Buffer.from(a.segments(c.origin)[0]);
+  corrupted.write(topics.expiring, corrupted.indexOf(topics.kept));
+  for (const { node } of [a, b]) node.log.segmentsFrom = () => [new Uint8Array(corrupted)];
   await setRules(scenario, c, {});
   await scenario.run(5_000);
   delete b.node.log.segmentsFrom;

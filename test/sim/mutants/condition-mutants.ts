@@ -128,12 +128,12 @@ export const conditionMutants: readonly Mutant[] = [
     patch(
       'conditions.ts',
       'const newest = keys.newest(request.group, request.key);',
-      "const newest = [keys.newest(request.group, request.key)].find((one) => one !== 'damaged');",
+      "const newest = [keys.newest(request.group, request.key)].find((one) => one !== 'corrupted');",
     ),
     patch(
       'conditions.ts',
       'const first = keys.first(request.author, request.idempotencyKey);',
-      "const first = [keys.first(request.author, request.idempotencyKey)].find((one) => one !== 'damaged');",
+      "const first = [keys.first(request.author, request.idempotencyKey)].find((one) => one !== 'corrupted');",
     ),
   ),
 ];

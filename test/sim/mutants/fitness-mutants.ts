@@ -9,7 +9,7 @@ const never = (file: string, condition: string): Patch => patch(file, condition,
 const fitness = (condition: string, replace: string): Patch => patch('node/fitness.ts', condition, replace);
 const unread = (find: string, replace: string): Patch => patch('api/messages/unread-messages.ts', find, replace);
 
-/** The topic index and the states of keys. Other damage would often only keep the node from starting. */
+/** The topic index and the states of keys. Other corruption would often only keep the node from starting. */
 const uncheckedViews = (method: string, key: string): Patch =>
   patch(
     'store/parity/parity-database.ts',
@@ -76,8 +76,8 @@ export const fitnessMutants: readonly Mutant[] = [
     never('views/erasure/erasure.ts', 'spent !== undefined'),
   ),
   mutant(
-    'decides by a damaged record',
-    [['damagedRecord'], ['keys', 'locks', 'jobs']],
+    'decides by a corrupted record',
+    [['corruptedRecord'], ['keys', 'locks', 'jobs']],
     uncheckedViews('get', 'key'),
     uncheckedViews('range', 'range.from'),
   ),

@@ -377,7 +377,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'return toHex(leaf);',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/corruption/scrubber.long.test.ts' },
   },
   {
     name: 'reports lag as a fork',
@@ -394,23 +394,23 @@ export const mutants: readonly Mutant[] = [
     name: "repairs with a segment without its origin's signature",
     patches: [
       {
-        file: 'cluster-node/src/integrity/damage/repair-segment.ts',
+        file: 'cluster-node/src/integrity/corruption/repair-segment.ts',
         find: "if (!checks.verifier.verify(head)) throw refused(record, 'the signature of its head is not valid');",
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/corruption/scrubber.long.test.ts' },
   },
   {
-    name: 'leaves damaged segments in service',
+    name: 'leaves corrupted segments in service',
     patches: [
       {
-        file: 'cluster-node/src/integrity/damage/apply-finding.ts',
+        file: 'cluster-node/src/integrity/corruption/apply-finding.ts',
         find: "  if (present !== undefined) replaceSegments(batch, { kind: 'quarantine', key });\n",
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/repairs.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/corruption/repairs.test.ts' },
   },
   {
     name: 'accepts the erased form of messages that others still have',
@@ -487,7 +487,7 @@ export const mutants: readonly Mutant[] = [
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.long.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/corruption/scrubber.long.test.ts' },
   },
   {
     name: 'starts each digest of members at the same member',

@@ -99,7 +99,7 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'keeps the views of messages that a gap has repaired',
-    'integrity/damage/repair-segment.ts',
+    'integrity/corruption/repair-segment.ts',
     'forgetErased(batch, indexes, gap);',
     '',
   ),

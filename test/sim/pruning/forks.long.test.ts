@@ -259,13 +259,13 @@ test('a branch inside a gap stays until the disk has room to set it aside', asyn
   scenario.requireSteady();
 });
 
-for (const { hundreds, isDamaged } of [
+for (const { hundreds, isCorrupted } of [
   { hundreds: 6 },
-  { hundreds: 3, isDamaged: true },
-  { hundreds: 4, isDamaged: true },
+  { hundreds: 3, isCorrupted: true },
+  { hundreds: 4, isCorrupted: true },
 ]) {
-  const damage = isDamaged ? ', and the segment that names their object is damaged' : '';
-  test(`a branch of ${hundreds}00 messages inside a gap stays if its bodies are only in the archive${damage}`, async () => {
+  const corruption = isCorrupted ? ', and the segment that names their object is corrupted' : '';
+  test(`a branch of ${hundreds}00 messages inside a gap stays if its bodies are only in the archive${corruption}`, async () => {
     const scenario = await Scenario.start();
     const [a] = scenario.nodes;
     // Only this node gets an archive, so that the others prune without waiting for one.
@@ -277,14 +277,14 @@ for (const { hundreds, isDamaged } of [
       await scenario.run(40_000);
       const [, id] = ids;
       assert.equal(a.node.views.message(id).entry.body, undefined);
-      if (isDamaged) {
+      if (isCorrupted) {
         a.flip(a.origin, a.segments(a.origin)[3], 0);
         await scenario.run(10_000);
       }
       return id;
     });
     assert.ok(shows(a, id));
-    if (isDamaged) assert.equal(a.setAside.size, 100 * (hundreds - 3));
+    if (isCorrupted) assert.equal(a.setAside.size, 100 * (hundreds - 3));
     assert.equal(a.node.comparison.report().leftovers.needsDecision, true);
   });
 }

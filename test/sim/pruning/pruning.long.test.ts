@@ -389,7 +389,7 @@ test('one member that claims to have erased everything takes nothing from a new 
   scenario.requireSteady();
 });
 
-test('a gap is repaired after damage to any of its fields', async () => {
+test('a gap is repaired after corruption of any of its fields', async () => {
   const scenario = await Scenario.start();
   const [a, , c] = scenario.nodes;
   const { origin } = a;
@@ -408,7 +408,7 @@ test('a gap is repaired after damage to any of its fields', async () => {
   scenario.requireSteady();
 });
 
-test('a message that is damaged and repaired while it is young still expires', async () => {
+test('a message that is corrupted and repaired while it is young still expires', async () => {
   const scenario = await Scenario.start({ eraseAfterSeconds: 10 });
   const [a, b, c] = scenario.nodes;
   const { origin } = a;
@@ -425,7 +425,7 @@ test('a message that is damaged and repaired while it is young still expires', a
   assert.equal(shows(c, id), false);
 });
 
-test('messages still expire after the first segment of a new log was damaged and repaired', async () => {
+test('messages still expire after the first segment of a new log was corrupted and repaired', async () => {
   const scenario = await Scenario.start({ nodes: 2, eraseAfterSeconds: 2, pruneAfterSeconds: 0 });
   const [a] = scenario.nodes;
   await scenario.publish(a, topics.expiring, '', undefined, 2);
@@ -437,7 +437,7 @@ test('messages still expire after the first segment of a new log was damaged and
   scenario.checkDisks();
 });
 
-test('a damaged message that the others have pruned meanwhile leaves the views', async () => {
+test('a corrupted message that the others have pruned meanwhile leaves the views', async () => {
   const scenario = await Scenario.start();
   const [a, , c] = scenario.nodes;
   const { origin } = a;

@@ -86,20 +86,20 @@ test('a backup is reconciled also after pruning was switched off', async () => {
   assert.equal(shows(c, id), false);
 });
 
-for (const [where, damaged, later] of [
+for (const [where, corrupted, later] of [
   ['at the start of a gap', 0, 0],
   ['at the start of a gap in which its log ends', 0, 3],
   ['inside a gap in which its log ends', 1, 3],
 ]) {
-  test(`a backup is reconciled although it has damage ${where}`, async () => {
+  test(`a backup is reconciled although it has corruption ${where}`, async () => {
     const scenario = await Scenario.start();
     const [a, b, c] = scenario.nodes;
     const { origin } = a;
-    await scenario.publishExpiring(a, damaged + 1);
+    await scenario.publishExpiring(a, corrupted + 1);
     const id = await scenario.publish(a, topics.kept);
     await scenario.run(300);
     c.kill();
-    c.flip(origin, c.segments(origin)[damaged], 8 * 200);
+    c.flip(origin, c.segments(origin)[corrupted], 8 * 200);
     await scenario.forget(c);
     await scenario.publishExpiring(a, later);
     await scenario.erase(b, id);

@@ -60,7 +60,7 @@ function stepsIn(world) {
 }
 
 /** Flips a bit in each letter of this text, wherever the node has stored it. */
-function damage({ disk: { database } }, text) {
+function corrupt({ disk: { database } }, text) {
   for (const [key, bytes] of [...database.range('segments', everything)]) {
     const flipped = Buffer.from(bytes).toString('latin1').replaceAll(text, text.toUpperCase());
     void database.write([{ table: 'segments', key, value: new Uint8Array(Buffer.from(flipped, 'latin1')) }]);
@@ -70,19 +70,19 @@ function damage({ disk: { database } }, text) {
 const pair = { nodes: 2, voters: ['node-1'] };
 
 scenario(
-  'damaged jobs wait for their repair, and keep their time, group, key and attempts',
+  'corrupted jobs wait for their repair, and keep their time, group, key and attempts',
   pair,
   async (steps, { nodes }) => {
     const describe = (jobs) => jobs.map(({ message, attempt }) => [message.body, message.key, attempt]);
     const messages = [
-      { body: 'damaged: next week', headers: { 'grapevine-delay-ms': '604800000' } },
-      { body: 'damaged: for others', headers: { 'grapevine-group': 'others' } },
-      { body: 'damaged: now', key: 'ada' },
+      { body: 'corrupted: next week', headers: { 'grapevine-delay-ms': '604800000' } },
+      { body: 'corrupted: for others', headers: { 'grapevine-group': 'others' } },
+      { body: 'corrupted: now', key: 'ada' },
     ];
     const { results } = await steps.publish(messages, 2);
     await steps.publish([{ body: 'sound' }], 2);
     nodes[1].process.freeze();
-    damage(nodes[0], 'damaged: ');
+    corrupt(nodes[0], 'corrupted: ');
 
     assert.deepEqual(describe(await steps.nextJobs()), [['sound', null, 1]]);
     const { depth, unsettled } = await steps.call('inspectGroup', { limit: 10 });
@@ -92,15 +92,17 @@ scenario(
       results.map(({ id }) => ({ id, topic: 'jobs', key: null })),
     );
     nodes[1].process.thaw();
-    assert.deepEqual(describe([...(await steps.nextJobs()), ...(await steps.lease(0))]), [['damaged: now', 'ada', 1]]);
+    assert.deepEqual(describe([...(await steps.nextJobs()), ...(await steps.lease(0))]), [
+      ['corrupted: now', 'ada', 1],
+    ]);
   },
 );
 
-scenario('a job that is damaged while it runs keeps its result', pair, async (steps, { nodes, operator }) => {
-  await steps.publish([{ body: 'damaged: running', headers: { 'keep-result': 'true' } }], 2);
+scenario('a job that is corrupted while it runs keeps its result', pair, async (steps, { nodes, operator }) => {
+  await steps.publish([{ body: 'corrupted: running', headers: { 'keep-result': 'true' } }], 2);
   const [{ receipt, message }] = await steps.nextJobs();
   nodes[1].process.freeze();
-  damage(nodes[0], 'damaged: ');
+  corrupt(nodes[0], 'corrupted: ');
   // Writing the segments again takes them out of the cache.
   await nodes[0].running.node.log.maintain((batch) => {
     for (const [key, bytes] of [...batch.range('segments', everything)]) batch.put('segments', key, bytes);
@@ -113,13 +115,17 @@ scenario('a job that is damaged while it runs keeps its result', pair, async (st
   assert.equal((await steps.until('its status can be read', read)).result, '42');
 });
 
-scenario('in an ordered group, no job overtakes a damaged one with its key', pair, async (steps, { nodes }) => {
-  for (const message of [{ body: 'damaged: first', key: 'ada' }, { body: 'second', key: 'ada' }, { body: 'no key' }]) {
+scenario('in an ordered group, no job overtakes a corrupted one with its key', pair, async (steps, { nodes }) => {
+  for (const message of [
+    { body: 'corrupted: first', key: 'ada' },
+    { body: 'second', key: 'ada' },
+    { body: 'no key' },
+  ]) {
     await steps.publish([message], 2);
   }
   await steps.call('defineGroup', { isOrdered: true });
   nodes[1].process.freeze();
-  damage(nodes[0], 'damaged: ');
+  corrupt(nodes[0], 'corrupted: ');
 
   assert.deepEqual(bodiesOf(await steps.lease(20_000)), ['no key']);
   const { unsettled } = await steps.call('inspectGroup', { limit: 10 });
@@ -127,7 +133,7 @@ scenario('in an ordered group, no job overtakes a damaged one with its key', pai
   nodes[1].process.thaw();
   const first = await steps.nextJobs();
   await steps.settle(first);
-  assert.deepEqual([first, await steps.lease(20_000)].map(bodiesOf), [['damaged: first'], ['second']]);
+  assert.deepEqual([first, await steps.lease(20_000)].map(bodiesOf), [['corrupted: first'], ['second']]);
 });
 
 scenario(

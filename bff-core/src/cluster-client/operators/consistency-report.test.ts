@@ -52,7 +52,7 @@ test('a replica that lacks entries is behind, with their number', async () => {
   assert.deepEqual(pairsOf(report).slice(1), ['node-1 node-3 ahead 3', 'node-2 node-3 ahead 3']);
 });
 
-test('a replica reports its own catch-up and damage', async () => {
+test('a replica reports its own catch-up and corruption', async () => {
   await using under = await startClient();
   const catchUp = { from: 'node-1', entries: 5, of: 9, bytesPerSecond: 100 };
   node(under, 2).reported.catchUp = catchUp;

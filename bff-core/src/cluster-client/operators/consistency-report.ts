@@ -52,7 +52,7 @@ export interface NodeReport {
   readonly progress: readonly Estimate[] | null;
   /** Segments in quarantine; `null` if the node did not respond. */
   readonly quarantined: number | null;
-  /** Damaged records of views that were rebuilt since the node started; `null` if it did not respond. */
+  /** Corrupted records of views that were rebuilt since the node started; `null` if it did not respond. */
   readonly mendedViews: number | null;
   /** `null` if the node did not respond or does not report it. */
   readonly damage: DamageHistory | null;

@@ -50,7 +50,7 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
     ['Protocol', `version ${node.protocol}`],
     ['Open forks', node.forks ?? '–'],
     ['Segments in quarantine', orDash(node.quarantined, count)],
-    ...damageFacts(node),
+    ...corruptionFacts(node),
   ] as const;
   return (
     <>
@@ -112,14 +112,14 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
   );
 }
 
-function damageFacts({ damage, quarantined }: ClusterNode): Fact[] {
+function corruptionFacts({ damage, quarantined }: ClusterNode): Fact[] {
   if (damage === null) return [];
   const { records, lastFoundAt } = damage;
   return [
     [
-      'Damaged records so far',
+      'Corrupted records so far',
       records === 0 ? '0' : `${count(records)} found, ${count(Math.max(0, records - (quarantined ?? 0)))} repaired`,
     ],
-    ['Last damage', lastFoundAt === null ? 'never' : `${dateAndTime(lastFoundAt)}, ${age(lastFoundAt)} ago`],
+    ['Last corruption', lastFoundAt === null ? 'never' : `${dateAndTime(lastFoundAt)}, ${age(lastFoundAt)} ago`],
   ];
 }

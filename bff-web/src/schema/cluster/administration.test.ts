@@ -67,7 +67,7 @@ describe('cluster', () => {
     assert.equal(heads() - before, 3);
   });
 
-  test('the verdict includes damaged and unreachable nodes', async () => {
+  test('the verdict includes corrupted and unreachable nodes', async () => {
     const [first, , third] = web.cluster.nodes;
     assert.ok(first !== undefined && third !== undefined);
     const withoutComparison = look.replace(/compare.*\n/, '');
@@ -219,7 +219,7 @@ describe('repair', () => {
   after(() => web.stop());
 
   const counts = { size: 9, checked: 9, damaged: 0, mended: 0, treeNodes: 2 ** 40 };
-  const damaged: Omit<OriginRepair, 'origin'> = {
+  const corrupted: Omit<OriginRepair, 'origin'> = {
     ...counts,
     state: 'damaged',
     damaged: 1,
@@ -258,7 +258,7 @@ describe('repair', () => {
     await first.publish('ada', { messages: [{ topic: 'news', body: 'y' }] });
     second.rewrites['/v1/repair'] = (report) => ({
       ...report,
-      origins: [{ ...damaged, origin }, adopted].slice(0, report.origins.length),
+      origins: [{ ...corrupted, origin }, adopted].slice(0, report.origins.length),
     });
     const all = await web.graph(document, { node: 'node-2' });
     assert.deepEqual(all.errors, []);
@@ -266,14 +266,14 @@ describe('repair', () => {
       node: 'node-2',
       dryRun: false,
       complete: true,
-      origins: [{ ...damaged, origin }, adopted],
+      origins: [{ ...corrupted, origin }, adopted],
     });
     const one = await web.graph(document, { node: 'node-2', origin, from: 'node-1', dryRun: true });
     assert.deepEqual(one.data?.['repair'], {
       node: 'node-2',
       dryRun: true,
       complete: true,
-      origins: [{ ...damaged, origin }],
+      origins: [{ ...corrupted, origin }],
     });
   });
 

@@ -42,7 +42,7 @@ const StepProgressType = builder.objectRef<Estimate>('StepProgress').implement({
 });
 
 const DamageHistoryType = builder.objectRef<DamageHistory>('DamageHistory').implement({
-  description: 'All damage that a node has found in its data, also before restarts, whether repaired or not.',
+  description: 'All corruption that a node has found in its data, also before restarts, whether repaired or not.',
   fields: (t) => ({
     records: t.expose('records', { type: 'BigInt', description: 'Segments, tree nodes and records of views.' }),
     lastFoundAt: t.expose('lastFoundMs', { type: 'DateTime', nullable: true }),
@@ -103,7 +103,7 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
     }),
     brokenObjects: t.exposeStringList('brokenObjects', {
       nullable: true,
-      description: 'Up to ten objects of the archive that the node has found missing, damaged or unreadable.',
+      description: 'Up to ten objects of the archive that the node has found missing, corrupted or unreadable.',
     }),
     disk: t.expose('disk', {
       type: DiskUsageType,
@@ -146,11 +146,11 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
     }),
     mendedViews: t.exposeInt('mendedViews', {
       nullable: true,
-      description: 'Damaged records of topics and indexes that were rebuilt from the logs since the node started.',
+      description: 'Corrupted records of topics and indexes that were rebuilt from the logs since the node started.',
     }),
     quarantined: t.exposeInt('quarantined', {
       nullable: true,
-      description: 'Damaged segments that are not served until they are replaced by copies from other nodes.',
+      description: 'Corrupted segments that are not served until they are replaced by copies from other nodes.',
     }),
   }),
 });

@@ -14,24 +14,24 @@ import { builder } from '../builder.ts';
 
 const RepairStateType = builder.enumType('RepairState', {
   values: {
-    sound: { description: 'Nothing was damaged.' },
-    mended: { description: 'All damage was repaired.' },
-    damaged: { description: 'Some damage remains, or would be repaired after a dry run.' },
+    sound: { description: 'Nothing was corrupted.' },
+    mended: { description: 'All corruption was repaired.' },
+    damaged: { description: 'Some corruption remains, or would be repaired after a dry run.' },
     forked: {
       description:
         'There is another signed history of this log. Nothing was changed, because an operator must decide which one stays.',
     },
     adopted: { description: 'Another history has replaced the node’s own.' },
-    unfinished: { description: 'No damage remains so far, but not everything has been checked.' },
+    unfinished: { description: 'No corruption remains so far, but not everything has been checked.' },
   } as const,
 });
 
 const DamagedStretchType = builder.objectRef<OriginRepair['left'][number]>('DamagedStretch').implement({
-  description: 'A damaged range of a log.',
+  description: 'A corrupted range of a log.',
   fields: (t) => ({
     firstSeq: t.expose('firstSeq', { type: 'BigInt' }),
     endSeq: t.expose('endSeq', { type: 'BigInt', description: 'The first entry after the range.' }),
-    damage: t.exposeString('damage', { description: 'What is damaged.' }),
+    damage: t.exposeString('damage', { description: 'What is corrupted.' }),
     why: t.exposeString('why', { description: 'Why the range is not repaired; in a dry run, what a repair would do.' }),
   }),
 });
@@ -89,16 +89,16 @@ const OriginRepairType = builder.objectRef<OriginRepair>('OriginRepair').impleme
     checked: t.expose('checked', { type: 'BigInt', description: 'Entries that have been checked so far.' }),
     damaged: t.expose('damaged', {
       type: 'BigInt',
-      description: 'Number of ranges that were in quarantine or found damaged.',
+      description: 'Number of ranges that were in quarantine or found corrupted.',
     }),
     mended: t.expose('mended', { type: 'BigInt', description: 'Number of ranges that are repaired.' }),
     treeNodes: t.expose('treeNodes', {
       type: 'BigInt',
-      description: 'Damaged nodes of the Merkle tree, which are recomputed from the entries.',
+      description: 'Corrupted nodes of the Merkle tree, which are recomputed from the entries.',
     }),
     left: t.expose('left', {
       type: [DamagedStretchType],
-      description: `Ranges that remain damaged, at most ${maxRangesListed}.`,
+      description: `Ranges that remain corrupted, at most ${maxRangesListed}.`,
     }),
     fork: t.field({ type: RepairForkType, nullable: true, resolve: ({ fork }) => fork }),
     setAside: t.field({ type: SetAsideType, nullable: true, resolve: ({ setAside }) => setAside }),
@@ -115,11 +115,11 @@ const RepairReportType = builder.objectRef<RepairReport>('RepairReport').impleme
         'Whether everything has been checked. If not, a repair continues in the background; a dry run stops.',
     }),
     indexes: t.exposeInt('indexes', {
-      description: 'Damaged indexes that were repaired, or would be after a dry run.',
+      description: 'Corrupted indexes that were repaired, or would be after a dry run.',
     }),
     origins: t.expose('origins', {
       type: [OriginRepairType],
-      description: 'All requested logs: forked ones first, then those with remaining damage.',
+      description: 'All requested logs: forked ones first, then those with remaining corruption.',
     }),
   }),
 });
@@ -131,7 +131,7 @@ builder.mutationField('repair', (t) =>
   t.field({
     type: RepairReportType,
     description:
-      'Makes a node check its stored data immediately and repair damage with copies from its peers. Each node runs one repair at a time.',
+      'Makes a node check its stored data immediately and repair corruption with copies from its peers. Each node runs one repair at a time.',
     args: {
       node: t.arg.id({ required: true, description: 'Name of the node.' }),
       origin: t.arg.id({ description: 'Repairs only the log of this origin. Default: all logs.' }),

@@ -13,7 +13,7 @@ const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage
     key: t.exposeString('key', { nullable: true }),
     body: t.string({
       nullable: true,
-      description: 'Null if it cannot be read at present, for example because it is damaged.',
+      description: 'Null if it cannot be read at present, for example because it is corrupted.',
       resolve: async ({ id }, _args, { loaders }) => (await loaders.messages.load(id).catch(() => undefined))?.body,
     }),
     schedule: t.string({
@@ -28,7 +28,7 @@ const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage
     attempts: t.exposeInt('attempts', { description: 'Failed attempts so far.' }),
     why: t.exposeString('why', {
       description:
-        'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`. Later releases can add reasons.',
+        'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is corrupted and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`. Later releases can add reasons.',
     }),
     until: t.field({
       type: 'DateTime',

@@ -6,7 +6,7 @@ import { CommandError } from '../../command-error.ts';
 import { readIfExists } from '../../files/read-if-exists.ts';
 import { writeJson } from '../../files/write-json.ts';
 
-/** Returns undefined before the first audit. A damaged file is an error, because a new start would forget history. */
+/** Returns undefined before the first audit. A corrupted file is an error, because a new start would forget history. */
 export function readState(path: string): Promise<AuditState | undefined> {
   return readJson(path, decodeState);
 }

@@ -69,8 +69,8 @@ export function addShow(queue: Command, context: Context): void {
       'after',
       `
 Messages wait for: no-worker · in-flight, a worker has it · retry, the last attempt failed · scheduled · key, an earlier
-message with its key · previous-owner, a worker that may still have its key · damaged, its own repair · repair, a
-damaged message that may have its key · in-flight-limit · rate-limit · paused · recording · backlog
+message with its key · previous-owner, a worker that may still have its key · corrupted, its own repair · repair, a
+corrupted message that may have its key · in-flight-limit · rate-limit · paused · recording · backlog
 Examples:
   grapevine queue show invoices
   grapevine queue show invoices --limit 100 --json | jq '.unsettled[] | select(.why == "retry") | .reason'`,

@@ -114,7 +114,7 @@ test('a gateway that reports equal roots is not believed', async () => {
   }
 });
 
-test('problems are named in the first line and have a runbook; old damage is only noted', async () => {
+test('problems are named in the first line and have a runbook; old corruption is only noted', async () => {
   const answer = report('equal', []);
   Object.assign(answer.data.cluster.nodes[0], { damage: { records: 11, lastFoundAt: '2020-01-01T00:00:00.000Z' } });
   const unknown = { oldestAt: null, inFlight: null, retrying: null, activity: null };
@@ -127,7 +127,7 @@ test('problems are named in the first line and have a runbook; old damage is onl
       0,
       'equal: all 2 replicas agree, but the queue mails has 2 dead letters',
       'the queue mails has 2 dead letters\n  see docs/reference/runbooks.md#grapevinedeadletters (minor: can wait)',
-      'damaged records at node-1: 11 found, 11 repaired, last at 2020-01-01T00:00:00.000Z\n',
+      'corrupted records at node-1: 11 found, 11 repaired, last at 2020-01-01T00:00:00.000Z\n',
     ],
   );
 });
@@ -233,7 +233,7 @@ test('shows long work with an estimate of its end, and a catch-up only once', as
   ]);
 });
 
-test('damaged segments are reported, and do not change the verdict', async () => {
+test('corrupted segments are reported, and do not change the verdict', async () => {
   const answer = report('equal', []);
   const [first, second] = answer.data.cluster.nodes;
   Object.assign(first ?? {}, { quarantined: 1, damage: { records: 2, lastFoundAt: new Date().toISOString() } });
@@ -242,7 +242,7 @@ test('damaged segments are reported, and do not change the verdict', async () =>
   assert.equal(code, 0);
   assert.match(
     stdout,
-    /\n\nnode-1 has a damaged segment in quarantine and is fetching copies from its peers\nnode-1 has found 2 damaged records so far, most recently at \S+: check its disk and memory\n\ndamaged records at node-1: 2 found, 1 repaired, last at \S+\n$/,
+    /\n\nnode-1 has a corrupted segment in quarantine and is fetching copies from its peers\nnode-1 has found 2 corrupted records so far, most recently at \S+: check its disk and memory\n\ncorrupted records at node-1: 2 found, 1 repaired, last at \S+\n$/,
   );
   const json = JSON.parse((await status(answer, '--json')).stdout);
   assert.deepEqual([json.nodes[0].quarantined, json.nodes[1].quarantined], [1, 0]);

@@ -199,7 +199,7 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
   const progress = nodes.flatMap(describeProgress).map(printableLine);
   const problems = health.problems.flatMap((problem) => describeProblem(problem, paint));
   const notes = [
-    ...nodes.flatMap(describeDamage),
+    ...nodes.flatMap(describeCorruption),
     ...health.unchecked,
     ...health.notes,
     ...describeObserver(status, health),
@@ -236,11 +236,11 @@ function describeObserver({ hosts, processes }: Status, { problems }: Health): s
   return [`The table shows the nodes as seen from ${hosts.observer}.`];
 }
 
-/** Unlike the problem of recent damage, this line stays. */
-function describeDamage({ name, damage, quarantined }: Status['nodes'][number]): string[] {
+/** Unlike the problem of recent corruption, this line stays. */
+function describeCorruption({ name, damage, quarantined }: Status['nodes'][number]): string[] {
   if (damage === null || damage.lastFoundAt === null) return [];
   const repaired = Math.max(0, damage.records - (quarantined ?? 0));
-  return [`damaged records at ${name}: ${damage.records} found, ${repaired} repaired, last at ${damage.lastFoundAt}`];
+  return [`corrupted records at ${name}: ${damage.records} found, ${repaired} repaired, last at ${damage.lastFoundAt}`];
 }
 
 /** Lists the versions if not all processes run the same one, as during an upgrade. */

@@ -9,7 +9,7 @@ import { seqKey } from '../../store/keys.ts';
 
 test('repairs what a store has lost, and reports it', async () => {
   await using node = await TestNode.start();
-  // With timers, it could find the damage by itself.
+  // With timers, it could find the corruption by itself.
   node.hasTimers = false;
   await using peer = await TestNode.start({ name: 'node-2' });
   const segment = new OriginLog('alice').segment([{}, {}]);

@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { ProvenTree } from '../../integrity/damage/proven-tree.ts';
+import { ProvenTree } from '../../integrity/corruption/proven-tree.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 
 /** Returns the log of `origin`. Throws `NOT_FOUND` if it has fewer than `size` entries. */

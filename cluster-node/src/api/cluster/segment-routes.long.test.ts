@@ -15,7 +15,7 @@ import { decodeSegment, type Segment } from '../../log/segment.ts';
 import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { encodeFrames } from '../../network/wire/segment-frames.ts';
 import { PeerClient, type SegmentsRequest } from '../../reconciliation/peers/peer-client.ts';
-import { damaged } from '../../store/damage.ts';
+import { corrupted } from '../../store/corruption.ts';
 import { SegmentStreams } from './segment-streams.ts';
 
 const draft = (body: string) => ({ topic: 't', body });
@@ -202,11 +202,11 @@ test('aborts the response if the store cannot be read', async () => {
   assert.equal(await openStreams(node), 0);
 });
 
-test('a node with an archive ends a log before a damaged segment, like one without', async () => {
+test('a node with an archive ends a log before a corrupted segment, like one without', async () => {
   await using node = await TestNode.start();
   await node.publish({ messages: [draft('1')] });
   const fetchSegment = async (origin, seq) => {
-    throw damaged('Its segment is missing.', { origin, seq });
+    throw corrupted('Its segment is missing.', { origin, seq });
   };
   Object.assign(node.service, { bodies: { fetchSegment } });
   Object.assign(node.service.log, { segmentsFrom: () => [] });

@@ -7,7 +7,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { segmentHeadSize } from '../../log/segment.ts';
 import { encodeFrames } from '../../network/wire/segment-frames.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 
 /**
  * Maximum number of open streams. Each has two chunks in memory and keeps the disk busy. A rejected requester asks
@@ -105,8 +105,8 @@ export class SegmentStreams {
       return await this.#service.bodies.fetchSegment(origin, seq);
     } catch (error) {
       if (this.#service.log.segmentsFrom(origin, seq, 1).length > 0) return true;
-      // The log has reported the damage. The other logs can still be sent.
-      if (error instanceof DataDamage) return false;
+      // The log has reported the corruption. The other logs can still be sent.
+      if (error instanceof DataCorruption) return false;
       throw error;
     }
   }

@@ -6,7 +6,7 @@ import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { isArchiveFailure } from '../../archive/archive-failure.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import { messageJson } from '../../views/reading/message-json.ts';
 import { readableViews } from '../../views/reading/readable-views.ts';
 import { isComplete } from '../../views/stored-entry.ts';
@@ -31,9 +31,9 @@ export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
       try {
         return await readPart();
       } catch (error) {
-        if (error instanceof DataDamage) service.suspect(error);
+        if (error instanceof DataCorruption) service.suspect(error);
         else if (!isArchiveFailure(error)) throw error;
-        lacks.set(topic, error instanceof DataDamage ? 'damaged' : 'archived');
+        lacks.set(topic, error instanceof DataCorruption ? 'damaged' : 'archived');
         return undefined;
       }
     };

@@ -110,7 +110,8 @@ export class ChangeHub {
     try {
       return this.#holdsReads();
     } catch {
-      // The database is damaged or is being opened again. Reads report that, whereas an error here would end the node.
+      // The database is corrupted or is being opened again. Reads report that, whereas an error here would end the
+      // node.
       return true;
     }
   }

@@ -5,7 +5,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import { type ReadableViews, readableViews } from '../../views/reading/readable-views.ts';
 import type { CompleteEntry, StoredEntry } from '../../views/stored-entry.ts';
 import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
@@ -135,7 +135,7 @@ export class StreamHub {
   }
 
   /**
-   * Reads the next page of a stream. If this node cannot serve it, for example because of damaged data, the stream
+   * Reads the next page of a stream. If this node cannot serve it, for example because of corrupted data, the stream
    * ends, and its reader resumes at another node.
    */
   #tryRead(stream: EventStream, items: number): StreamPage | undefined {
@@ -145,7 +145,7 @@ export class StreamHub {
       const present = encodeToken(this.#service.views.vector());
       return { ...page, parts: [expiredPart(stream.token, present), ...page.parts] };
     } catch (error) {
-      if (error instanceof DataDamage) this.#service.suspect(error);
+      if (error instanceof DataCorruption) this.#service.suspect(error);
       else if (!(error instanceof GrapevineError)) throw error;
       this.#end(stream);
       return undefined;

@@ -152,14 +152,15 @@ describe('archiving', () => {
     assert.deepEqual(await reader.complete(items.slice(599)), before.slice(599));
     archive.isDown = false;
     const objects = new Map(archive.objects);
-    const damages = {
+    const corruptions = {
       'a wrong bit': (bytes) => bytes.map((byte, i) => (i === 5_000 ? byte ^ 1 : byte)),
       'a missing byte': (bytes) => bytes.slice(0, -1),
       nothing: () => new Uint8Array(0),
       'another object': (bytes) => objects.values().find((other) => other.bytes.length !== bytes.length).bytes,
     };
-    for (const [what, damage] of Object.entries(damages)) {
-      for (const [name, { bytes, version }] of objects) archive.objects.set(name, { bytes: damage(bytes), version });
+    for (const [what, corruption] of Object.entries(corruptions)) {
+      for (const [name, { bytes, version }] of objects)
+        archive.objects.set(name, { bytes: corruption(bytes), version });
       await assert.rejects(reader.complete(items), { code: 'ARCHIVE_UNAVAILABLE' }, what);
     }
     archive.objects.clear();
@@ -323,14 +324,14 @@ for (const [what, changeOf] of Object.entries({
   },
   tree: ({ origin }) => ({ table: 'tiles', key: tileKey(origin, 0, 0), value: undefined }),
 })) {
-  test(`a damaged ${what} is reported, and the bodies of other blocks are still removed`, async () => {
-    const damage = [];
-    const { log, disk, own, run } = await openNode({ onDamage: (one) => damage.push(one.place.seq) });
+  test(`a corrupted ${what} is reported, and the bodies of other blocks are still removed`, async () => {
+    const corruption = [];
+    const { log, disk, own, run } = await openNode({ onCorruption: (one) => corruption.push(one.place.seq) });
     const segments = [0, 256].map((first) => own.segment(messagesFrom(first, 256)));
     await log.commit(segments);
     await disk.write([changeOf(segments[0].segment)]);
     await run();
-    assert.deepEqual([damage, log.views.entry(own.id, 256).entry.body], [[0], undefined]);
+    assert.deepEqual([corruption, log.views.entry(own.id, 256).entry.body], [[0], undefined]);
   });
 }
 

@@ -8,7 +8,7 @@ import type { CopySource } from '../../log/segment-copies.ts';
 import { applyRemovals, removableBodies, removalOf } from '../../retention/body-remover.ts';
 import type { UnfinishedWork } from '../../retention/unfinished-work.ts';
 import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../store/archive-blocks.ts';
-import { DataDamage, unlessDamaged } from '../../store/damage.ts';
+import { DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { useArchive } from '../../store/erasure-notes/archived-remains.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Rewrite } from '../../store/replace-segments.ts';
@@ -116,7 +116,7 @@ export class Archiver {
 
   constructor(parts: ArchiverParts) {
     this.#parts = parts;
-    this.#blocks = new OldBlocks(parts.store.flushed, parts.onDamage);
+    this.#blocks = new OldBlocks(parts.store.flushed, parts.onCorruption);
     const updater = new ObjectUpdater(parts);
     this.#updater = updater;
     this.#eraser = new ObjectEraser({ ...parts, updater });
@@ -155,9 +155,9 @@ export class Archiver {
   get backlogMs(): { readonly storing: number; readonly erasing: number } {
     const { store, ownOrigin, clock } = this.#parts;
     const end = readUploaded(store.flushed, ownOrigin) + blockEntries;
-    // If the block's last segment is damaged, the block waits for its repair. Its first segment then tells its age.
-    const last = unlessDamaged(() => ({ segment: segmentAt(store.flushed, ownOrigin, end - 1) })) ?? {
-      segment: unlessDamaged(() => segmentAt(store.flushed, ownOrigin, end - blockEntries)),
+    // If the block's last segment is corrupted, the block waits for its repair. Its first segment then tells its age.
+    const last = unlessCorrupted(() => ({ segment: segmentAt(store.flushed, ownOrigin, end - 1) })) ?? {
+      segment: unlessCorrupted(() => segmentAt(store.flushed, ownOrigin, end - blockEntries)),
     };
     const storing = last.segment === undefined ? 0 : Math.max(0, clock.wallMs() - hlcMs(last.segment.head.hlc));
     return { storing, erasing: this.#eraser.backlogMs };
@@ -284,7 +284,7 @@ export class Archiver {
   }
 
   async #removeObject({ block, object, seqs }: Removable): Promise<void> {
-    const { archive, store, hash, clock, onDamage } = this.#parts;
+    const { archive, store, hash, clock, onCorruption } = this.#parts;
     try {
       const { stored: before, written, isBroken } = await this.#updater.update(object, storing);
       this.#countUpload(written);
@@ -306,7 +306,7 @@ export class Archiver {
       this.#removals.push({ ms: clock.monotonicMs(), bytes });
       this.counts.removedBytes += bytes;
     } catch (error) {
-      if (error instanceof DataDamage) return onDamage(error);
+      if (error instanceof DataCorruption) return onCorruption(error);
       this.#blocks.putBack(block);
       throw error;
     }

@@ -156,7 +156,7 @@ test('many objects that refuse writes keep no erasure from another one', async (
 
 test('an erasure waits for the repair of a segment that names its object', async () => {
   const archive = new MemoryArchive();
-  const node = await archivingNode({ archive, options: {}, onDamage: () => undefined });
+  const node = await archivingNode({ archive, options: {}, onCorruption: () => undefined });
   const { log, own } = node;
   await log.commit([100, 100, 56].map((count) => own.segment(notes(own, count))));
   await node.run();

@@ -204,7 +204,7 @@ export class ObjectEraser {
 
   /**
    * Returns the erased entries whose bodies had to stay. Returns undefined if the node cannot tell what is erased,
-   * because some of its own segments are damaged.
+   * because some of its own segments are corrupted.
    */
   async #cleanObject(name: string): Promise<ReadonlySet<number> | undefined> {
     const { store, updater, erasedEverywhere } = this.#parts;

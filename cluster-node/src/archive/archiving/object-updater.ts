@@ -1,7 +1,7 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Logger } from 'pino';
 import type { ArchivedObject } from '../../store/archive-blocks.ts';
-import { type DataDamage, orDamaged } from '../../store/damage.ts';
+import { type DataCorruption, orCorrupted } from '../../store/corruption.ts';
 import { type Archive, absentName } from '../archive.ts';
 import { isArchiveFailure } from '../archive-failure.ts';
 import type { BrokenObjects } from '../broken-objects.ts';
@@ -13,7 +13,7 @@ export interface ObjectUpdaterParts {
   readonly hash: TreeHash;
   readonly logger: Logger;
   /** Called for segments that could not be read. */
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
   /** Called after bodies were erased from the archive, so that no copy of them stays in memory. */
   readonly onErased: () => void;
 }
@@ -55,13 +55,13 @@ export class ObjectUpdater {
     if (found !== undefined) await archive.delete(name, found).finally(onErased);
   }
 
-  /** Reads from the node's own data. If that is damaged, reports the damage and returns `'damaged'`. */
+  /** Reads from the node's own data. If that is corrupted, reports the corruption and returns `'damaged'`. */
   local<Result>(read: () => Result): Result | 'damaged' {
-    return orDamaged(read, this.#parts.onDamage);
+    return orCorrupted(read, this.#parts.onCorruption);
   }
 
   async #noting({ name, segments }: ArchivedObject, run: () => Promise<UpdatedObject>): Promise<UpdatedObject> {
-    let reason = 'It is damaged, or lacks bodies that this node has removed.';
+    let reason = 'It is corrupted, or lacks bodies that this node has removed.';
     const updated = await run().catch(async (error: unknown): Promise<UpdatedObject> => {
       if (!isArchiveFailure(error) || !(await this.#isUnreadable(name))) throw error;
       reason = error instanceof Error ? error.message : String(error);

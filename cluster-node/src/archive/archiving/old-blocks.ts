@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { segmentFirstHlc } from '../../log/segment.ts';
 import { blockEntries, blockStart } from '../../store/archive-blocks.ts';
 import { lacksBodies } from '../../store/archived-segment.ts';
-import { type DataDamage, unlessDamaged } from '../../store/damage.ts';
+import { type DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { readHeads, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqOfKey, seqsFrom } from '../../store/keys.ts';
@@ -22,16 +22,16 @@ export interface OldBlock {
 /** Finds the blocks that have bodies on this node, the oldest of all logs first. */
 export class OldBlocks {
   readonly #reader: KeyValueReader;
-  readonly #onDamage: (damage: DataDamage) => void;
+  readonly #onCorruption: (corruption: DataCorruption) => void;
   /** Where the search continues in each log. */
   readonly #next = new Map<string, number>();
   /** The oldest block of each log, unless it was taken. */
   readonly #found = new Map<string, OldBlock>();
 
-  /** Calls `onDamage` for segments that cannot be read, and skips them. */
-  constructor(reader: KeyValueReader, onDamage: (damage: DataDamage) => void) {
+  /** Calls `onCorruption` for segments that cannot be read, and skips them. */
+  constructor(reader: KeyValueReader, onCorruption: (corruption: DataCorruption) => void) {
     this.#reader = reader;
-    this.#onDamage = onDamage;
+    this.#onCorruption = onCorruption;
   }
 
   /** Searches all logs from their beginning again, to find the bodies that had to stay the last time. */
@@ -91,7 +91,7 @@ export class OldBlocks {
   }
 
   #add(origin: string, start: number, firstSeq: number, bytes: Uint8Array): boolean {
-    const segment = unlessDamaged(() => decodeStoredSegment(origin, firstSeq, bytes), this.#onDamage);
+    const segment = unlessCorrupted(() => decodeStoredSegment(origin, firstSeq, bytes), this.#onCorruption);
     if (segment === undefined) this.#next.set(origin, start + blockEntries);
     else this.#found.set(origin, { origin, start, hlc: segmentFirstHlc(segment) });
     return segment !== undefined;

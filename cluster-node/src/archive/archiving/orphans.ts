@@ -49,8 +49,8 @@ export async function removeOrphans(parts: OrphanParts, stop: AbortSignal): Prom
 async function removeOrphan(parts: OrphanParts, orphan: Orphan): Promise<void> {
   const { archive, store, hash, clock, erasedEverywhere } = parts;
   const data = store.flushed;
-  const { segments: found, isDamaged } = decodeObject(orphan);
-  if (isDamaged || found.size === 0) {
+  const { segments: found, isCorrupted } = decodeObject(orphan);
+  if (isCorrupted || found.size === 0) {
     if (clock.wallMs() - orphan.writtenMs > abandonedMs) await orphan.remove(undefined);
     return;
   }

@@ -4,7 +4,7 @@
  */
 import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../../store/batch.ts';
-import { readStored } from '../../store/damage.ts';
+import { readStored } from '../../store/corruption.ts';
 import { encodeNote } from '../../store/erasure-notes/pruning-notes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { metaKey, originKey } from '../../store/keys.ts';

@@ -29,7 +29,7 @@ import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { revocationRecord } from '../../views/records/revocation-record.ts';
 import { schemaRecord } from '../../views/records/schema-record.ts';
 import { keyOfTopic } from '../../views/state-records.ts';
-import { segmentsOf } from '../damage/scrubber.fixture.ts';
+import { segmentsOf } from '../corruption/scrubber.fixture.ts';
 import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
 import { type AdoptParts, AdoptRun } from './adopt-run.ts';
@@ -302,7 +302,7 @@ describe('adopting the other branch of a forked log', () => {
       assert.deepEqual(contents(store), held);
     });
 
-    it('does not sign a damaged one', async () => {
+    it('does not sign a corrupted one', async () => {
       const key = seqKey(alice, 7);
       const value = store.disk.get('segments', key);
       const at = Buffer.from(value).indexOf('mallory-3');
@@ -348,10 +348,10 @@ describe('adopting the other branch of a forked log', () => {
     assert.match(full?.left[0]?.why ?? '', /ENOTDIR/);
     assert.deepEqual(contents(store), before);
     await store.disk.write([{ table: 'segments', key: seqKey(alice, 8), value: undefined }]);
-    const damaged = contents(store);
+    const corrupted = contents(store);
     const [report] = await adopt();
     assert.match(report?.left[0]?.why ?? '', /missing or in quarantine: repair this log first/);
-    assert.deepEqual(contents(store), damaged);
+    assert.deepEqual(contents(store), corrupted);
     assert.deepEqual(calls.slice(-2), [`hold ${alice}`, `release ${alice}`]);
   });
 });

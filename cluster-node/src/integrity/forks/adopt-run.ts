@@ -12,15 +12,15 @@ import type { Logger } from 'pino';
 import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
-import { damaged } from '../../store/damage.ts';
+import { corrupted } from '../../store/corruption.ts';
 import type { DataFolder } from '../../store/data-folder/data-folder.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import { seqKey } from '../../store/keys.ts';
 import type { CheckedSegment, LogStore } from '../../store/log-store.ts';
 import { type LogChecks, treeOf } from '../../store/stored-log.ts';
 import { appendSegment } from '../../views/append-segment.ts';
-import { type FoundSegment, readSegment } from '../damage/read-segment.ts';
-import type { AdoptRequest, RepairTask } from '../damage/repair-task.ts';
+import { type FoundSegment, readSegment } from '../corruption/read-segment.ts';
+import type { AdoptRequest, RepairTask } from '../corruption/repair-task.ts';
 import { cutLog } from './cut-log.ts';
 import type { FoundFork } from './find-fork.ts';
 import { type Branch, fetchBranch } from './other-branch.ts';
@@ -185,7 +185,7 @@ export class AdoptRun implements RepairTask {
       ? store.segmentsFrom(origin, firstSeq, 1)[0]
       : store.flushed.get('segments', seqKey(origin, firstSeq));
     if (bytes !== undefined) return readSegment(origin, firstSeq, bytes, checks.hash);
-    throw damaged(`Segment ${origin}/${firstSeq} is missing or in quarantine: repair this log first.`, { origin });
+    throw corrupted(`Segment ${origin}/${firstSeq} is missing or in quarantine: repair this log first.`, { origin });
   }
 
   async #replace(origin: string, { size, segments }: Branch): Promise<void> {

@@ -5,7 +5,7 @@ import { isGap, type Segment } from '../../log/segment.ts';
 import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '../../log/tiles.ts';
 import { rewindProgress } from '../../retention/progress.ts';
 import type { Batch } from '../../store/batch.ts';
-import { damaged } from '../../store/damage.ts';
+import { corrupted } from '../../store/corruption.ts';
 import { forgetRequested } from '../../store/erasure-notes/erased-on-request.ts';
 import { encodeHeadRecord, readHead } from '../../store/head-record.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
@@ -22,17 +22,17 @@ const stepBytes = 128 * 1024;
 /** The highest possible tile number. */
 const lastTile = 2 ** 48 - 1;
 
-/** The segment that contains entry `seq`, which the log must have. Throws `DataDamage` if it cannot be read. */
+/** The segment that contains entry `seq`, which the log must have. Throws `DataCorruption` if it cannot be read. */
 export function requireSegment(reader: KeyValueReader, origin: string, seq: number): Segment {
   const segment = segmentAt(reader, origin, seq);
-  if (segment === undefined) throw damaged(`Expected a segment with entry ${origin}/${seq}, found none.`, { origin });
+  if (segment === undefined) throw corrupted(`Expected a segment with entry ${origin}/${seq}, found none.`, { origin });
   return segment;
 }
 
 /**
  * Removes segments from the end of a log, its tree and the views, until the log has `size` entries or the step is full.
  * A segment must end at `size`. Each step leaves a complete log with matching views. Returns whether another step is
- * needed. Throws `DataDamage` if something cannot be read; `batch` must then be discarded.
+ * needed. Throws `DataCorruption` if something cannot be read; `batch` must then be discarded.
  */
 export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: string, size: number): boolean {
   const restoreHorizons = keepHorizons(batch, origin);

@@ -2,7 +2,7 @@ import type { Member, SignedHeadJson } from '@grapevine/shared/contracts/node-ap
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { WrongTree } from '@grapevine/shared/merkle/locate-difference.ts';
 import type { LogChecks } from '../../store/stored-log.ts';
-import type { ProvenTree } from '../damage/proven-tree.ts';
+import type { ProvenTree } from '../corruption/proven-tree.ts';
 import { type FoundFork, findFork, type PeerTree } from './find-fork.ts';
 import { headFromJson } from './signed-head.ts';
 

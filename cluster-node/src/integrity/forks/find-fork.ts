@@ -4,7 +4,7 @@ import { foldPeaks } from '@grapevine/shared/merkle/frontier.ts';
 import { type DistantTree, locateDifference, WrongTree } from '@grapevine/shared/merkle/locate-difference.ts';
 import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
 import type { LogChecks } from '../../store/stored-log.ts';
-import type { ProvenTree } from '../damage/proven-tree.ts';
+import type { ProvenTree } from '../corruption/proven-tree.ts';
 
 /** The tree of one origin's log at a peer. */
 export interface PeerTree extends Omit<DistantTree, 'root'> {
@@ -37,8 +37,8 @@ export interface FoundFork {
 /**
  * Compares this node's log with a peer's log of the same origin, at the smaller of their sizes. Returns undefined if
  * one is a prefix of the other, which is lag and not a fork. The result is proven. Throws `WrongTree` if the peer's
- * head is not signed by the origin or its tree contradicts the head, and `DataDamage` if this node's own tree does, so
- * that damage never looks like a fork.
+ * head is not signed by the origin or its tree contradicts the head, and `DataCorruption` if this node's own tree does,
+ * so that corruption never looks like a fork.
  */
 export async function findFork(
   own: ProvenTree,

@@ -1,6 +1,7 @@
 /**
  * The table `forks`: evidence of every fork that this node has seen. Open forks are never removed or overwritten. Of
- * the resolved ones, the latest are kept. A damaged record counts as missing: the next comparison finds its fork again.
+ * the resolved ones, the latest are kept. A corrupted record counts as missing: the next comparison finds its fork
+ * again.
  *
  * ```
  * key    origin 16 · seq u48 · first 8 bytes of this node's id there · first 8 bytes of the other id

@@ -8,7 +8,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
-import type { DataDamage } from '../../store/damage.ts';
+import type { DataCorruption } from '../../store/corruption.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { ForkWatch, type ForkWatchParts, type PeerHistory } from './fork-watch.ts';
 import { headToJson } from './signed-head.ts';
@@ -18,13 +18,13 @@ export interface WatchedNode {
   /** Default: the names of `members`. */
   readonly roster?: { readonly names: readonly string[] };
   readonly onFork?: (fork: Fork) => void;
-  readonly onDamage?: (damage: DataDamage) => void;
+  readonly onCorruption?: (corruption: DataCorruption) => void;
 }
 
 /** Watches a store as `node-1`. */
 export function createForkWatch(
   store: LogStore,
-  { members, roster, onFork = () => undefined, onDamage = () => undefined }: WatchedNode,
+  { members, roster, onFork = () => undefined, onCorruption = () => undefined }: WatchedNode,
   historyOf: (peer: Member) => PeerHistory,
   timing: Partial<Pick<ForkWatchParts, 'intervalMs' | 'clock'>> = {},
 ): ForkWatch {
@@ -41,7 +41,7 @@ export function createForkWatch(
       },
     },
     root: () => ({ ...root, root: rootOf(store) }),
-    suspect: onDamage,
+    suspect: onCorruption,
   };
   return new ForkWatch({
     node,

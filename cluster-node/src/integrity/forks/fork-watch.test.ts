@@ -10,7 +10,7 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { running } from '../../background/scheduler.fixture.ts';
 import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import { everything } from '../../store/keys.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
@@ -49,16 +49,16 @@ describe('the fork watch', () => {
   let watch: ForkWatch;
   let history: PeerHistory;
   let reported: Fork[];
-  let damage: DataDamage[];
+  let corruption: DataCorruption[];
 
   beforeEach(async () => {
     own = await storeWith(branch(40, 5, 'one story'));
     reported = [];
-    damage = [];
+    corruption = [];
     const node = {
       members: () => [peer],
       onFork: (fork: Fork) => void reported.push(fork),
-      onDamage: (one: DataDamage) => void damage.push(one),
+      onCorruption: (one: DataCorruption) => void corruption.push(one),
     };
     watch = createForkWatch(own.log, node, () => history);
   });
@@ -81,14 +81,14 @@ describe('the fork watch', () => {
     }
   });
 
-  it('reports its own damage although an earlier log cannot be compared', async () => {
+  it('reports its own corruption although an earlier log cannot be compared', async () => {
     const bob = new OriginLog('bob');
     const ofBob = [bob.segment(messages(3)), bob.segment(messages(3))];
     await own.log.commit(ofBob.slice(0, 1));
     const sound = historyOf((await storeWith([...ofBob, ...branch(40, 8, 'one story')])).log);
     const errors = [
       new GrapevineError('PRUNED', 'These entries have been pruned.'),
-      new DataDamage('A tile is wrong.'),
+      new DataCorruption('A tile is wrong.'),
     ];
     history = {
       ...sound,
@@ -96,7 +96,7 @@ describe('the fork watch', () => {
         throw errors.shift();
       },
     };
-    await assert.rejects(watch.compareWith(peer), DataDamage);
+    await assert.rejects(watch.compareWith(peer), DataCorruption);
   });
 
   it('does not report equal, longer or shorter logs as forks', async () => {
@@ -250,22 +250,22 @@ describe('the fork watch', () => {
     assert.deepEqual(watch.list(), []);
   });
 
-  it('does not report damage on either side as a fork', async () => {
+  it('does not report corruption on either side as a fork', async () => {
     const sound = await storeWith(branch(40, 8, 'one story'));
-    const damagedPeer = await storeWith(branch(40, 8, 'one story'));
-    for (const [key, value] of [...damagedPeer.disk.range('tiles', everything)]) {
-      await damagedPeer.disk.write([{ table: 'tiles', key, value: value.map((byte) => byte ^ 1) }]);
+    const corruptedPeer = await storeWith(branch(40, 8, 'one story'));
+    for (const [key, value] of [...corruptedPeer.disk.range('tiles', everything)]) {
+      await corruptedPeer.disk.write([{ table: 'tiles', key, value: value.map((byte) => byte ^ 1) }]);
     }
-    history = historyOf(damagedPeer.log);
+    history = historyOf(corruptedPeer.log);
     await assert.rejects(watch.compareWith(peer), GrapevineError);
     history = historyOf(sound.log);
     for (const [key, value] of [...own.disk.range('tiles', everything)]) {
       await own.disk.write([{ table: 'tiles', key, value: value.map((byte) => byte ^ 1) }]);
     }
-    await assert.rejects(watch.compareWith(peer), DataDamage);
+    await assert.rejects(watch.compareWith(peer), DataCorruption);
     assert.deepEqual(watch.list(), []);
     start(watch);
-    await until(() => damage.length > 0);
+    await until(() => corruption.length > 0);
   });
 
   it('compares with new members by itself', async () => {

@@ -7,10 +7,10 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import type { Task } from '../../background/scheduler.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { LogChecks } from '../../store/stored-log.ts';
-import { ProvenTree } from '../damage/proven-tree.ts';
+import { ProvenTree } from '../corruption/proven-tree.ts';
 import type { FoundFork, PeerTree } from './find-fork.ts';
 import { findForkAt } from './find-fork-at.ts';
 import { endFork, listForks, noteFork, openForks } from './fork-log.ts';
@@ -33,7 +33,7 @@ interface WatchedNode {
   head(origin: string): SignedHead | undefined;
   members(): readonly Member[];
   root(): { readonly root: string };
-  suspect(damage: DataDamage): void;
+  suspect(corruption: DataCorruption): void;
 }
 
 export interface ForkWatchParts {
@@ -69,7 +69,7 @@ const maxRemembered = 4_096;
 /**
  * Compares this node's logs with those of its peers: with each new peer, with suspected ones, and from time to time
  * with a random one and one that has a fork. If the roots are equal, that one request is enough. Forks are recorded on
- * disk as evidence. Damaged data is not mistaken for a fork, because both sides must prove their trees.
+ * disk as evidence. Corrupted data is not mistaken for a fork, because both sides must prove their trees.
  */
 export class ForkWatch implements Task {
   readonly name = 'comparing logs with those of peers';
@@ -77,7 +77,7 @@ export class ForkWatch implements Task {
   /** Forks that are open, forks found since the start, and comparisons with a peer by their result. */
   readonly counts = { open: 0, found: 0, comparisons: { agreed: 0, forked: 0, failed: 0 } };
   readonly #parts: ForkWatchParts;
-  /** Origins of peers that may have a fork or damage. */
+  /** Origins of peers that may have a fork or corruption. */
   readonly #suspects = new Set<string>();
   /** When each process of a peer was last compared. */
   readonly #comparedMs = new LRUCache<string, number>({ max: maxRemembered });
@@ -88,7 +88,7 @@ export class ForkWatch implements Task {
     this.#count();
   }
 
-  /** Reports that the peer with this origin sent something that only a fork or damage explains. */
+  /** Reports that the peer with this origin sent something that only a fork or corruption explains. */
   suspect(origin: string): void {
     if (this.#suspects.size < maxSuspects) this.#suspects.add(origin);
   }
@@ -100,7 +100,7 @@ export class ForkWatch implements Task {
 
   /**
    * Compares with `peer` now and records the result. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` if the peer cannot be
-   * reached or contradicts itself, and `DataDamage` if this node's own tree does.
+   * reached or contradicts itself, and `DataCorruption` if this node's own tree does.
    */
   async compareWith(peer: Member): Promise<readonly FoundFork[]> {
     const { clock, historyOf } = this.#parts;
@@ -108,8 +108,8 @@ export class ForkWatch implements Task {
     const findings = await this.#compareLogs(peer, historyOf(peer));
     await this.#record(peer, findings);
     const failures = [...findings.failures.values()];
-    // Damage comes first, because only its report starts a repair.
-    const failure = failures.find((one) => one instanceof DataDamage) ?? failures[0];
+    // Corruption comes first, because only its report starts a repair.
+    const failure = failures.find((one) => one instanceof DataCorruption) ?? failures[0];
     if (failure !== undefined) throw failure;
     return findings.found;
   }
@@ -215,7 +215,7 @@ export class ForkWatch implements Task {
       this.counts.comparisons[forks.length === 0 ? 'agreed' : 'forked'] += 1;
     } catch (error) {
       this.counts.comparisons.failed += 1;
-      if (error instanceof DataDamage) node.suspect(error);
+      if (error instanceof DataCorruption) node.suspect(error);
       else logger.info({ peer: peer.name, reason: String(error) }, 'could not compare with a peer');
     }
   }

@@ -3,11 +3,11 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeSegment, type Segment } from '../../log/segment.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { frontierAt, withSegment } from '../../replication/core/commits/grow-tree.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { type LogChecks, treeOf } from '../../store/stored-log.ts';
-import { type FoundSegment, readSegment } from '../damage/read-segment.ts';
+import { type FoundSegment, readSegment } from '../corruption/read-segment.ts';
 import { requireSegment } from './cut-log.ts';
 
 /** The start of the other branch of a forked log. */
@@ -28,8 +28,8 @@ export interface BranchPoint {
 
 /**
  * Fetches the start of the other branch. Checks that every segment continues this node's own entries and leads to a
- * head that the origin signed. Throws `UPSTREAM_FAILED` if the peer returns no such segments, and `DataDamage` if this
- * node's own log cannot be read.
+ * head that the origin signed. Throws `UPSTREAM_FAILED` if the peer returns no such segments, and `DataCorruption` if
+ * this node's own log cannot be read.
  */
 export async function fetchBranch(
   data: KeyValueReader,
@@ -76,7 +76,7 @@ function readAs(point: BranchPoint, firstSeq: number, segment: Segment, { hash }
   try {
     return readSegment(point.origin, firstSeq, segment.bytes, hash);
   } catch (error) {
-    if (!(error instanceof DataDamage)) throw error;
+    if (!(error instanceof DataCorruption)) throw error;
     throw invalid(point, error.message);
   }
 }

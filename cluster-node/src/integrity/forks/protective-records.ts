@@ -4,9 +4,9 @@ import { erasuresTopic, recordMark, revocationsTopic } from '@grapevine/shared/l
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { damaged } from '../../store/damage.ts';
+import { corrupted } from '../../store/corruption.ts';
 import { erasedBy } from '../../views/erasure/requested-erasures.ts';
-import type { FoundSegment } from '../damage/read-segment.ts';
+import type { FoundSegment } from '../corruption/read-segment.ts';
 
 /** Records that are written at the same time, so that they share a commit. At most a few megabytes. */
 const maxPending = 64;
@@ -29,15 +29,17 @@ export class ProtectiveRecords {
     this.#write = write;
   }
 
-  /** Adds such records of the next segment, from entry `from` on. Throws `DataDamage`, and the errors of `write`. */
+  /**
+   * Adds such records of the next segment, from entry `from` on. Throws `DataCorruption`, and the errors of `write`.
+   */
   async add({ entries, leafHashes }: FoundSegment, from: number): Promise<void> {
     for (const [i, entry] of entries.entries()) {
       if (entry?.body?.[0] !== recordMark || entry.seq < from) continue;
       const { origin, seq, topic, author, contentType, headers, body } = entry;
       if (topic !== revocationsTopic && topic !== erasuresTopic) continue;
-      // The hash is checked here, because this node signs the copy, and nobody could notice damage afterwards.
+      // The hash is checked here, because this node signs the copy, and nobody could notice corruption afterwards.
       if (!equalBytes(hashAt(leafHashes, i), this.#tree.node(0, seq)))
-        throw damaged(`Entry ${origin}/${seq} does not match its hash: repair this log first.`, { origin, seq });
+        throw corrupted(`Entry ${origin}/${seq} does not match its hash: repair this log first.`, { origin, seq });
       if (topic === revocationsTopic) this.counts.revocations += 1;
       this.counts.erasures += erasedBy(entry).length;
       if (this.#pending.push({ topic, author, contentType, headers, body }) === maxPending) await this.flush();

@@ -16,7 +16,7 @@ import { encodeFrames } from '../../network/wire/segment-frames.ts';
 import type { DataFolder, GrowingFile } from '../../store/data-folder/data-folder.ts';
 import { messageJson } from '../../views/reading/message-json.ts';
 import type { CompleteEntry } from '../../views/stored-entry.ts';
-import type { FoundSegment } from '../damage/read-segment.ts';
+import type { FoundSegment } from '../corruption/read-segment.ts';
 
 /** The part of a data folder where replaced branches are kept. */
 export const setAsideFolder = 'set-aside';

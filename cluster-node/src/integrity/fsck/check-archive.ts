@@ -14,7 +14,7 @@ import {
   objectNamed,
   objectsOf,
 } from '../../store/archive-blocks.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import { waitsForExpiryPass, waitsForRemoval } from '../../store/erasure-notes/archived-remains.ts';
 import { entriesIn } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -47,7 +47,7 @@ export async function checkArchive(
     if (found !== 'unreadable') checkObject(data, object, found, hash, problems);
   };
   const origins = [...originsIn(data, 'segments')];
-  using entries = new StepCounter(onProgress, 'checking archived entries', unlessDamaged(() => entriesIn(data)) ?? 0);
+  using entries = new StepCounter(onProgress, 'checking archived entries', unlessCorrupted(() => entriesIn(data)) ?? 0);
   for (const origin of origins) {
     for (const start of storedBlocks(data, origin)) {
       const objects = problems.attempt(`Archive of ${origin}/${start}`, () => objectsOf(data, origin, start));
@@ -59,13 +59,13 @@ export async function checkArchive(
   const names = await read('List of objects', () => archive.names());
   for (const name of names === 'unreadable' ? [] : names) {
     if (!origins.some((origin) => name.startsWith(`${origin}/large/`))) continue;
-    // Damaged segments were reported with their blocks.
-    const object = unlessDamaged(() => objectNamed(data, name));
+    // Corrupted segments were reported with their blocks.
+    const object = unlessCorrupted(() => objectNamed(data, name));
     if (object?.segments.every(isAllErased) === true) await check(object);
   }
 }
 
-/** The starts of the blocks that have segments. The head may be damaged, so it does not say where the log ends. */
+/** The starts of the blocks that have segments. The head may be corrupted, so it does not say where the log ends. */
 function* storedBlocks(data: KeyValueReader, origin: string): Generator<number> {
   for (let from = 0; ; from += blockEntries) {
     const [next] = data.range('segments', seqsFrom(origin, from));
@@ -84,7 +84,7 @@ function checkObject(
 ): void {
   const { name, segments } = object;
   const waits = isOfLargeMessage(object) ? waitsForRemoval : waitsForExpiryPass;
-  const { segments: stored, isDamaged } = decodeObject(found);
+  const { segments: stored, isCorrupted } = decodeObject(found);
   const lost: string[] = [];
   for (const segment of segments) {
     for (const [i, record] of segment.records.entries()) {
@@ -103,9 +103,9 @@ function checkObject(
     const bodies = lost.length === 1 ? 'one body' : `${lost.length} bodies`;
     const remedy = `Restore the object, or give these messages up: grapevine erase ${lost.join(' ')}`;
     problems.add(`Object ${name} of the archive lacks ${bodies} that this node has removed. ${remedy}`);
-  } else if (isDamaged) {
+  } else if (isCorrupted) {
     problems.add(
-      `Object ${name} of the archive is damaged. No body is lost; the node replaces it when it next uses it.`,
+      `Object ${name} of the archive is corrupted. No body is lost; the node replaces it when it next uses it.`,
     );
   }
 }

@@ -4,14 +4,14 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { emptyRoot, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { segmentFirstHlc } from '../../log/segment.ts';
 import { hashesInTile, leavesOfTile } from '../../log/tiles.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import { readHead, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { ordinalKey, originKey, seqLimit, seqOfKey, seqsDownFrom, tileOfKey, tilesOf } from '../../store/keys.ts';
 import { listQuarantined, type Quarantined } from '../../store/quarantine.ts';
 import { decodeStoredSegment, type LogChecks, treeOf } from '../../store/stored-log.ts';
-import { type Finding, OriginScrub } from '../damage/origin-scrub.ts';
-import type { FoundSegment } from '../damage/read-segment.ts';
+import { type Finding, OriginScrub } from '../corruption/origin-scrub.ts';
+import type { FoundSegment } from '../corruption/read-segment.ts';
 import type { Problems } from './problems.ts';
 
 export interface OriginReport {
@@ -22,7 +22,7 @@ export interface OriginReport {
   readonly root: string;
   /** Number of sound segments. */
   readonly segments: number;
-  /** Number of entries in missing, damaged or quarantined segments. */
+  /** Number of entries in missing, corrupted or quarantined segments. */
   readonly unread: number;
 }
 
@@ -45,7 +45,7 @@ export function checkLog(
     for (const finding of step.findings) describeFinding(data, finding, problems);
     if (step.isInconclusive) {
       problems.add(
-        `Segment ${origin}/${at}: cannot be checked, because both a segment and the tree before it are damaged.`,
+        `Segment ${origin}/${at}: cannot be checked, because both a segment and the tree before it are corrupted.`,
       );
     }
     if (step.sound === undefined) {
@@ -72,10 +72,10 @@ export function checkLog(
 /** The end of the log according to its stored head or its last segment, whichever is greater. */
 function endOf(data: KeyValueReader, origin: string): number {
   const [last] = data.range('segments', seqsDownFrom(origin, seqLimit));
-  const byHead = unlessDamaged(() => sizeOf(data, origin)) ?? 0;
+  const byHead = unlessCorrupted(() => sizeOf(data, origin)) ?? 0;
   if (last === undefined) return byHead;
   const firstSeq = seqOfKey(last[0]);
-  const bySegments = unlessDamaged(() => decodeStoredSegment(origin, firstSeq, last[1]).head.size) ?? firstSeq + 1;
+  const bySegments = unlessCorrupted(() => decodeStoredSegment(origin, firstSeq, last[1]).head.size) ?? firstSeq + 1;
   return Math.max(byHead, bySegments);
 }
 
@@ -87,7 +87,7 @@ function describeFinding(data: KeyValueReader, finding: Finding, problems: Probl
   }
   const tree = treeOf(data, finding.origin);
   for (const { level, first, hashes } of finding.nodes) {
-    const found = unlessDamaged(() => toHex(tree.node(level, first))) ?? 'nothing';
+    const found = unlessCorrupted(() => toHex(tree.node(level, first))) ?? 'nothing';
     problems.add(`Tree of ${finding.origin}: node ${level}/${first} is ${found}, expected ${toHex(hashes)}.`);
   }
 }

@@ -13,13 +13,13 @@ function problemsOf(raw) {
   return problems.list();
 }
 
-test('damage is reported in whichever stripe it is, but not the stripes that an earlier release has outdated', async () => {
+test('corruption is reported in whichever stripe it is, but not the stripes that an earlier release has outdated', async () => {
   const raw = new MemoryKeyValue();
   await new ParityDatabase(raw).write(positionChanges(newPosition()));
   for (const [key, value] of [...raw.scan('parity')].filter(([key]) => key[0] !== completeMark.key[0])) {
-    for (const damaged of [value.with(5, value[5] ^ 1), undefined]) {
-      await raw.write([{ table: 'parity', key, value: damaged }]);
-      assert.match(problemsOf(raw).join(), /a stripe is damaged/, key.toHex());
+    for (const corrupted of [value.with(5, value[5] ^ 1), undefined]) {
+      await raw.write([{ table: 'parity', key, value: corrupted }]);
+      assert.match(problemsOf(raw).join(), /a stripe is corrupted/, key.toHex());
     }
     await raw.write([{ table: 'parity', key, value }]);
   }

@@ -8,14 +8,14 @@ import type { Problems } from './problems.ts';
 /** Compares all records with their stripes. The data of an earlier release has none. */
 export function checkParity(database: ScannedReader, problems: Problems, onProgress = ignoreProgress): void {
   problems.attempt('Parity', () => {
-    const stripesDamaged = () => problems.add('Parity: a stripe is damaged. The node can compute it again.');
+    const stripesCorrupted = () => problems.add('Parity: a stripe is corrupted. The node can compute it again.');
     const reader = new CheckedReader(database, {
-      corrected: ({ name }) => problems.add(`Stripe ${name}: a record is damaged. The node can correct it.`),
-      lost: ({ name }) => problems.add(`Stripe ${name}: several records are damaged.`),
-      stripesDamaged,
+      corrected: ({ name }) => problems.add(`Stripe ${name}: a record is corrupted. The node can correct it.`),
+      lost: ({ name }) => problems.add(`Stripe ${name}: several records are corrupted.`),
+      stripesCorrupted,
     });
     // The reader does not report this stripe, without which it cannot tell whether the others are current.
-    if (reader.stripes.areComplete() && reader.stripes.read('meta', positionKey) === undefined) stripesDamaged();
+    if (reader.stripes.areComplete() && reader.stripes.read('meta', positionKey) === undefined) stripesCorrupted();
     using stripes = new StepCounter(onProgress, 'checking stripes of the parity', database.count('parity'));
     for (const _ of reader.checkAll(false)) stripes.add(1);
   });

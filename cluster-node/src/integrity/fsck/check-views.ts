@@ -11,7 +11,7 @@ import { hasLaterViews } from '../../store/schema.ts';
 import { checkSegmentViews, type ViewFinding } from '../../views/segment-views.ts';
 import { allRecords, decodeRecord } from '../../views/state-records.ts';
 import { addToDigest, decodeTopicRecord, emptyTopic, type TopicRecord } from '../../views/topic-record.ts';
-import type { FoundSegment } from '../damage/read-segment.ts';
+import type { FoundSegment } from '../corruption/read-segment.ts';
 import type { Problems } from './problems.ts';
 
 /** Compares the views with the logs. Memory grows with the number of topics, and by eight bytes for each message. */

@@ -28,7 +28,7 @@ import { rebuildFolder } from './rebuild-folder.ts';
 const pageBytes = 4096;
 /** The first two pages say where everything else is. They are excluded, because one of them is an older state. */
 const firstPage = 2;
-const marker = 'the body that will be damaged';
+const marker = 'the body that will be corrupted';
 const main = checkoutProgram('cluster-node/src/fsck-main');
 
 /** Two origins with every kind of record. */
@@ -160,7 +160,9 @@ describe('fsck of a data folder', () => {
   const root = mkdtempSync(join(tmpdir(), 'grapevine-fsck-'));
   after(() => rmSync(root, { recursive: true }));
   const folder = join(root, 'sound');
-  /** The same database without LMDB's free pages. Their number depends on timing, and damage to them has no effect. */
+  /**
+   * The same database without LMDB's free pages. Their number depends on timing, and corruption of them has no effect.
+   */
   const compact = join(root, 'compact');
   before(async () => {
     const store = await openNodeStore(folder);
@@ -174,7 +176,7 @@ describe('fsck of a data folder', () => {
   });
 
   /** A copy of a data folder with one byte of the database changed. */
-  function damagedCopy(name: string, offsetIn: (file: Buffer) => number, source = folder): string {
+  function corruptedCopy(name: string, offsetIn: (file: Buffer) => number, source = folder): string {
     const copy = join(root, name);
     cpSync(source, copy, { recursive: true });
     const path = join(copy, 'db', 'data.mdb');
@@ -194,24 +196,24 @@ describe('fsck of a data folder', () => {
   });
 
   test('names the segment of an entry with a flipped bit', async () => {
-    const report = await runMain(damagedCopy('body', (file) => file.indexOf(marker)));
+    const report = await runMain(corruptedCopy('body', (file) => file.indexOf(marker)));
     assert.equal(report.code, 1);
     assert.match(report.problems.join('\n'), new RegExp(`Segment ${new OriginLog('early').id}/0`));
   });
 
-  test('returns a report or exits, whichever byte of the database is damaged', async () => {
+  test('returns a report or exits, whichever byte of the database is corrupted', async () => {
     const random = new SeededRandom(5);
     const pages = statSync(join(compact, 'db', 'data.mdb')).size / pageBytes;
-    let damaged = 0;
+    let corrupted = 0;
     for (let i = 0; i < 4; i++) {
       const page = firstPage + Math.floor((i * (pages - firstPage)) / 4);
       // The first bytes of a page contain its type and the positions of its records.
-      const copy = damagedCopy(`page ${page}`, () => page * pageBytes + random.below(64), compact);
+      const copy = corruptedCopy(`page ${page}`, () => page * pageBytes + random.below(64), compact);
       const { code, problems } = await runMain(copy);
       assert.ok(code === 0 ? problems.length === 0 : code !== 2);
-      if (code !== 0) damaged += 1;
+      if (code !== 0) corrupted += 1;
     }
-    assert.ok(damaged > 0);
+    assert.ok(corrupted > 0);
   });
 
   test('reports a folder without data and leaves nothing in it, and reports a missing folder', async () => {

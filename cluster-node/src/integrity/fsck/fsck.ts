@@ -3,7 +3,7 @@ import { StepCounter } from '@grapevine/shared/progress/step-counter.ts';
 import type { Archive } from '../../archive/archive.ts';
 import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import { databaseFolder } from '../../store/data-folder/database-identity.ts';
 import { lockFolder } from '../../store/data-folder/folder-lock.ts';
 import { entriesIn } from '../../store/head-record.ts';
@@ -13,7 +13,7 @@ import { LmdbKeyValue, requireDatabase } from '../../store/lmdb/lmdb-key-value.t
 import { readUnsigned } from '../../store/old-formats/unsigned-record.ts';
 import { checkSchema } from '../../store/schema.ts';
 import { type LogChecks, originsIn } from '../../store/stored-log.ts';
-import type { FoundSegment } from '../damage/read-segment.ts';
+import type { FoundSegment } from '../corruption/read-segment.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkLog, type OriginReport } from './check-log.ts';
 import { checkParity } from './check-parity.ts';
@@ -31,8 +31,8 @@ export interface FsckReport {
 /**
  * Checks the data folder of a stopped node for consistency: computes every leaf hash, root and signature from the raw
  * entries, then compares tiles, heads and views with them. Changes nothing and never throws: unreadable data is
- * reported as a problem. With `archive`, also checks the bodies in it. Only damage to the structure of the database can
- * crash the process, so run it in a separate one (`fsck-main.ts`).
+ * reported as a problem. With `archive`, also checks the bodies in it. Only corruption of the structure of the database
+ * can crash the process, so run it in a separate one (`fsck-main.ts`).
  */
 export async function fsck(dataDir: string, archive?: Archive, onProgress = ignoreProgress): Promise<FsckReport> {
   const problems = new Problems();
@@ -74,7 +74,7 @@ export function checkData(
   }
   const reports: OriginReport[] = [];
   {
-    using entries = new StepCounter(onProgress, 'checking entries', unlessDamaged(() => entriesIn(data)) ?? 0);
+    using entries = new StepCounter(onProgress, 'checking entries', unlessCorrupted(() => entriesIn(data)) ?? 0);
     const checkViews = (found: FoundSegment): void => {
       views.add(found);
       entries.add(found.segment.head.size - found.segment.firstSeq);

@@ -1,6 +1,6 @@
 import { toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** One damaged page can make thousands of entries unreadable. After a hundred lines, more add no information. */
+/** One corrupted page can make thousands of entries unreadable. After a hundred lines, more add no information. */
 const maxListed = 100;
 
 /** Collects descriptions of the problems that a check finds. */
@@ -14,7 +14,7 @@ export class Problems {
   }
 
   /**
-   * Runs one part of a check and reports anything it throws as a problem, so that one damaged part does not stop the
+   * Runs one part of a check and reports anything it throws as a problem, so that one corrupted part does not stop the
    * others. Returns what the part returns.
    */
   attempt<Result>(what: string, check: () => Result): Result | undefined {

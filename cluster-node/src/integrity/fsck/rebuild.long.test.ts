@@ -23,7 +23,7 @@ import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { openNodeStore } from '../../node/open-node-store.ts';
 import { Eraser } from '../../retention/eraser.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import { databaseFolder } from '../../store/data-folder/database-identity.ts';
 import { positionChanges, readPosition, withNewSalt } from '../../store/journal/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../../store/key-value.ts';
@@ -35,7 +35,7 @@ import { listQuarantined } from '../../store/quarantine.ts';
 import { erasureRecord } from '../../views/erasure/requested-erasures.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { allRecords } from '../../views/state-records.ts';
-import { repairSegment } from '../damage/repair-segment.ts';
+import { repairSegment } from '../corruption/repair-segment.ts';
 import { checkData, fsck } from './fsck.ts';
 import { Problems } from './problems.ts';
 import { rebuild } from './rebuild.ts';
@@ -136,9 +136,9 @@ describe('a rebuild of any store', () => {
         if (table === 'hidden') changes.push({ table, key: key.with(-1, 0xff), value });
       }
       changes.push({ table, key: pairs[0]?.[0] ?? assert.fail(), value: undefined });
-      const damaged = await soundBut(changes);
-      assert.notDeepEqual(problemsOf(damaged), []);
-      const result = await rebuilt(damaged);
+      const corrupted = await soundBut(changes);
+      assert.notDeepEqual(problemsOf(corrupted), []);
+      const result = await rebuilt(corrupted);
       assert.deepEqual(problemsOf(result), []);
       assert.deepEqual(contents(result), contents(sound));
     });
@@ -146,14 +146,14 @@ describe('a rebuild of any store', () => {
 
   it('builds the states of topics again, whatever they contained', async () => {
     const records = [...sound.range('meta', allRecords)];
-    const damaged = await soundBut(
+    const corrupted = await soundBut(
       records.map(([key, value], i) => ({ table: 'meta', key, value: i % 2 === 0 ? undefined : value.with(0, 9) })),
     );
-    assert.notDeepEqual(problemsOf(damaged), []);
-    assert.deepEqual(contents(await rebuilt(damaged)), contents(sound));
+    assert.notDeepEqual(problemsOf(corrupted), []);
+    assert.deepEqual(contents(await rebuilt(corrupted)), contents(sound));
   });
 
-  it('keeps the views of a damaged segment, so that a sound copy repairs everything', async () => {
+  it('keeps the views of a corrupted segment, so that a sound copy repairs everything', async () => {
     for (const [origin, seq] of [
       [early, 0],
       [late, 0],
@@ -161,11 +161,11 @@ describe('a rebuild of any store', () => {
     ] as const) {
       const key = seqKey(origin, seq);
       const good = sound.get('segments', key) ?? assert.fail();
-      const damaged = await soundBut([
+      const corrupted = await soundBut([
         { table: 'segments', key, value: good.with(-1, (good.at(-1) ?? 0) ^ 1) },
         { table: 'topics', key: Buffer.from('a'), value: undefined },
       ]);
-      const result = await rebuilt(damaged);
+      const result = await rebuilt(corrupted);
       assert.deepEqual(
         [...listQuarantined(result)].map(({ firstSeq, foundMs, repairedMs }) => ({ firstSeq, foundMs, repairedMs })),
         [{ firstSeq: seq, foundMs: 7, repairedMs: undefined }],
@@ -188,11 +188,11 @@ describe('a rebuild of any store', () => {
   });
 
   it('fails if it cannot determine where a log ends', async () => {
-    const damaged = await soundBut([
+    const corrupted = await soundBut([
       { table: 'segments', key: seqKey(early, 3), value: Uint8Array.of(1) },
       { table: 'heads', key: Buffer.from(early, 'hex'), value: undefined },
     ]);
-    await assert.rejects(rebuilt(damaged), DataDamage);
+    await assert.rejects(rebuilt(corrupted), DataCorruption);
   });
 });
 

@@ -8,7 +8,7 @@ import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { maxSegmentRecords } from '../../log/segment.ts';
 import { hashesInTile, leavesOfTile } from '../../log/tiles.ts';
 import { Batch } from '../../store/batch.ts';
-import { readStored, unlessDamaged } from '../../store/damage.ts';
+import { readStored, unlessCorrupted } from '../../store/corruption.ts';
 import { archiveNotes } from '../../store/erasure-notes/archived-remains.ts';
 import { pruningNotes } from '../../store/erasure-notes/pruning-notes.ts';
 import { remainsNotes } from '../../store/erasure-notes/remains.ts';
@@ -38,11 +38,11 @@ import { projectSegment } from '../../views/projection.ts';
 import { allRecords, decodeRecord } from '../../views/state-records.ts';
 import { addPosting, Posting } from '../../views/topic-postings.ts';
 import { addKeyed } from '../../views/topic-state.ts';
-import { applyFinding } from '../damage/apply-finding.ts';
-import { damageHistoryKey } from '../damage/damage-history.ts';
-import { OriginScrub } from '../damage/origin-scrub.ts';
-import type { FoundSegment } from '../damage/read-segment.ts';
-import { isDamagedKey, recoverLogs } from '../damage/recover.ts';
+import { applyFinding } from '../corruption/apply-finding.ts';
+import { corruptionHistoryKey } from '../corruption/corruption-history.ts';
+import { OriginScrub } from '../corruption/origin-scrub.ts';
+import type { FoundSegment } from '../corruption/read-segment.ts';
+import { isCorruptedKey, recoverLogs } from '../corruption/recover.ts';
 
 /** Bytes that one transaction copies. Larger transactions need more memory and hardly save any flushes. */
 const copyBytes = 2 * 1024 * 1024;
@@ -70,17 +70,17 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   for (const table of ['quarantine', 'forks', 'retention'] as const) {
     await copy(target, table, everything, (range) => source.range(table, range));
   }
-  const records = [unsignedPlace.key, damageHistoryKey].map((key) => ({ from: key, to: successor(key) }));
+  const records = [unsignedPlace.key, corruptionHistoryKey].map((key) => ({ from: key, to: successor(key) }));
   for (const notes of [archiveNotes, pruningNotes, remainsNotes, spentNotes, ...records]) {
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
-  const logs = origins.filter((origin) => !isDamagedKey(source, origin, options.checks));
+  const logs = origins.filter((origin) => !isCorruptedKey(source, origin, options.checks));
   await target.write(logs.flatMap((origin, ordinal) => originRecords(source, origin, ordinal)));
   options.onProgress({ step: stepName, done: 0, total: entriesIn(target) });
   for (const origin of origins) {
     await copy(target, 'segments', tilesOf(origin), (range) => source.range('segments', range));
-    // The old tiles are copied for the hashes of damaged entries. All others are computed again.
+    // The old tiles are copied for the hashes of corrupted entries. All others are computed again.
     await copy(target, 'tiles', tilesOf(origin), (range) => readable(source.range('tiles', range)));
   }
   await recoverLogs(target, options.checks, options.nowMs, options.onProgress);
@@ -92,7 +92,7 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
 /** The records of one origin: its ordinal, which may be a new one, and its head if that can be read. */
 function originRecords(source: KeyValueReader, origin: string, ordinal: number): Change[] {
   const key = originKey(origin);
-  const record = unlessDamaged(() => readHead(source, origin));
+  const record = unlessCorrupted(() => readHead(source, origin));
   const changes: Change[] = [{ table: 'origins', key: ordinalKey(ordinal), value: key }];
   if (record === undefined) return changes;
   return [...changes, { table: 'heads', key, value: encodeHeadRecord({ ordinal, head: record.head }) }];
@@ -126,7 +126,7 @@ function* readable(pairs: Iterable<KeyValue>): Generator<KeyValue> {
   try {
     yield* pairs;
   } catch {
-    // The records after the damage are lost.
+    // The records after the corruption are lost.
   }
 }
 
@@ -141,7 +141,7 @@ class ViewsRebuild {
   #waiting = 0;
   #done = 0;
   readonly #entries: number;
-  /** Unreadable stretches by origin: as many as there are damaged places. */
+  /** Unreadable stretches by origin: as many as there are corrupted places. */
   readonly #unread = new Map<string, Stretch[]>();
 
   constructor(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions) {
@@ -173,7 +173,7 @@ class ViewsRebuild {
     for (let at = scrub.next, step = scrub.checkNext(); step !== undefined; at = scrub.next, step = scrub.checkNext()) {
       for (const finding of step.findings) applyFinding(this.#batch, finding, nowMs);
       // The corrections are written at once, because the scrub reads flushed data and needs the tree to get past
-      // damage.
+      // corruption.
       if (step.findings.length > 0) await this.#write();
       if (step.sound === undefined) await this.#keepUnread({ origin, firstSeq: at, endSeq: scrub.next }, ordinal);
       else this.#project(step.sound, ordinal);
@@ -237,14 +237,14 @@ class ViewsRebuild {
     return this.#keepEach(
       'postings',
       everything,
-      (key, value) => unlessDamaged(() => this.#keepPosting(key, value)) ?? 0,
+      (key, value) => unlessCorrupted(() => this.#keepPosting(key, value)) ?? 0,
     );
   }
 
   /** Copies what the states of topics know about unreadable entries, which could be the newest of their keys. */
   #keepStates(): Promise<void> {
     return this.#keepEach('meta', allRecords, (key, value) => {
-      const found = unlessDamaged(() => decodeRecord(key, value));
+      const found = unlessCorrupted(() => decodeRecord(key, value));
       if (found === undefined || found.kind === 'shown' || !this.#isUnread(found.message)) return 0;
       addKeyed(this.#batch, found.key, found.message);
       return 1;

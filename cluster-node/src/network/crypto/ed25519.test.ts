@@ -52,8 +52,8 @@ test('both verifiers accept a signed head and reject every change to it', () => 
   };
   for (const [name, verifier] of Object.entries(verifiers)) {
     assert.equal(verifier.verify(signed), true, name);
-    for (const [change, damaged] of Object.entries(changed)) {
-      assert.equal(verifier.verify(damaged), false, `${name}: ${change}`);
+    for (const [change, corrupted] of Object.entries(changed)) {
+      assert.equal(verifier.verify(corrupted), false, `${name}: ${change}`);
     }
     for (let bit = 0; bit < 64 * 8; bit += 37) {
       const signature = new Uint8Array(signed.signature);

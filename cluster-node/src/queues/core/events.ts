@@ -38,7 +38,7 @@ export type DeliveryOutcome =
   /** The worker has not started. Another one gets the message immediately, and this attempt does not count. */
   | { readonly kind: 'release' }
   /**
-   * The owner could not read the message, which is damaged or in an archive that does not respond. This attempt does
+   * The owner could not read the message, which is corrupted or in an archive that does not respond. This attempt does
    * not count either.
    */
   | { readonly kind: 'unreadable' }

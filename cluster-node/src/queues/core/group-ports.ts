@@ -28,13 +28,13 @@ export interface GroupPorts extends ResultPorts {
   /** The epoch of this owner's claim. */
   readonly epoch: number;
   readonly inherited: Inheritance;
-  /** Monotonic time at which this owner first read each damaged message. */
-  readonly damageFoundMs: PlaceMap<number>;
+  /** Monotonic time at which this owner first read each corrupted message. */
+  readonly corruptionFoundMs: PlaceMap<number>;
   readonly rates: DeliveryRates;
   /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
   readonly isGone: (place: Place, runMs: number) => boolean;
   /**
-   * Whether a dead letter of the message can be written in this step. False while the message is damaged, or its body
+   * Whether a dead letter of the message can be written in this step. False while the message is corrupted, or its body
    * has to be fetched from the archive.
    */
   readonly canCopy: (place: Place) => boolean;

@@ -30,7 +30,7 @@ export interface MessagePosition extends Place {
    */
   readonly from: number;
   /** The message cannot be read until it is repaired, so only its place is known. */
-  readonly isDamaged?: boolean;
+  readonly isCorrupted?: boolean;
   /** The other messages of its topic with its author and idempotency key. Undefined if it has none: see `JobCopies`. */
   readonly copies?: readonly MessagePosition[];
 }
@@ -61,7 +61,7 @@ export interface MessageReader {
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
   /**
-   * Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. Unlike
+   * Returns the message at a position, if there is one of these topics. A corrupted one may be of any topic. Unlike
    * `read`, it also finds a hidden copy.
    */
   find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;

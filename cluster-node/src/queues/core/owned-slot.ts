@@ -57,7 +57,7 @@ export class OwnedSlot {
   readonly #changes: ChangeWriter;
   readonly #rates: DeliveryRates;
   readonly #jobs = new JobStates();
-  readonly #damageFoundMs = new PlaceMap<number>();
+  readonly #corruptionFoundMs = new PlaceMap<number>();
   readonly #nextToken = (): Token => ({ epoch: this.claim.epoch, counter: this.#ports.nextCounter() });
   /** Monotonic time at which the leases that earlier owners did not write down have ended, and a record can say so. */
   #accountAtMs: number;
@@ -276,7 +276,7 @@ export class OwnedSlot {
       state,
       epoch: this.claim.epoch,
       inherited: this.#inherited,
-      damageFoundMs: this.#damageFoundMs,
+      corruptionFoundMs: this.#corruptionFoundMs,
       rates: this.#rates,
       nextToken: this.#nextToken,
       isGone: (place, runMs) => isGone(group, place, runMs),

@@ -50,7 +50,7 @@ export function entryOf(record: QueueRecord | JobResult): SimEntry {
 /** The logs on a node's disk, without segments and signatures: the queues rely only on their order and sizes. */
 export class QueueDisk implements MessageReader, ResultReader, KeyReader {
   /** The ids of the messages that cannot be read. */
-  readonly damaged = new Set<number | string>();
+  readonly corrupted = new Set<number | string>();
   /** The ids of the messages whose bodies are in an archive that does not respond. */
   readonly archived = new Set<number>();
   /** The idempotency keys of the messages whose erasure was requested. */
@@ -124,14 +124,14 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
   }
 
   newest(topic: string, key: string): ReturnType<KeyReader['newest']> {
-    return this.#unlessDamaged(this.history(topic, key).at(-1));
+    return this.#unlessCorrupted(this.history(topic, key).at(-1));
   }
 
   first(author: string, idempotencyKey: string): ReturnType<KeyReader['first']> {
     const [first] = this.entries()
       .filter(({ entry }) => entry.idempotencyKey === idempotencyKey && entry.author === author)
       .sort((a, b) => compareMessages(a.entry, b.entry));
-    return this.erasures.has(idempotencyKey) ? undefined : this.#unlessDamaged(first);
+    return this.erasures.has(idempotencyKey) ? undefined : this.#unlessCorrupted(first);
   }
 
   copiesOf(id: string): string[] {
@@ -143,13 +143,13 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
       .map((copy) => copy.id);
   }
 
-  #unlessDamaged(message: WholeEntry | undefined): WholeEntry | undefined | 'damaged' {
-    return message !== undefined && this.damaged.has(message.id) ? 'damaged' : message;
+  #unlessCorrupted(message: WholeEntry | undefined): WholeEntry | undefined | 'damaged' {
+    return message !== undefined && this.corrupted.has(message.id) ? 'damaged' : message;
   }
 
   canCopy({ origin, seq }: Place): boolean {
     const entry = this.#logs.get(origin)?.[seq];
-    return entry?.kind !== 'message' || !(this.damaged.has(entry.id) || this.archived.has(entry.id));
+    return entry?.kind !== 'message' || !(this.corrupted.has(entry.id) || this.archived.has(entry.id));
   }
 
   /** Removes the end of a log. */
@@ -247,8 +247,8 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     let from = seq;
     while (from > 0 && (!isOurs(log[from - 1]) || this.#isHidden({ origin, seq: from - 1 }))) from--;
     const { hlc, key, author = '', priority, deliverAtMs, repetition, onlyGroup, keepsResult = false } = entry;
-    if (this.damaged.has(entry.id))
-      return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
+    if (this.corrupted.has(entry.id))
+      return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isCorrupted: true };
     const isSkipped = isSkippedBy(filter, { key, author, headers: {} });
     return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, isSkipped, keepsResult, from };
   }

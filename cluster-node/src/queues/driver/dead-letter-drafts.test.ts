@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { damaged } from '../../store/damage.ts';
+import { corrupted } from '../../store/corruption.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 
 test('the second try has all archived bodies of a batch, whichever the cache of the archive has kept', async () => {
@@ -27,10 +27,10 @@ test('the second try has all archived bodies of a batch, whichever the cache of 
   assert.throws(() => drafts.draftsOf(letters), { code: 'ARCHIVE_UNAVAILABLE' }, 'bodies are not kept after their use');
 });
 
-test('a damaged message cannot be copied, and is reported for its repair', () => {
-  const [damage, reported] = [damaged('a bit has flipped'), []];
-  const drafts = new DeadLetterDrafts({ entry: () => assert.fail(damage) }, {}, new ManualClock(), (found) =>
+test('a corrupted message cannot be copied, and is reported for its repair', () => {
+  const [corruption, reported] = [corrupted('a bit has flipped'), []];
+  const drafts = new DeadLetterDrafts({ entry: () => assert.fail(corruption) }, {}, new ManualClock(), (found) =>
     reported.push(found),
   );
-  assert.deepEqual([drafts.canCopy({ origin: 'a', seq: 0 }), reported], [false, [damage]]);
+  assert.deepEqual([drafts.canCopy({ origin: 'a', seq: 0 }), reported], [false, [corruption]]);
 });

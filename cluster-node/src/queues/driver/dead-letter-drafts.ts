@@ -2,7 +2,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { archiveFailure, isArchiveFailure } from '../../archive/archive-failure.ts';
 import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { DataDamage } from '../../store/damage.ts';
+import { DataCorruption } from '../../store/corruption.ts';
 import { type CompleteEntry, isComplete } from '../../views/stored-entry.ts';
 import type { Views } from '../../views/views.ts';
 import type { DeadLetter } from '../core/events.ts';
@@ -20,21 +20,26 @@ export class DeadLetterDrafts {
   readonly #views: Pick<Views, 'entry'>;
   readonly #bodies: Bodies;
   readonly #clock: Clock;
-  readonly #onDamage: (damage: DataDamage) => void;
+  readonly #onCorruption: (corruption: DataCorruption) => void;
   /**
    * The bodies fetched for letters that wait, by id, until they are used. They are kept here because the cache of the
    * archive is too small for the objects of a whole batch.
    */
   readonly #fetched = new Map<string, CompleteEntry>();
 
-  constructor(views: Pick<Views, 'entry'>, bodies: Bodies, clock: Clock, onDamage: (damage: DataDamage) => void) {
+  constructor(
+    views: Pick<Views, 'entry'>,
+    bodies: Bodies,
+    clock: Clock,
+    onCorruption: (corruption: DataCorruption) => void,
+  ) {
     this.#clock = clock;
     this.#views = views;
     this.#bodies = bodies;
-    this.#onDamage = onDamage;
+    this.#onCorruption = onCorruption;
   }
 
-  /** Whether `draftsOf` can read a message now. If not, starts to fetch its body, or reports its damage. */
+  /** Whether `draftsOf` can read a message now. If not, starts to fetch its body, or reports its corruption. */
   canCopy({ origin, seq }: Place): boolean {
     try {
       const stored = this.#views.entry(origin, seq);
@@ -50,13 +55,13 @@ export class DeadLetterDrafts {
         () => undefined,
       );
     } catch (error) {
-      if (error instanceof DataDamage) this.#onDamage(error);
+      if (error instanceof DataCorruption) this.#onCorruption(error);
       else if (!isArchiveFailure(error)) throw error;
     }
     return false;
   }
 
-  /** Throws `DataDamage` or `ARCHIVE_UNAVAILABLE`, unless `canCopy` has just returned true for each letter. */
+  /** Throws `DataCorruption` or `ARCHIVE_UNAVAILABLE`, unless `canCopy` has just returned true for each letter. */
   draftsOf(letters: readonly DeadLetter[]): EntryDraft[] {
     return letters.flatMap((letter) => {
       const stored = this.#views.entry(letter.origin, letter.seq);

@@ -86,7 +86,7 @@ export function openQueues({
     awaitedSize: () => node.replica.awaitedSize,
     endorsementOf: (origin) => node.replica.endorsementOf(origin),
     append: (drafts, kind, window) => node.append(drafts, kind, window),
-    suspect: (damage) => node.suspect(damage),
+    suspect: (corruption) => node.suspect(corruption),
     bodies: node.bodies,
   };
   const { views } = store;
@@ -110,7 +110,7 @@ export function openQueues({
     store: store.log.flushed,
     views,
     reader,
-    results: new StoredResults({ store: store.log.flushed, views, onDamage: queueNode.suspect }),
+    results: new StoredResults({ store: store.log.flushed, views, onCorruption: queueNode.suspect }),
     recent,
     keys,
     usualMs: () => parts.agreedClock.usualMs(),

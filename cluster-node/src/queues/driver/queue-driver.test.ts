@@ -143,17 +143,17 @@ test('no job is skipped in a log that is shorter after a failed adoption', async
   assert.equal(read(reached).positions.length, 1);
 });
 
-test('a voter that accepted messages while its records were damaged does not take itself for a backup', async (t) => {
-  const damage = Promise.withResolvers();
+test('a voter that accepted messages while its records were corrupted does not take itself for a backup', async (t) => {
+  const corruption = Promise.withResolvers();
   let repair: (batch) => void;
   const prepare = (log, { id }) => {
     const bytes = log.flushed.get('segments', seqKey(id, 0));
     repair = (batch) => batch.put('segments', seqKey(id, 0), bytes);
     return log.maintain((batch) => batch.delete('segments', seqKey(id, 0)));
   };
-  const node = { suspect: damage.resolve };
+  const node = { suspect: corruption.resolve };
   const { log, driver, origin } = await startDriver(t, ['node-1', 'node-2', 'node-3'], { node, prepare });
-  await damage.promise;
+  await corruption.promise;
   await log.commit([origin.segment([{}])]);
   await log.maintain(repair);
   const later = t.mock.method(driver.clock, 'monotonicMs', () => Number.MAX_SAFE_INTEGER);

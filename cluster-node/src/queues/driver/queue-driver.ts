@@ -14,7 +14,7 @@ import { hasHoles } from '../../reconciliation/comparison/holes-in.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
 import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
 import type { Now } from '../../replication/core/ports.ts';
-import { DataDamage, unlessDamaged } from '../../store/damage.ts';
+import { DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import type { WriteKind } from '../../store/disk/reserve-shares.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
@@ -75,7 +75,7 @@ export interface QueueNode {
    * them. Rejects with `DISK_FULL` if there is no room for their `kind`.
    */
   append(drafts: readonly EntryDraft[], kind: WriteKind, window?: ClockWindow): Promise<number>;
-  suspect(damage: DataDamage): void;
+  suspect(corruption: DataCorruption): void;
   readonly bodies: Bodies;
 }
 
@@ -189,7 +189,9 @@ export class QueueDriver {
     this.#parts = parts;
     this.clock = parts.clock;
     this.jobChanges = new JobChanges(parts.clock, parts.random);
-    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, parts.clock, (damage) => node.suspect(damage));
+    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies, parts.clock, (corruption) =>
+      node.suspect(corruption),
+    );
     this.#majorityWait = new MajorityWait(() => this.#heldByMajority(), parts.clock);
     this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
     this.voters = new Voters({
@@ -223,8 +225,8 @@ export class QueueDriver {
    */
   get isAboutToVote(): boolean {
     const { name, voters } = this.#parts.options;
-    // A voter whose records are damaged (`#loadAtMs` is set) does not count. The repair may need other nodes, so their
-    // start must not wait for this voter.
+    // A voter whose records are corrupted (`#loadAtMs` is set) does not count. The repair may need other nodes, so
+    // their start must not wait for this voter.
     if (this.#loadAtMs !== 0 || !voters.includes(name)) return false;
     return this.#fitByMs === undefined || this.clock.monotonicMs() < this.#fitByMs;
   }
@@ -429,7 +431,7 @@ export class QueueDriver {
       for await (const records of readQueueRecords(store, this.#stop.signal)) queues.known.apply(records);
       for await (const plans of readPlans(store, this.#stop.signal)) queues.known.plans.apply(plans);
     } catch (error) {
-      if (!(error instanceof DataDamage)) throw error;
+      if (!(error instanceof DataCorruption)) throw error;
       node.suspect(error);
       this.#loadAtMs = this.clock.monotonicMs() + reloadMs;
       logger.error({ err: error }, 'the records of the work queues cannot be read; waiting for their repair');
@@ -599,7 +601,7 @@ export class QueueDriver {
       entries.flatMap((entry) => (entry === undefined ? [] : erasedBy(entry))),
     );
     const messages = erased.flatMap(({ id, topic }) => {
-      const place = unlessDamaged(() => this.#parts.views.locate(id));
+      const place = unlessCorrupted(() => this.#parts.views.locate(id));
       return place === undefined ? [] : [{ ...place, topic }];
     });
     this.#step({ type: 'erased', messages });

@@ -137,7 +137,7 @@ export class Comparison {
     };
   }
 
-  /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataDamage`. */
+  /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataCorruption`. */
   holdings(origin: string, from: number): Holdings {
     const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
     const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(

@@ -34,7 +34,7 @@ export interface FilledHoles {
 
 /**
  * Puts the entries `wanted` of a peer's segments back into this node's log and views. Each must have the hash that this
- * node's own tree has for it. Throws `DataDamage`.
+ * node's own tree has for it. Throws `DataCorruption`.
  */
 export function fillHoles(
   parts: FillParts,
@@ -77,7 +77,7 @@ function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): ke
   // The peer sends no body if it cannot read it from the archive. A later round asks again, perhaps another witness.
   if (record?.kind !== 'entry') return undefined;
   const id = parts.checks.hash.leaf(record.bytes);
-  // The hash is checked before the rules, because a damaged copy can look expired.
+  // The hash is checked before the rules, because a corrupted copy can look expired.
   if (!isGap(own) && !equalBytes(id, treeOf(batch, origin).node(0, seq))) return undefined;
   const isErased = wasRequested(batch, origin, seq) || parts.erasures.keys.covering(batch, entry) !== undefined;
   if (isErased || !isKept(parts, entry, id, copy)) return 'unwanted';

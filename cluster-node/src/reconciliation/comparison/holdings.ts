@@ -9,7 +9,7 @@ import { decodeStoredSegment, segmentBytesFrom } from '../../store/stored-log.ts
 const maxEntries = 1_024;
 const maxBytes = 2 * 1024 * 1024;
 
-/** Describes the next part of a log from entry `from` on. Throws `DataDamage`. */
+/** Describes the next part of a log from entry `from` on. Throws `DataCorruption`. */
 export function holdingsFrom(reader: KeyValueReader, origin: string, from: number): Omit<Holdings, 'doubted'> {
   const segments = nextSegments(reader, origin, from);
   const [first] = segments;
@@ -26,7 +26,7 @@ export function holdingsFrom(reader: KeyValueReader, origin: string, from: numbe
   return { prunedFrom: isGap(first) ? first.firstSeq : from, endSeq, held, final, roots };
 }
 
-/** Some segments in a row, starting with the one that contains entry `from`. Throws `DataDamage`. */
+/** Some segments in a row, starting with the one that contains entry `from`. Throws `DataCorruption`. */
 export function nextSegments(reader: KeyValueReader, origin: string, from: number): Segment[] {
   const segments: Segment[] = [];
   let entries = 0;

@@ -69,7 +69,7 @@ export class Leftovers {
     return key !== undefined && body?.length === 0 && this.#parts.rules.replacedAgeOf(topic) !== undefined;
   }
 
-  /** Those of the entries that have not run out, and whose erasure is not requested. Throws `DataDamage`. */
+  /** Those of the entries that have not run out, and whose erasure is not requested. Throws `DataCorruption`. */
   keptAmong({ origin, seqs }: Leftover): StoredEntry[] {
     const { store, erasures } = this.#parts;
     const segment = segmentOf(store.flushed, { origin, seqs });
@@ -87,7 +87,9 @@ export class Leftovers {
     return messages.length === 0 || this.#parts.setAside(messages, 'only-copy');
   }
 
-  /** Erases entries that the majority has had too, after saving those for which there is room. Throws `DataDamage`. */
+  /**
+   * Erases entries that the majority has had too, after saving those for which there is room. Throws `DataCorruption`.
+   */
   async remove(leftovers: readonly Leftover[]): Promise<void> {
     const { rules, setAside } = this.#parts;
     const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
@@ -98,7 +100,7 @@ export class Leftovers {
     await this.erase(leftovers, kept);
   }
 
-  /** Erases the entries, and has the `kept` ones among them wiped from the files. Throws `DataDamage`. */
+  /** Erases the entries, and has the `kept` ones among them wiped from the files. Throws `DataCorruption`. */
   async erase(leftovers: readonly Leftover[], kept: readonly StoredEntry[]): Promise<void> {
     const { store, checks, erasures } = this.#parts;
     await store.maintain((batch, indexes) => {

@@ -62,7 +62,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
     const step = { origin, firstSeq: segments[0]?.firstSeq ?? size, endSeq: size };
     const isPruned = segments.length <= 1 && segments.every(isGap);
     if (isPruned) {
-      const isStuck = step.firstSeq > from && damageHidesBodies(store.flushed, gap, step.firstSeq - 1);
+      const isStuck = step.firstSeq > from && corruptionHidesBodies(store.flushed, gap, step.firstSeq - 1);
       if (isStuck) openCases.addDisputed(votes, 1);
       return;
     }
@@ -96,12 +96,12 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
 }
 
 /**
- * Whether entry `seq` is in a damaged segment that names an object with bodies inside the gap. The repair refuses to
+ * Whether entry `seq` is in a corrupted segment that names an object with bodies inside the gap. The repair refuses to
  * prune such a segment, so only an operator can help.
  */
-function damageHidesBodies(reader: KeyValueReader, gap: Gap, seq: number): boolean {
-  const damaged = quarantinedAt(reader, gap.origin, seq);
-  return damaged !== undefined && archivedNamedBy(reader, damaged, gap).length > 0;
+function corruptionHidesBodies(reader: KeyValueReader, gap: Gap, seq: number): boolean {
+  const corrupted = quarantinedAt(reader, gap.origin, seq);
+  return corrupted !== undefined && archivedNamedBy(reader, corrupted, gap).length > 0;
 }
 
 /**
@@ -148,8 +148,8 @@ function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, gap: Gap):
 }
 
 /**
- * Returns the last segments of a stretch, as many as one transaction can take. Stops at a damaged segment, whose repair
- * waits until the segments after it are pruned.
+ * Returns the last segments of a stretch, as many as one transaction can take. Stops at a corrupted segment, whose
+ * repair waits until the segments after it are pruned.
  */
 function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
   const segments: Segment[] = [];

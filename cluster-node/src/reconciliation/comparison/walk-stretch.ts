@@ -29,7 +29,7 @@ export interface Search {
 
 /**
  * Compares a stretch with the other members, part by part. Returns the stretch that has to be compared again, if any.
- * Throws `DataDamage`.
+ * Throws `DataCorruption`.
  */
 export async function walkStretch(
   { store, pause }: WalkParts,
@@ -41,12 +41,12 @@ export async function walkStretch(
   let rest: Stretch | undefined;
   for (let firstSeq = stretch.firstSeq; firstSeq < stretch.endSeq; await pause()) {
     stop.throwIfAborted();
-    // Damaged entries are skipped, because their repair may be waiting for the removal of a later leftover. The repair
-    // then causes another comparison.
-    const damaged = quarantinedAt(store.flushed, origin, firstSeq);
-    const segments = damaged === undefined ? nextSegments(store.flushed, origin, firstSeq) : [];
-    // If there is neither damage nor a segment, the log was shortened after a fork, and the walk ends.
-    let endSeq = Math.min(stretch.endSeq, damaged?.endSeq ?? segments.at(-1)?.head.size ?? stretch.endSeq);
+    // Corrupted entries are skipped, because their repair may be waiting for the removal of a later leftover. The
+    // repair then causes another comparison.
+    const corrupted = quarantinedAt(store.flushed, origin, firstSeq);
+    const segments = corrupted === undefined ? nextSegments(store.flushed, origin, firstSeq) : [];
+    // If there is neither corruption nor a segment, the log was shortened after a fork, and the walk ends.
+    let endSeq = Math.min(stretch.endSeq, corrupted?.endSeq ?? segments.at(-1)?.head.size ?? stretch.endSeq);
     if (segments.some(isRelevant)) {
       const poll = await rollCall.poll(origin, firstSeq);
       endSeq = Math.min(endSeq, poll.endSeq);

@@ -14,7 +14,7 @@ import { isErasedEverywhere } from './verdicts.ts';
 
 export interface MembersParts
   extends SharedSettingsParts,
-    Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onDamage'> {
+    Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onCorruption'> {
   readonly forgetAfterMs: number;
   readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
   /** The clock of this machine. */

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
-import { type DataDamage, unlessDamaged } from '../../store/damage.ts';
+import { type DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { gapAt, treeOf } from '../../store/stored-log.ts';
@@ -15,7 +15,7 @@ import { gapAt, treeOf } from '../../store/stored-log.ts';
 export interface BranchParts {
   readonly store: Pick<LogStore, 'flushed'>;
   readonly hash: TreeHash;
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
 }
 
 /** Asks the member for its root at `size`, and then for its holdings again. Returns undefined if a request fails. */
@@ -46,10 +46,10 @@ export async function provenEnd(
 
 /** Returns false also if this node cannot compute its root at that size. */
 function isOwnRoot(parts: BranchParts, origin: string, size: number, root: string | undefined): boolean {
-  const { store, hash, onDamage } = parts;
+  const { store, hash, onCorruption } = parts;
   if (size > sizeOf(store.flushed, origin)) return false;
   if (size !== nextSizeWithRoot(parts, origin, size)) return false;
-  const ownRoot = unlessDamaged(() => rootAt(treeOf(store.flushed, origin), hash, size), onDamage);
+  const ownRoot = unlessCorrupted(() => rootAt(treeOf(store.flushed, origin), hash, size), onCorruption);
   return ownRoot !== undefined && ownRoot.toHex() === root;
 }
 

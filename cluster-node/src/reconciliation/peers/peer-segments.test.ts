@@ -11,7 +11,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { peerAccess } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { createRepairs } from '../../integrity/damage/scrubber.fixture.ts';
+import { createRepairs } from '../../integrity/corruption/scrubber.fixture.ts';
 import { headToJson } from '../../integrity/forks/signed-head.ts';
 import { encodeSegment } from '../../log/segment.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
@@ -74,9 +74,9 @@ async function repairFrom(t: TestContext, bytes: Uint8Array) {
 for (const [what, forge] of Object.entries(forgeries)) {
   test(`${what} is rejected and not stored`, async (t) => {
     const { report, stored } = await repairFrom(t, forge());
-    const [damaged] = report.origins;
-    assert.deepEqual([damaged?.state, damaged?.damaged, damaged?.mended], ['damaged', 1, 0]);
-    assert.match(damaged?.left[0]?.why ?? '', /^Node node-2 sent an invalid segment: /);
+    const [corrupted] = report.origins;
+    assert.deepEqual([corrupted?.state, corrupted?.corrupted, corrupted?.mended], ['damaged', 1, 0]);
+    assert.match(corrupted?.left[0]?.why ?? '', /^Node node-2 sent an invalid segment: /);
     assert.equal(stored, undefined);
   });
 }

@@ -3,7 +3,7 @@ import { isAllErased, isGap, type Segment } from '../../log/segment.ts';
 import type { CommonHistory } from '../../retention/grace-period.ts';
 import type { Slice } from '../../retention/slice.ts';
 import { blockEntries } from '../../store/archive-blocks.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import { forgetNotes, hasNotes, usesArchive } from '../../store/erasure-notes/archived-remains.ts';
 import type { ErasedBlock } from '../../store/erasure-notes/erased-blocks.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -33,7 +33,7 @@ export interface PrunedBlock {
 
 /**
  * Replaces the segments of a block whose entries are all erased by gaps, and joins those with neighbouring gaps. Passes
- * over damage; its repair queues the block again.
+ * over corruption; its repair queues the block again.
  */
 export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock): PrunedBlock {
   const { checks, common, isArchiveOff = false } = parts;
@@ -44,13 +44,13 @@ export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock):
   else if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
   const { erased, next } = erasedSegments(slice, common, block);
   // An object that is noted as broken may still contain erased messages too.
-  const isBroken = !isArchiveOff && slice.unlessDamaged(() => hasBrokenObject(batch, erased)) !== false;
+  const isBroken = !isArchiveOff && slice.unlessCorrupted(() => hasBrokenObject(batch, erased)) !== false;
   if (isBroken) return { entries: 0, next: 'later' };
   let entries = 0;
   for (const neighbours of groupNeighbours(erased)) {
     const prunable = usesArchive(batch) ? keepingObjectName(batch, block, neighbours) : neighbours;
-    const pruned = slice.unlessDamaged(() => pruneSegments(batch, checks, withGapsAround(batch, prunable)));
-    // The tree is damaged. Its repair does not queue the block again, so the block has to stay in the queue.
+    const pruned = slice.unlessCorrupted(() => pruneSegments(batch, checks, withGapsAround(batch, prunable)));
+    // The tree is corrupted. Its repair does not queue the block again, so the block has to stay in the queue.
     if (pruned === undefined) return { entries, next: 'later' };
     entries += pruned;
   }
@@ -71,7 +71,7 @@ function erasedSegments(
     const firstSeq = seqOfKey(key);
     if (slice.isFull) return { erased, next: firstSeq };
     slice.spend(bytes.length);
-    const segment = slice.unlessDamaged(() => decodeStoredSegment(origin, firstSeq, bytes));
+    const segment = slice.unlessCorrupted(() => decodeStoredSegment(origin, firstSeq, bytes));
     if (segment === undefined || !isAllErased(segment)) continue;
     if (!common.includes({ origin, seq: segment.head.size - 1 })) return { erased, next: 'later' };
     if (erased.at(-1)?.head.size !== firstSeq) slice.spend(gapCost);
@@ -110,7 +110,7 @@ function keepingObjectName(
   const last = neighbours.at(-1);
   if (last === undefined || isGap(last) || last.head.size < start + blockEntries) return neighbours;
   const from = withGapsAround(reader, neighbours)[0]?.firstSeq ?? start;
-  const previous = from <= start ? undefined : unlessDamaged(() => segmentAt(reader, origin, from - 1));
+  const previous = from <= start ? undefined : unlessCorrupted(() => segmentAt(reader, origin, from - 1));
   const isWholeBlock = from <= start || (previous !== undefined && previous.firstSeq < start);
   return isWholeBlock ? neighbours : neighbours.slice(0, -1);
 }

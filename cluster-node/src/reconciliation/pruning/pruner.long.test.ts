@@ -8,8 +8,8 @@ import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { keyOwner } from '../../../../test/fixtures/key-owner.ts';
 import { archivingNode } from '../../archive/archiving-node.fixture.ts';
 import { MemoryArchive } from '../../archive/memory-archive.fixture.ts';
-import { OriginScrub } from '../../integrity/damage/origin-scrub.ts';
-import { ProvenTree } from '../../integrity/damage/proven-tree.ts';
+import { OriginScrub } from '../../integrity/corruption/origin-scrub.ts';
+import { ProvenTree } from '../../integrity/corruption/proven-tree.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { findFork } from '../../integrity/forks/find-fork.ts';
 import { fetchBranch } from '../../integrity/forks/other-branch.ts';
@@ -38,7 +38,7 @@ const upTo = (count) => Array.from({ length: count }, (_, i) => i);
 
 function prunerOf(store, clock, settings = {}) {
   const common = { includes: () => true };
-  return new Pruner({ afterMs, store, common, checks, clock, onDamage: assert.fail, ...settings });
+  return new Pruner({ afterMs, store, common, checks, clock, onCorruption: assert.fail, ...settings });
 }
 
 async function pruneAll(store, clock = new ManualClock(), settings = {}) {
@@ -144,7 +144,7 @@ test('a long history leaves less than a byte of each entry, and ids are found at
   assert.deepEqual(problemsOf(disk), []);
 });
 
-test('a scrub whose place is pruned meanwhile finds no damage', async () => {
+test('a scrub whose place is pruned meanwhile finds no corruption', async () => {
   const own = new OriginLog('own');
   const { log, disk } = await MemoryLogStore.open(hash);
   const segments = upTo(5).map(() => keyed(own, 3));

@@ -3,7 +3,7 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { Slice } from '../../retention/slice.ts';
 import { blockEntries, blockStart } from '../../store/archive-blocks.ts';
-import type { DataDamage } from '../../store/damage.ts';
+import type { DataCorruption } from '../../store/corruption.ts';
 import { dropDeadRecords } from '../../store/erasure-notes/dead-records.ts';
 import {
   dequeue,
@@ -23,7 +23,7 @@ export interface PrunerParts extends PruneParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Called for segments that could not be read. */
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
 }
 
 /** Time until a block that has to wait is tried again, at most, in milliseconds. */
@@ -50,7 +50,7 @@ export class Pruner {
 
   /** Returns whether more is left to do immediately. Unless it `mayPrune`, it only keeps the queue in order. */
   async slice(mayPrune: boolean): Promise<boolean> {
-    const { store, checks, clock, onDamage } = this.#parts;
+    const { store, checks, clock, onCorruption } = this.#parts;
     const { slice, unqueued, entries } = await store.maintain((batch, indexes) => {
       const slice = new Slice(batch, indexes, checks.hash);
       setPruning(batch, true);
@@ -59,7 +59,7 @@ export class Pruner {
     });
     this.#unqueued = unqueued;
     this.prunedEntries += entries;
-    for (const damage of slice.damage) onDamage(damage);
+    for (const corruption of slice.corruption) onCorruption(corruption);
     return slice.isFull || (await store.maintain(dropDeadRecords));
   }
 

@@ -12,7 +12,7 @@ import type { RollCall } from '../members/roll-call.ts';
 import { differs } from '../members/shared-settings.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
-export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onDamage' | 'isArchiveOff'> {
+export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onCorruption' | 'isArchiveOff'> {
   /** Undefined if this node does not prune. It still accepts the gaps of others. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Pick<Members, 'clock' | 'newRollCall' | 'isAlone' | 'responds'>;

@@ -123,7 +123,7 @@ test('refuses a folder without a database, one in use, and one with an unknown t
   await assert.rejects(compactFolder(folder.path), { code: 'DATA_FORMAT_UNKNOWN' });
 });
 
-test('refuses a file in which damage has put a key out of order', async () => {
+test('refuses a file in which corruption has put a key out of order', async () => {
   await using folder = await sparseFolder();
   const changes = ['key-1', 'key-2'].map((key) => ({ table: 'runs', key: Buffer.from(key), value: Buffer.of(1) }));
   await withDatabase(folder.path, (database) => database.write(changes));

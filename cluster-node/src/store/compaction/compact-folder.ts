@@ -26,7 +26,7 @@ const marginBytes = 4 * 1024 * 1024;
 /**
  * Shrinks the database's file of a stopped node. All records stay as they are, including the position in the journal,
  * so the next start applies what a crash has left there. Throws `DATA_DIR_IN_USE`, `DATA_DIR_UNUSABLE`, `DISK_FULL`,
- * `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. Damage to the structure of the file can crash the process.
+ * `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. Corruption of the structure of the file can crash the process.
  */
 export async function compactFolder(dataDir: string, ports: CompactionPorts = {}): Promise<CompactionResult> {
   requireDatabase(databaseFolder(dataDir));

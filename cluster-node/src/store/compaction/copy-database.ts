@@ -6,7 +6,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Progress } from '@grapevine/shared/progress/progress.ts';
 import type { Database, RootDatabase } from 'lmdb';
 import { z } from 'zod';
-import { damaged } from '../damage.ts';
+import { corrupted } from '../corruption.ts';
 import { type Table, tables } from '../key-value.ts';
 import { open } from '../lmdb/load-lmdb.ts';
 
@@ -46,12 +46,12 @@ export async function copyDatabase(folder: string, path: string, beforeBatch: Be
       for (const [batch, bytes] of batchesOf(from)) {
         await beforeBatch({ step, done, total }, bytes);
         if (step === copyingStep) append(to, batch);
-        else if (!contains(to, batch)) throw damaged(`The table ${name} differs from its copy.`);
+        else if (!contains(to, batch)) throw corrupted(`The table ${name} differs from its copy.`);
         done += batch.length;
       }
       const expected = countOf(from);
       const found = countOf(to);
-      if (found !== expected) throw damaged(`Expected ${expected} records in the table ${name}, found ${found}.`);
+      if (found !== expected) throw corrupted(`Expected ${expected} records in the table ${name}, found ${found}.`);
     }
   }
 }

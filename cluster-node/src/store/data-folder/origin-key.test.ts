@@ -57,7 +57,7 @@ describe('the key of an origin', () => {
     assert.equal(readdirSync('/dev/fd').length, before);
   });
 
-  test('is reported as damaged if invalid, and never silently replaced', () => {
+  test('is reported as corrupted if invalid, and never silently replaced', () => {
     const folder = mkdtempSync(join(root, 'd'));
     for (const content of ['', 'x', 'ab'.repeat(31), `${'AB'.repeat(32)}\n`, `${'ab'.repeat(32)}\n\n`]) {
       writeFileSync(join(folder, 'origin.key'), content);

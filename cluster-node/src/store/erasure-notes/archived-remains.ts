@@ -24,7 +24,7 @@ import {
   largeName,
 } from '../archive-blocks.ts';
 import type { Batch } from '../batch.ts';
-import { unlessDamaged } from '../damage.ts';
+import { unlessCorrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { afterPrefix, keysUnder, metaKey, seqKey, seqOfKey, successor } from '../keys.ts';
 import { segmentAt } from '../stored-log.ts';
@@ -101,14 +101,14 @@ export function notePruned(batch: Batch, segment: Segment): void {
   if (endSeq >= start + blockEntries) {
     names.push(blockNameOf(segment));
     // The last segment of the block before may reach into this one.
-    const first = unlessDamaged(() => segmentAt(batch, place.origin, start));
+    const first = unlessCorrupted(() => segmentAt(batch, place.origin, start));
     firstSeq = first !== undefined && first.firstSeq < start ? first.head.size : start;
   }
   if (names.length === 0) return;
   batch.put('meta', keyOf(prunedPrefix, place), Buffer.from(JSON.stringify({ version: 1, names, firstSeq, endSeq })));
 }
 
-/** A damaged note has no names. */
+/** A corrupted note has no names. */
 export function* prunedNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<PrunedNote> {
   for (const [place, value] of notes(reader, prunedPrefix, after)) {
     const { data } = prunedSchema.safeParse(jsonOrUndefined(Buffer.from(value).toString()));

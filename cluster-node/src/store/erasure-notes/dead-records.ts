@@ -23,7 +23,7 @@ export function countDeadRecords(batch: Batch, entries: number): void {
   batch.put('meta', deadKey, encodeNote(decodeNote(batch.get('meta', deadKey)) + entries));
 }
 
-/** Does some milliseconds of a full merge, if one is due. Returns whether it did. Throws `DataDamage`. */
+/** Does some milliseconds of a full merge, if one is due. Returns whether it did. Throws `DataCorruption`. */
 export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
   if (unfinished !== undefined) {

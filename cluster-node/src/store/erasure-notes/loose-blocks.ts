@@ -40,7 +40,7 @@ export function shortenSegment(batch: Batch, rewrite: Rewrite): void {
   const dueKey = keyOf(due, block);
   const waitingKey = keyOf(waiting, block);
   const wasDue = batch.get('meta', dueKey);
-  // A damaged count is 0, because it must not keep a message from being erased.
+  // A corrupted count is 0, because it must not keep a message from being erased.
   const bytes = decodeNote(wasDue ?? batch.get('meta', waitingKey)) + lost;
   if (wasDue === undefined && bytes >= dueBytes) batch.delete('meta', waitingKey);
   batch.put('meta', wasDue !== undefined || bytes >= dueBytes ? dueKey : waitingKey, encodeNote(bytes));

@@ -25,7 +25,7 @@ export function noteMissed(batch: Batch, segment: Segment): void {
   noteHoles(batch, segment);
 }
 
-/** A comparison passes over damaged entries, so their repair calls for another one. */
+/** A comparison passes over corrupted entries, so their repair calls for another one. */
 export function noteRepaired(batch: Batch): void {
   if (hasEverPruned(batch)) noteMissedAt(batch, 0);
 }

@@ -18,7 +18,7 @@ export function encodeNote(value: number): Uint8Array {
   return writer.finish();
 }
 
-/** A missing or damaged number is 0. */
+/** A missing or corrupted number is 0. */
 export function decodeNote(bytes: Uint8Array | undefined): number {
   return bytes?.length === numberBytes ? new ByteReader(bytes).u48() : 0;
 }

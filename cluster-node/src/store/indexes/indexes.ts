@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.
 import type { LocalEntry } from '../../log/archived-record.ts';
 import { sha256 } from '../../network/crypto/node-tree-hash.ts';
 import type { Batch } from '../batch.ts';
-import { readStored, unlessDamaged } from '../damage.ts';
+import { readStored, unlessCorrupted } from '../corruption.ts';
 import { encodedSize, readHeads } from '../head-record.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
@@ -55,7 +55,7 @@ export class Indexes {
     this.#recent = 0;
   }
 
-  /** Rebuilds the manifests that are damaged, and returns their number. */
+  /** Rebuilds the manifests that are corrupted, and returns their number. */
   repairManifests(batch: Batch): number {
     const repaired = [this.ids, this.keys].filter((index) => index.repairManifest(batch)).length;
     // The Bloom filters in memory are brought up to date only by a flush.
@@ -103,7 +103,7 @@ export class Indexes {
         keys += 1;
       }
     }
-    // A damaged tree can lack the ids of entries with keys.
+    // A corrupted tree can lack the ids of entries with keys.
     this.#recent = Math.max(ids, keys);
   }
 }
@@ -120,11 +120,11 @@ function keyHashesFrom(reader: KeyValueReader, origin: string, fromSeq: number):
 }
 
 /**
- * The entries of a stored segment. Returns none for a damaged segment, so that the node can start. A repair adds them
+ * The entries of a stored segment. Returns none for a corrupted segment, so that the node can start. A repair adds them
  * later.
  */
 function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): LocalEntry[] {
-  return unlessDamaged(() => entriesLeftIn(decodeStoredSegment(origin, firstSeq, bytes))) ?? [];
+  return unlessCorrupted(() => entriesLeftIn(decodeStoredSegment(origin, firstSeq, bytes))) ?? [];
 }
 
 /** The hash under which an author's idempotency key is indexed. */

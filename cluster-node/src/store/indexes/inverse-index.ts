@@ -1,5 +1,5 @@
 import { Batch } from '../batch.ts';
-import { unlessDamaged } from '../damage.ts';
+import { unlessCorrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { compareAt, placeOf, prefixBytes, recordBytes, type StoredPlace } from './place-record.ts';
 import { mergedRecords } from './sorted-runs.ts';
@@ -21,7 +21,7 @@ export class InverseIndex {
   /** Returns undefined if a run is unreadable or out of order, because only a search then shows what can be found. */
   static read(reader: KeyValueReader, index: number): InverseIndex | undefined {
     const inverse = new InverseIndex();
-    const isSound = unlessDamaged(() => inverse.#addAll(mergedRecords(new Batch(reader), index)));
+    const isSound = unlessCorrupted(() => inverse.#addAll(mergedRecords(new Batch(reader), index)));
     return isSound === true ? inverse : undefined;
   }
 

@@ -56,7 +56,7 @@ export class PlaceIndex {
 
   /** Writes the records in memory to a run, and merges runs to keep up. The number `flush` must ascend. */
   flush(batch: Batch, flush: number): void {
-    // Otherwise no message could be committed until the scrub has found the damage.
+    // Otherwise no message could be committed until the scrub has found the corruption.
     if (!isManifestReadable(batch, this.#index)) this.repairManifest(batch);
     addRun(batch, this.#index, this.#recent.sorted());
     mergeRuns(batch, this.#index, this.#capacity);
@@ -64,7 +64,7 @@ export class PlaceIndex {
     this.#recent = new Memtable(this.#capacity);
   }
 
-  /** Rebuilds the manifest if it is damaged, and returns whether it was. A flush has to follow then. */
+  /** Rebuilds the manifest if it is corrupted, and returns whether it was. A flush has to follow then. */
   repairManifest(batch: Batch): boolean {
     if (isManifestSound(batch, this.#index)) return false;
     rebuildManifest(batch, this.#index, this.#capacity);

@@ -1,7 +1,7 @@
-/** Rebuilds a damaged manifest from the table `runs`, in which the key of each chunk names its run. */
+/** Rebuilds a corrupted manifest from the table `runs`, in which the key of each chunk names its run. */
 import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../batch.ts';
-import { unlessDamaged } from '../damage.ts';
+import { unlessCorrupted } from '../corruption.ts';
 import type { KeyRange, KeyValueReader } from '../key-value.ts';
 import { afterPrefix, chunkKey } from '../keys.ts';
 import { readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
@@ -13,12 +13,12 @@ type StoredRun = Pick<SortedRun, 'id' | 'first' | 'end'>;
 const runKeyBytes = 1 + 4;
 
 export function isManifestReadable(reader: KeyValueReader, index: number): boolean {
-  return unlessDamaged(() => readManifest(reader, index)) !== undefined;
+  return unlessCorrupted(() => readManifest(reader, index)) !== undefined;
 }
 
 /** Whether the manifest can be read, and has exactly the runs that are stored. Reads two chunks of each. */
 export function isManifestSound(reader: KeyValueReader, index: number): boolean {
-  const manifest = unlessDamaged(() => readManifest(reader, index));
+  const manifest = unlessCorrupted(() => readManifest(reader, index));
   if (manifest === undefined) return false;
   const { nextId, runs } = manifest;
   const listed = runs.filter(({ first, end }) => first !== end);

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Batch } from '../batch.ts';
-import { DataDamage } from '../damage.ts';
+import { DataCorruption } from '../corruption.ts';
 import { chunkKey, metaKey } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { recentMessages } from './indexes.ts';
@@ -88,7 +88,7 @@ test('the filters keep up with transactions that each flush twice, as in an impo
   }
 });
 
-test('a run with a damaged chunk is always searched, so that the damage is reported', async () => {
+test('a run with a corrupted chunk is always searched, so that the corruption is reported', async () => {
   const data = new MemoryKeyValue();
   await fill(data, 1);
   const [run] = readManifest(data, index).runs;
@@ -100,11 +100,11 @@ test('a run with a damaged chunk is always searched, so that the damage is repor
   }
 });
 
-test('a damaged manifest is left to searches', async () => {
+test('a corrupted manifest is left to searches', async () => {
   const data = new MemoryKeyValue();
   await fill(data, 1);
   await data.write([{ table: 'meta', key: metaKey(`runs/${index}`), value: Uint8Array.of(1) }]);
   const filters = new RunFilters(index);
   assert.doesNotThrow(() => filters.extend(data));
-  assert.throws(() => findInRuns(data, index, hashOf(1).subarray(0, prefixBytes), filters), DataDamage);
+  assert.throws(() => findInRuns(data, index, hashOf(1).subarray(0, prefixBytes), filters), DataCorruption);
 });

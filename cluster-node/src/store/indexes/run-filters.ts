@@ -1,4 +1,4 @@
-import { unlessDamaged } from '../damage.ts';
+import { unlessCorrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { prefixBytes, recordBytes } from './place-record.ts';
 import { fullMergeLevel, readManifest, type SortedRun } from './run-manifest.ts';
@@ -69,8 +69,8 @@ export class RunFilters {
    */
   extend(flushed: KeyValueReader): void {
     if (!this.#isBehind) return;
-    const manifest = unlessDamaged(() => readManifest(flushed, this.#index));
-    // A damaged manifest is reported by the next search.
+    const manifest = unlessCorrupted(() => readManifest(flushed, this.#index));
+    // A corrupted manifest is reported by the next search.
     if (manifest === undefined) return;
     const { runs } = manifest;
     const filters = new Map<number, RunFilter>();
@@ -99,8 +99,8 @@ export class RunFilters {
   }
 
   #add(flushed: KeyValueReader, run: SortedRun, { bits, next }: RunFilter): void {
-    const chunk = unlessDamaged(() => readChunk(flushed, this.#index, run, next));
-    // A damaged chunk makes the filter match everything. Searches then read the run, and report the damage.
+    const chunk = unlessCorrupted(() => readChunk(flushed, this.#index, run, next));
+    // A corrupted chunk makes the filter match everything. Searches then read the run, and report the corruption.
     if (chunk === undefined) bits.fill(0xffff_ffff);
     else for (let at = 0; at < chunk.length; at += recordBytes) addTo(bits, chunk, at);
   }

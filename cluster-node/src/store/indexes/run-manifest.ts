@@ -3,7 +3,7 @@
  */
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../batch.ts';
-import { readStored } from '../damage.ts';
+import { readStored } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
 
@@ -55,7 +55,7 @@ function decodeManifest(bytes: Uint8Array, index: number): Manifest {
 }
 
 export function writeManifest(batch: Batch, index: number, { nextId, runs }: Manifest): void {
-  // A level has fewer than a dozen runs, but they pile up while a damaged chunk blocks their merge.
+  // A level has fewer than a dozen runs, but they pile up while a corrupted chunk blocks their merge.
   const writer = new ByteWriter(4 + runBytes * runs.length);
   writer.u32(nextId);
   for (const { id, level, into, first, end } of runs) {

@@ -1,4 +1,4 @@
-import { damaged } from '../damage.ts';
+import { corrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { chunkKey } from '../keys.ts';
 import { compareAt, matchesIn, prefixBytes, recordBytes } from './place-record.ts';
@@ -30,7 +30,7 @@ export function findInRuns(
 export function readChunk(reader: KeyValueReader, index: number, run: SortedRun, number: number): Uint8Array {
   const chunk = reader.get('runs', chunkKey(index, run.id, number));
   if (chunk === undefined || chunk.length === 0 || chunk.length % recordBytes !== 0) {
-    throw damaged(`SortedRun ${index}/${run.id}: expected chunk ${number}, found ${chunk?.length ?? 'none'}.`);
+    throw corrupted(`SortedRun ${index}/${run.id}: expected chunk ${number}, found ${chunk?.length ?? 'none'}.`);
   }
   return chunk;
 }

@@ -112,7 +112,7 @@ describe('sorted runs', () => {
     }
   });
 
-  test('accept new runs for as long as a damaged chunk blocks merging, and catch up after its repair', () => {
+  test('accept new runs for as long as a corrupted chunk blocks merging, and catch up after its repair', () => {
     const batch = new Batch(new MemoryKeyValue());
     const flush = (seq: number): void => {
       addRun(batch, index, runOf([{ hash: hashOf(seq), place: { ordinal: 1, seq } }]));

@@ -14,7 +14,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { wordsOf } from '../../log/words.ts';
 import type { Batch } from '../batch.ts';
-import { unlessDamaged } from '../damage.ts';
+import { unlessCorrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { chunkKey } from '../keys.ts';
 import {
@@ -60,8 +60,8 @@ export function mergeRuns(batch: Batch, index: number, budget: number): void {
     const inputs = manifest.runs.filter((run) => run.level === level && run.into !== 0);
     const output = manifest.runs.find(({ id }) => id === inputs[0]?.into);
     if (output === undefined) continue;
-    // A damaged chunk must not block new messages, so its merge waits for the scrub.
-    const step = unlessDamaged(() => mergeStep(batch, index, inputs, output, left));
+    // A corrupted chunk must not block new messages, so its merge waits for the scrub.
+    const step = unlessCorrupted(() => mergeStep(batch, index, inputs, output, left));
     if (step === undefined) continue;
     left -= step.moved;
     manifest = { ...manifest, runs: manifest.runs.flatMap((run) => step.replaced.get(run.id) ?? run) };
@@ -116,8 +116,8 @@ export function levelFor({ first, end }: Pick<SortedRun, 'first' | 'end'>, newRu
 }
 
 /**
- * The records of all runs of an index, in order unless a run is damaged. A record may come twice. Throws `DataDamage`
- * if a chunk cannot be read.
+ * The records of all runs of an index, in order unless a run is corrupted. A record may come twice. Throws
+ * `DataCorruption` if a chunk cannot be read.
  */
 export function* mergedRecords(batch: Batch, index: number): Generator<Uint8Array> {
   const cursors = readManifest(batch, index).runs.map((run) => new RunCursor(batch, index, run, undefined));
@@ -149,7 +149,7 @@ interface MergeStep {
 
 /**
  * Moves records from the inputs to the output, until `budget`, rounded up to whole chunks, is used up or none is left.
- * Throws `DataDamage` without any change if a chunk cannot be read.
+ * Throws `DataCorruption` without any change if a chunk cannot be read.
  */
 function mergeStep(
   batch: Batch,

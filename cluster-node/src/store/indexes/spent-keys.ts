@@ -88,7 +88,7 @@ export function forgetSpentKeys(batch: Batch, origin: string, seq: number): void
   batch.deleteRange('meta', notesFrom(origin, seq));
 }
 
-/** The keys of the notes that have ended at `nowMs`, or are damaged. It reads only one other note of each log. */
+/** The keys of the notes that have ended at `nowMs`, or are corrupted. It reads only one other note of each log. */
 export function* endedNotes(reader: KeyValueReader, nowMs: number): Generator<Uint8Array> {
   for (let from: Uint8Array | undefined = spentNotes.from; from !== undefined; ) {
     const notes = reader.range('meta', { ...spentNotes, from });
@@ -105,7 +105,7 @@ export function* endedNotes(reader: KeyValueReader, nowMs: number): Generator<Ui
   }
 }
 
-/** A damaged note counts as none: no other node could repair it, and it would end within minutes anyway. */
+/** A corrupted note counts as none: no other node could repair it, and it would end within minutes anyway. */
 function decodeNote(key: Uint8Array, value: Uint8Array): SpentKey | undefined {
   if (value.length <= checksumBytes || value[0] !== format) return undefined;
   const fields = value.subarray(0, -checksumBytes);

@@ -9,7 +9,7 @@
  *
  * Records start at blocks of 4 KiB, so writing one never touches another. Sequence numbers have no gaps. `confirmed` is
  * the newest record that was known to be on disk, with all before it, when this one was created. Records up to the
- * highest `confirmed` were acknowledged, so a missing one is damage. Later records may be incomplete after a crash.
+ * highest `confirmed` were acknowledged, so a missing one is corruption. Later records may be incomplete after a crash.
  *
  * The checksum covers salt, sequence, confirmed, length and payload. The database stores the salt, which changes each
  * time the journal is opened. So records from before are invalid, and nobody can publish a message that looks like a

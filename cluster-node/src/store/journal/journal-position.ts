@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { readStored } from '../damage.ts';
+import { readStored } from '../corruption.ts';
 import type { Change, KeyValueReader } from '../key-value.ts';
 import { metaKey, positionKey } from '../keys.ts';
 import { idBytes, saltBytes } from './journal-format.ts';

@@ -70,14 +70,14 @@ function numbers(from: number, to: number): number[] {
 }
 
 /** Changes a file's bytes like a failing disk. */
-function damage(folder: string, name: string, change: (file: Buffer) => void): void {
+function corrupt(folder: string, name: string, change: (file: Buffer) => void): void {
   const path = join(folder, name);
   const file = readFileSync(path);
   change(file);
   writeFileSync(path, file);
 }
 
-function isDamage(error: unknown): boolean {
+function isCorruption(error: unknown): boolean {
   return error instanceof GrapevineError && error.code === 'DATA_DAMAGED';
 }
 
@@ -174,20 +174,20 @@ describe('journal', () => {
     assert.deepEqual([...seen].sort(), [3, 4, 5]);
   });
 
-  test('reports a damaged record that was acknowledged, wherever it is', async () => {
+  test('reports a corrupted record that was acknowledged, wherever it is', async () => {
     const journal = await newJournal();
     const { folder, writer } = journal;
     for (const length of [10, 9_000, 20_000]) await append(writer, length);
-    damage(folder, 'journal-0', (file) => file.writeUInt8(1, 2 * blockBytes + 100));
-    assert.throws(() => read(journal), isDamage);
+    corrupt(folder, 'journal-0', (file) => file.writeUInt8(1, 2 * blockBytes + 100));
+    assert.throws(() => read(journal), isCorruption);
     assert.deepEqual(read(journal, 2), [3], 'no error if the database has the record');
     writer.close();
 
     const other = await newJournal();
     const length = Math.floor(maxPayloadBytes / 2) - blockBytes;
     for (let i = 0; i < 4; i++) await append(other.writer, length);
-    damage(other.folder, 'journal-0', (file) => file.writeUInt8(99, 4 * blockBytes));
-    assert.throws(() => read(other), isDamage);
+    corrupt(other.folder, 'journal-0', (file) => file.writeUInt8(99, 4 * blockBytes));
+    assert.throws(() => read(other), isCorruption);
     other.writer.close();
   });
 
@@ -198,7 +198,7 @@ describe('journal', () => {
     for (let bit = 8 * start; bit < 8 * (start + recordHeaderBytes + length); bit += bit % 5 === 0 ? 3 : 11) {
       const [at, mask] = [Math.floor(bit / 8), 1 << (bit % 8)];
       file.writeUInt8(file.readUInt8(at) ^ mask, at);
-      assert.throws(() => acknowledgedRecords([file], salt, 0), isDamage);
+      assert.throws(() => acknowledgedRecords([file], salt, 0), isCorruption);
       file.writeUInt8(file.readUInt8(at) ^ mask, at);
     }
     assert.equal(acknowledgedRecords([file], salt, 0).length, 5);
@@ -210,15 +210,15 @@ describe('journal', () => {
       writer.close();
       const spoil = (how: () => void) => {
         how();
-        assert.throws(() => readJournal(folder, position), isDamage);
+        assert.throws(() => readJournal(folder, position), isCorruption);
         assert.equal(hasJournal(folder, position.id), false);
         assert.deepEqual(readJournal(folder, { ...position, salt: undefined }), []);
       };
       assert.ok(hasJournal(folder, position.id));
-      spoil(() => damage(folder, name, (file) => file.write('something else')));
+      spoil(() => corrupt(folder, name, (file) => file.write('something else')));
       spoil(() => writeFileSync(join(folder, name), 'short'));
       spoil(() => rmSync(join(folder, name)));
-      assert.throws(() => readJournal(folder, { ...position, id: newPosition().id }), isDamage);
+      assert.throws(() => readJournal(folder, { ...position, id: newPosition().id }), isCorruption);
     }
   });
 
@@ -242,7 +242,7 @@ describe('journal', () => {
       payload.fill(1).set(forged, blockBytes - recordHeaderBytes),
     );
     journal.writer.close();
-    damage(journal.folder, 'journal-0', (file) => file.fill(0, 2 * blockBytes + 100, 2 * blockBytes + 200));
+    corrupt(journal.folder, 'journal-0', (file) => file.fill(0, 2 * blockBytes + 100, 2 * blockBytes + 200));
     assert.deepEqual(read(journal), [1]);
   });
 

@@ -1,7 +1,7 @@
 /** Creates the files of the write-ahead journal, and reads them after a crash. See `journal-format.ts`. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DataDamage, damaged } from '../damage.ts';
+import { corrupted, DataCorruption } from '../corruption.ts';
 import { removeUnfinished, replaceDurably } from '../disk/durable-file.ts';
 import { blockBytes, emptyFile, type JournalRecord, journalNames, mismatchOf, recordsIn } from './journal-format.ts';
 import type { JournalPosition } from './journal-position.ts';
@@ -28,8 +28,8 @@ export function acknowledgedRecords(files: readonly Buffer[], salt: Uint8Array, 
   const confirmed = records.reduce((newest, record) => Math.max(newest, record.confirmed), applied);
   const missing = applied + found.length + 1;
   if (missing <= confirmed) {
-    throw damaged(
-      `Journal: record ${missing} is damaged or missing, although all records up to ${confirmed} were acknowledged.`,
+    throw corrupted(
+      `Journal: record ${missing} is corrupted or missing, although all records up to ${confirmed} were acknowledged.`,
     );
   }
   return found;
@@ -68,7 +68,7 @@ function isUnused(file: Buffer): boolean {
 function readFile(path: string, id: Uint8Array): Buffer {
   const file = readIfPossible(path);
   const mismatch = mismatchOf(file, id);
-  if (mismatch !== undefined) throw damaged(`Expected this database's journal in ${path}, found ${mismatch}.`);
+  if (mismatch !== undefined) throw corrupted(`Expected this database's journal in ${path}, found ${mismatch}.`);
   return file;
 }
 
@@ -76,6 +76,6 @@ function readIfPossible(path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (error) {
-    throw new DataDamage(`Expected the journal ${path} beside the database: ${String(error)}`, undefined, error);
+    throw new DataCorruption(`Expected the journal ${path} beside the database: ${String(error)}`, undefined, error);
   }
 }

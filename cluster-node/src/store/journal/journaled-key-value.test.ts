@@ -308,21 +308,21 @@ describe('a database behind a journal', () => {
     await store.close();
   });
 
-  test('reports damage if the database is missing but its journal exists', async () => {
+  test('reports corruption if the database is missing but its journal exists', async () => {
     const folder = newFolder();
     const old = await open(new MemoryKeyValue(), folder);
     for (let i = 0; i < 20; i++) await old.write([put(i, i)]);
     await old.close();
-    await assert.rejects(open(new MemoryKeyValue(), folder), isDamage);
-    assert.throws(() => readJournaled(new MemoryKeyValue(), folder), isDamage);
+    await assert.rejects(open(new MemoryKeyValue(), folder), isCorruption);
+    assert.throws(() => readJournaled(new MemoryKeyValue(), folder), isCorruption);
   });
 
-  test('reports damage if the journal is missing, unless the store was closed and does not need it', async () => {
+  test('reports corruption if the journal is missing, unless the store was closed and does not need it', async () => {
     const folder = newFolder();
     const database = new MemoryKeyValue();
     const store = await open(database, folder);
     await store.write([put(1, 1)]);
-    await assert.rejects(open(database.copy(), newFolder()), isDamage);
+    await assert.rejects(open(database.copy(), newFolder()), isCorruption);
     await store.close();
     const again = await open(database, newFolder());
     assert.deepEqual(contentOf(again), ['01=01']);
@@ -336,11 +336,11 @@ describe('a database behind a journal', () => {
     const stranger = await open(new MemoryKeyValue(), other);
     await stranger.write([put(1, 1)]);
     for (const name of journalNames) cpSync(join(other, name), join(folder, name));
-    await assert.rejects(open(database.crash(), folder), isDamage);
+    await assert.rejects(open(database.crash(), folder), isCorruption);
   });
 });
 
-function isDamage(error: unknown): boolean {
+function isCorruption(error: unknown): boolean {
   return error instanceof GrapevineError && error.code === 'DATA_DAMAGED';
 }
 

@@ -1,7 +1,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Batch } from '../batch.ts';
-import { damaged, readStored } from '../damage.ts';
+import { corrupted, readStored } from '../corruption.ts';
 import { mostSpace } from '../disk/disk-room.ts';
 import { diskTrouble } from '../disk/disk-trouble.ts';
 import type {
@@ -33,7 +33,7 @@ import { UnappliedWrites, type WrittenSpace } from './unapplied-writes.ts';
 
 /**
  * How long the newest record of the journal waits for its transfer to the database, in milliseconds. This is short
- * because no later record confirms it: after a crash, damage to it would look like a write that never finished.
+ * because no later record confirms it: after a crash, corruption of it would look like a write that never finished.
  */
 const applyDelayMs = 250;
 /**
@@ -420,7 +420,7 @@ export class JournaledKeyValue implements KeyValueStore {
     const found = readPosition(this.#database);
     const { id, applied } = this.#position;
     if (found !== undefined && equalBytes(found.id, id) && found.applied >= applied) return;
-    throw damaged(
+    throw corrupted(
       `Expected the database that was open, at record ${applied} or later, found another one or an older one.`,
     );
   }
@@ -460,7 +460,7 @@ function replayJournal(
 function requireNewFolder(folder: string): void {
   const used = usedJournal(folder);
   if (used === undefined) return;
-  throw damaged(
+  throw corrupted(
     `Expected the database that the journal ${used} belongs to, found none. Put it back, or remove the whole data folder: ` +
       'the node then starts a new log and fetches everything else from its peers.',
   );

@@ -18,7 +18,7 @@ import {
   tables,
 } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
-import { damagedDatabase, explainDamage } from './lmdb-damage.ts';
+import { corruptedDatabase, explainCorruption } from './lmdb-corruption.ts';
 import { open } from './load-lmdb.ts';
 import { carefulDeletion, type PackedFile, packingChanges } from './pack-pages.ts';
 import { withReadersInMemory } from './readers-in-memory.ts';
@@ -86,7 +86,7 @@ export class LmdbKeyValue implements RawDatabase {
       const lent = this.#database(table).getBinaryFast(key);
       return lent === undefined ? undefined : copyOf(lent);
     } catch (error) {
-      throw explainDamage(error);
+      throw explainCorruption(error);
     }
   }
 
@@ -103,7 +103,7 @@ export class LmdbKeyValue implements RawDatabase {
     for (let limit = expected; ; limit = Math.min(4 * limit, maxChunkPairs)) {
       const { pairs, continueAfter, failure } = readChunk(this.#database(table), bounds, limit);
       yield* pairs;
-      if (failure !== undefined) throw explainDamage(failure);
+      if (failure !== undefined) throw explainCorruption(failure);
       if (continueAfter === undefined) return;
       bounds = { ...bounds, start: continueAfter, exclusiveStart: true };
     }
@@ -118,9 +118,9 @@ export class LmdbKeyValue implements RawDatabase {
         yield [key, value];
       }
       // lmdb takes a key whose length has become 0 for the end. A rewrite would then drop all records after it.
-      if (left > 0) throw damagedDatabase(`${left} records of the table ${table} cannot be reached`);
+      if (left > 0) throw corruptedDatabase(`${left} records of the table ${table} cannot be reached`);
     } catch (error) {
-      throw explainDamage(error);
+      throw explainCorruption(error);
     }
   }
 
@@ -233,7 +233,7 @@ export class LmdbKeyValue implements RawDatabase {
     try {
       this.#databases = databasesOf(env);
     } catch (error) {
-      throw explainDamage(error);
+      throw explainCorruption(error);
     }
   }
 
@@ -268,7 +268,7 @@ export class LmdbKeyValue implements RawDatabase {
       // LMDB calls it an I/O error when only a part of its pages fitted on the disk.
       const isFull = ((await diskSpace(this.#folder))?.freeBytes ?? Number.POSITIVE_INFINITY) < marginBytes;
       throw diskTrouble(
-        isFull ? new Error('No space left for the database to grow.', { cause }) : explainDamage(cause),
+        isFull ? new Error('No space left for the database to grow.', { cause }) : explainCorruption(cause),
       );
     } finally {
       this.#pageCounts = undefined;
@@ -333,7 +333,7 @@ interface Chunk {
   readonly pairs: readonly KeyValue[];
   /** The last key, if more may follow. */
   readonly continueAfter?: Uint8Array;
-  /** Why the pair after these cannot be read. The pairs before a damaged page are still valid. */
+  /** Why the pair after these cannot be read. The pairs before a corrupted page are still valid. */
   readonly failure?: unknown;
 }
 
@@ -343,7 +343,7 @@ function readChunk(database: BinaryDatabase, bounds: Bounds, limit: number): Chu
   let bytes = 0;
   try {
     for (const { key, value } of database.getRange(bounds)) {
-      // Only a damaged key can lie before the start. A reader that continued from it would run in circles.
+      // Only a corrupted key can lie before the start. A reader that continued from it would run in circles.
       if (compareBytes(key, bounds.start) * order < 0) continue;
       pairs.push([key, value]);
       bytes += value.length;
@@ -380,7 +380,7 @@ function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uin
     if (!options.readOnly) appendFileSync(join(folder, 'lock.mdb'), '');
     return withReadersInMemory(dataFile(folder), openIn);
   } catch (error) {
-    const explained = explainDamage(error);
+    const explained = explainCorruption(error);
     const reason = explained instanceof Error ? explained.message : String(explained);
     throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${folder}: ${reason}`, { cause: error });
   }

@@ -23,14 +23,14 @@ test('no file of the folder is mapped for writing, which a frozen file system wo
 test('nothing stays in memory, even if the database cannot be opened', async () => {
   await using memory = await temporaryFolder();
   withReadersInMemory('data.mdb', (folder) => assert.ok(folder.startsWith(memory.path)), memory.path);
-  assert.throws(() => withReadersInMemory('data.mdb', () => assert.fail('damaged'), memory.path), /damaged/);
+  assert.throws(() => withReadersInMemory('data.mdb', () => assert.fail('corrupted'), memory.path), /corrupted/);
   assert.deepEqual(readdirSync(memory.path), []);
 });
 
-test('starts that crash on a damaged database do not fill the memory, and leave other databases alone', async () => {
+test('starts that crash on a corrupted database do not fill the memory, and leave other databases alone', async () => {
   await using memory = await temporaryFolder();
-  await using damaged = await temporaryFolder();
-  const file = `${damaged.path}/data.mdb`;
+  await using corrupted = await temporaryFolder();
+  const file = `${corrupted.path}/data.mdb`;
   const crash = `
     import { withReadersInMemory } from '${new URL('./readers-in-memory.ts', import.meta.url)}';
     withReadersInMemory('${file}', () => process.kill(process.pid, 'SIGKILL'), '${memory.path}');`;

@@ -37,7 +37,7 @@ export function withReadersInMemory<Opened>(
   return open(folder);
 }
 
-/** A damaged database can crash the process while it is being opened, and a supervisor repeats that for ever. */
+/** A corrupted database can crash the process while it is being opened, and a supervisor repeats that for ever. */
 function removeLeftovers(current: string, prefix: string): void {
   const memory = dirname(current);
   for (const name of readdirSync(memory).filter((name) => name.startsWith(prefix))) {

@@ -84,7 +84,7 @@ async function addStripes(database: RawDatabase, unfinished: Change, built: Step
   await database.write([...rest, noUnfinishedBuild, completeMark]);
 }
 
-/** The end of the last sound stripe of a table. The scrub finds a damaged one later. */
+/** The end of the last sound stripe of a table. The scrub finds a corrupted one later. */
 function builtUpTo(database: RawDatabase, table: Table): Uint8Array {
   const range = { ...keysUnder(stripeKey(table, new Uint8Array(0))), reverse: true };
   for (const record of database.range('parity', range)) {

@@ -6,20 +6,20 @@ import type { Stripe } from './stripe.ts';
 import { isStriped, matches, recordsAt, recoverRecords, stripedTables } from './striped-records.ts';
 
 export interface Findings {
-  /** The records of a stripe are damaged, and the reader has computed the true ones. */
+  /** The records of a stripe are corrupted, and the reader has computed the true ones. */
   corrected(stripe: Stripe): void;
   /** Several records of a stripe are lost. Unless this throws, the reader returns the others. */
   lost(stripe: Stripe): void;
-  /** A stripe itself is damaged, so the reader checks nothing from now on. */
-  stripesDamaged(): void;
+  /** A stripe itself is corrupted, so the reader checks nothing from now on. */
+  stripesCorrupted(): void;
 }
 
-const unreported: Findings = { corrected: () => {}, lost: () => {}, stripesDamaged: () => {} };
+const unreported: Findings = { corrected: () => {}, lost: () => {}, stripesCorrupted: () => {} };
 
 /** Stripes whose records stay in memory, about 10 KB each. Most ranges are short, and at the ends of busy topics. */
 const maxRemembered = 256;
 
-/** Returns the records as they were written, even if one of a stripe is damaged or missing. */
+/** Returns the records as they were written, even if one of a stripe is corrupted or missing. */
 export class CheckedReader implements KeyValueReader {
   readonly stripes: StoredStripes;
   readonly #database: ScannedReader;
@@ -51,7 +51,7 @@ export class CheckedReader implements KeyValueReader {
   distrustStripes(): void {
     if (!this.#hasStripes) return;
     this.#hasStripes = false;
-    this.#findings.stripesDamaged();
+    this.#findings.stripesCorrupted();
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
@@ -82,16 +82,16 @@ export class CheckedReader implements KeyValueReader {
   valueIn(stripe: Stripe, key: Uint8Array): Uint8Array | undefined {
     const stored = this.#database.get(stripe.table, key);
     if (stored === undefined ? !stripe.mayHave(key) : stripe.has(key, stored)) return stored;
-    // Two keys can have the same sum, so only the whole stripe tells whether this is damage.
+    // Two keys can have the same sum, so only the whole stripe tells whether this is corruption.
     const records = this.#readRecords(stripe);
     if (records === undefined) return stored;
     const value = records.find(([other]) => equalBytes(other, key))?.[1];
-    // Damage to the database's own tree can mislead a search although all records are sound.
+    // Corruption of the database's own tree can mislead a search although all records are sound.
     if (value !== undefined || stored !== undefined) this.#findings.corrected(stripe);
     return value && new Uint8Array(value);
   }
 
-  /** The true records of a stripe, in order. Returns undefined if the stripes turn out to be damaged. */
+  /** The true records of a stripe, in order. Returns undefined if the stripes turn out to be corrupted. */
   #readRecords(stripe: Stripe): readonly KeyValue[] | undefined {
     const stored = recordsAt(this.#database, stripe);
     if (matches(stripe, stored)) return stored;
@@ -128,7 +128,7 @@ export class CheckedReader implements KeyValueReader {
 
   /**
    * Releases before 0.7.0 do not update the stripes, but they change the journal's position. So another position counts
-   * as damage only if it is the only record that differs.
+   * as corruption only if it is the only record that differs.
    */
   #areStripesCurrent(): boolean {
     const stripe = this.stripes.read('meta', positionKey);

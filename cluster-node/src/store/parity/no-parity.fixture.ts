@@ -1,9 +1,9 @@
 import type { ParityCheck } from './parity-database.ts';
 
-/** For a store whose test writes to the database itself. Damage then looks like that from before an upgrade. */
+/** For a store whose test writes to the database itself. Corruption then looks like that from before an upgrade. */
 export const noParity: ParityCheck = {
   check: () => [],
   countStripes: () => 0,
-  onDamage: () => {},
+  onCorruption: () => {},
   checkSegmentOrder: () => 'sorted',
 };

@@ -16,9 +16,9 @@ import { ParityDatabase } from './parity-database.ts';
 const table = 'postings';
 const keyOf = (i) => Buffer.from(`key ${String(i).padStart(5, '0')} of a test`);
 const dump = (pairs) => Array.from(pairs, ([key, value]) => `${key.toHex()} ${value.toHex()}`);
-const damagedStripes = (database, dryRun = false) => [...database.check(dryRun)].filter((isSound) => !isSound).length;
+const corruptedStripes = (database, dryRun = false) => [...database.check(dryRun)].filter((isSound) => !isSound).length;
 
-/** A database with `count` records, and a model that gets the same writes but no damage. */
+/** A database with `count` records, and a model that gets the same writes but no corruption. */
 async function filled(raw, count, seed = 1) {
   const random = new SeededRandom(seed);
   const model = new MemoryKeyValue();
@@ -42,10 +42,10 @@ async function filled(raw, count, seed = 1) {
   ];
   const useAndRepair = async () => {
     for (let i = 0; i < 4; i++) await steps[random.below(steps.length)]();
-    damagedStripes(database);
+    corruptedStripes(database);
     await write([]);
     assert.deepEqual(dump(raw.scan(table)), dump(model.scan(table)));
-    assert.equal(damagedStripes(database), 0);
+    assert.equal(corruptedStripes(database), 0);
   };
   return { database, model, random, write, useAndRepair };
 }
@@ -81,7 +81,7 @@ test('a key that a flipped bit has put out of order in the file hides none of it
       writeSync(file, flipped, 0, 1, at + offset);
     }
     closeSync(file);
-    assert.notEqual(damagedStripes(database, true), 0);
+    assert.notEqual(corruptedStripes(database, true), 0);
     await useAndRepair();
   }
   await database.close();
@@ -109,10 +109,10 @@ test('a record whose key or value has the wrong length in the file is repaired, 
     const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
     const { database, model, write } = await filled(raw, 100);
     flipInHeader(folder.path, keyOf(9 * i), offset, mask);
-    assert.notEqual(damagedStripes(database), 0);
+    assert.notEqual(corruptedStripes(database), 0);
     await write([]);
     assert.deepEqual(dump(raw.scan(table)), dump(model.scan(table)), `mask ${mask} at ${offset}`);
-    assert.equal(damagedStripes(database), 0);
+    assert.equal(corruptedStripes(database), 0);
     await database.close();
   }
 });
@@ -122,7 +122,7 @@ test('a key whose length has become 0 is not taken for the end of its table', as
   const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
   const { database } = await filled(raw, 100);
   flipInHeader(folder.path, keyOf(0), keyLength, keyOf(0).length);
-  assert.notEqual(damagedStripes(database), 0);
+  assert.notEqual(corruptedStripes(database), 0);
   await assert.rejects(database.write([]), { code: 'DATA_DAMAGED', message: /cannot be reached.*fsck --rebuild/ });
   await database.close();
 });
@@ -148,7 +148,7 @@ test('stripes go away with their records', async () => {
   assert.deepEqual(dump(raw.scan('parity')), before);
 });
 
-test('what an earlier release has written gets new stripes, and is not taken for damage', async () => {
+test('what an earlier release has written gets new stripes, and is not taken for corruption', async () => {
   const raw = new MemoryKeyValue();
   const { write } = await filled(raw, 10);
   await write(positionChanges(newPosition()));
@@ -156,12 +156,12 @@ test('what an earlier release has written gets new stripes, and is not taken for
   await raw.write([...records, ...positionChanges(newPosition())]);
   const database = new ParityDatabase(raw);
   await database.write([]);
-  assert.equal(damagedStripes(database), 0);
+  assert.equal(corruptedStripes(database), 0);
   raw.overwrite(table, keyOf(16_999), undefined);
   assert.equal([...database.range(table, everything)].length, 17_000);
 });
 
-test('a damaged position of the journal is corrected at the start, and reported later', async () => {
+test('a corrupted position of the journal is corrected at the start, and reported later', async () => {
   const raw = new MemoryKeyValue();
   const { write, model } = await filled(raw, 0);
   await write(positionChanges(newPosition()));
@@ -169,7 +169,7 @@ test('a damaged position of the journal is corrected at the start, and reported 
   const database = new ParityDatabase(raw);
   assert.deepEqual(database.get('meta', positionKey), model.get('meta', positionKey));
   const places = [];
-  database.onDamage((place) => places.push(place));
+  database.onCorruption((place) => places.push(place));
   assert.deepEqual(places, ['meta/00']);
 });
 
@@ -222,7 +222,7 @@ test('what an earlier release has written past the journal of a full disk is not
   assert.deepEqual(new ParityDatabase(raw).get(table, keyOf(0)), Uint8Array.of(1));
 });
 
-test('a damaged value is read and repaired without a scan of its table', async (t) => {
+test('a corrupted value is read and repaired without a scan of its table', async (t) => {
   const raw = new MemoryKeyValue();
   const { database, model, write } = await filled(raw, 100);
   raw.overwrite(table, keyOf(50), [keyOf(50), raw.get(table, keyOf(50)).map((byte) => ~byte)]);

@@ -1,6 +1,6 @@
 import { rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import { ignoreProgress, type OnProgress } from '@grapevine/shared/progress/progress.ts';
-import { type DataDamage, damaged } from '../damage.ts';
+import { corrupted, type DataCorruption } from '../corruption.ts';
 import { isDiskFull } from '../disk/disk-trouble.ts';
 import type { Change, Database, KeyRange, KeyValue, RawDatabase, Table } from '../key-value.ts';
 import { buildStripes, noUnfinishedBuild } from './build-stripes.ts';
@@ -13,22 +13,22 @@ import { updateStripes } from './write-stripes.ts';
 
 /** How the scrub and repairs reach the parity. */
 export interface ParityCheck {
-  /** Checks one stripe at each step, and yields whether it is sound. Throws `DataDamage` if records are lost. */
+  /** Checks one stripe at each step, and yields whether it is sound. Throws `DataCorruption` if records are lost. */
   check(dryRun: boolean): Iterable<boolean>;
   /** About how many steps a check has. */
   countStripes(): number;
-  /** Tells `listener` where damage is found, also before this call. The next write repairs it on the disk. */
-  onDamage(listener: (place: string) => void): void;
+  /** Tells `listener` where corruption is found, also before this call. The next write repairs it on the disk. */
+  onCorruption(listener: (place: string) => void): void;
   /** Segments have no parity, so only the order of their keys can be checked. The next write restores it. */
   checkSegmentOrder(): SegmentOrder;
 }
 
-/** Damaged stripes that wait for their repair. Reads correct any others too, and the scrub finds them again. */
+/** Corrupted stripes that wait for their repair. Reads correct any others too, and the scrub finds them again. */
 const maxWaiting = 1_024;
 
 /**
  * A database that returns what was written to it, or fails. Each transaction also updates the stripes of its records,
- * and each read is checked against them. If they cannot correct some damage, it refuses all further writes, because
+ * and each read is checked against them. If they cannot correct some corruption, it refuses all further writes, because
  * those could rest on the records that are lost. See decision 85.
  */
 export class ParityDatabase implements Database, ParityCheck {
@@ -38,10 +38,10 @@ export class ParityDatabase implements Database, ParityCheck {
   readonly #reader: CheckedReader;
   readonly #onProgress: OnProgress;
   /** By their names. */
-  readonly #damaged = new Map<string, Stripe>();
+  readonly #corrupted = new Map<string, Stripe>();
   #segmentOrder: SegmentOrder = 'unknown';
   #isRepairDue: boolean;
-  #loss: DataDamage | undefined;
+  #loss: DataCorruption | undefined;
   /** What was found before there was a listener. */
   readonly #untold = new Set<string>();
   #tell = (place: string): void => void this.#untold.add(place);
@@ -55,9 +55,9 @@ export class ParityDatabase implements Database, ParityCheck {
     this.wipe = (...parts) => database.wipe(...parts);
     this.pack = (...parts) => database.pack(...parts);
     this.#reader = new CheckedReader(database, {
-      corrected: (stripe) => this.#noteDamage(stripe),
+      corrected: (stripe) => this.#noteCorruption(stripe),
       lost: (stripe) => this.#stopWriting(stripe),
-      stripesDamaged: () => {
+      stripesCorrupted: () => {
         this.#isRepairDue = true;
         this.#tell('parity');
       },
@@ -91,7 +91,7 @@ export class ParityDatabase implements Database, ParityCheck {
   }
 
   check(dryRun: boolean): Iterable<boolean> {
-    this.#isRepairDue ||= this.#damaged.size > 0 || !this.#reader.hasStripes || this.#segmentOrder === 'unsorted';
+    this.#isRepairDue ||= this.#corrupted.size > 0 || !this.#reader.hasStripes || this.#segmentOrder === 'unsorted';
     return this.#reader.checkAll(dryRun);
   }
 
@@ -105,7 +105,7 @@ export class ParityDatabase implements Database, ParityCheck {
     return this.#segmentOrder;
   }
 
-  onDamage(listener: (place: string) => void): void {
+  onCorruption(listener: (place: string) => void): void {
     this.#tell = listener;
     for (const place of this.#untold) listener(place);
     this.#untold.clear();
@@ -121,15 +121,15 @@ export class ParityDatabase implements Database, ParityCheck {
     return this.#database.close();
   }
 
-  #noteDamage(stripe: Stripe): void {
-    if (this.#damaged.has(stripe.name) || this.#damaged.size === maxWaiting) return;
-    this.#damaged.set(stripe.name, stripe);
+  #noteCorruption(stripe: Stripe): void {
+    if (this.#corrupted.has(stripe.name) || this.#corrupted.size === maxWaiting) return;
+    this.#corrupted.set(stripe.name, stripe);
     this.#isRepairDue = true;
     this.#tell(stripe.name);
   }
 
   #stopWriting({ table }: Stripe): never {
-    this.#loss ??= damaged(`Several records of the table ${table} are damaged. ${rebuildAdvice()}`);
+    this.#loss ??= corrupted(`Several records of the table ${table} are corrupted. ${rebuildAdvice()}`);
     throw this.#loss;
   }
 
@@ -147,7 +147,7 @@ export class ParityDatabase implements Database, ParityCheck {
 
   async #repair(): Promise<void> {
     try {
-      for (const table of new Set(this.#damaged.values().map(({ table }) => table))) await this.#repairTable(table);
+      for (const table of new Set(this.#corrupted.values().map(({ table }) => table))) await this.#repairTable(table);
       if (!this.#reader.hasStripes) {
         await buildStripes(this.#database, this.#onProgress);
         this.#reader.trustStripes();
@@ -156,7 +156,7 @@ export class ParityDatabase implements Database, ParityCheck {
         await sortSegments(this.#database);
         this.#segmentOrder = 'sorted';
       }
-      this.#isRepairDue = this.#damaged.size > 0;
+      this.#isRepairDue = this.#corrupted.size > 0;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       // Writes that free space must go on. The next check makes the repair due again.
@@ -165,7 +165,7 @@ export class ParityDatabase implements Database, ParityCheck {
   }
 
   async #repairTable(table: Table): Promise<void> {
-    const stripes = [...this.#damaged.values()].filter((stripe) => stripe.table === table);
+    const stripes = [...this.#corrupted.values()].filter((stripe) => stripe.table === table);
     const areKeysSound = stripes.every((stripe) => hasSoundKeys(this.#database, stripe));
     // No deletion finds a key that is out of order, nor the outdated records that it has hidden from writes.
     const isOutOfOrder = (): boolean => !areKeysSound && !isSearchable(this.#database, table);
@@ -176,13 +176,13 @@ export class ParityDatabase implements Database, ParityCheck {
       const right = Array.from(this.#reader.range(table, { from, to }), ([key, value]) => ({ table, key, value }));
       const stored = storedRecords(this.#database, table, { from, to });
       await this.#database.write([...stored.map(([key]) => ({ table, key, value: undefined })), ...right]);
-      this.#damaged.delete(name);
+      this.#corrupted.delete(name);
     }
   }
 
   /**
    * Whether each stored record has a true key, and a value of the true length. To delete a record, LMDB moves the
-   * others of its page by the stored lengths, so a wrong one would damage them.
+   * others of its page by the stored lengths, so a wrong one would corrupt them.
    */
   #hasSoundLengths({ table, from, to }: Stripe): boolean {
     const right = this.#reader.range(table, { from, to });

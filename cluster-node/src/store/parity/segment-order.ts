@@ -9,7 +9,7 @@ export type SegmentOrder = 'sorted' | 'unsorted' | 'unknown';
 const maxBytes = 128 * 1024 * 1024;
 
 /**
- * Checks whether a search finds every segment. A damaged key that is out of order hides its neighbours from reads and
+ * Checks whether a search finds every segment. A corrupted key that is out of order hides its neighbours from reads and
  * writes, and cannot be deleted.
  */
 export function segmentOrderIn(database: ScannedReader): SegmentOrder {
@@ -21,7 +21,7 @@ export function segmentOrderIn(database: ScannedReader): SegmentOrder {
   return isSearchable(database, 'segments') ? 'sorted' : 'unsorted';
 }
 
-/** Rewrites the segments in the order of their keys. If a damaged key equals a sound one, the sound segment stays. */
+/** Rewrites the segments in the order of their keys. If a corrupted key equals a sound one, the sound segment stays. */
 export function sortSegments(database: RawDatabase): Promise<void> {
   const soundKeys = new Set<string>();
   for (const record of database.scan('segments')) if (!isMisplaced(record)) soundKeys.add(record[0].toHex());

@@ -30,7 +30,7 @@ export class StoredStripes {
     return this.#database.get('parity', completeMark.key)?.[0] === completeMark.value?.[0];
   }
 
-  /** Reads all stripes. Beside a damaged one, a write may have missed another, and left its outdated version. */
+  /** Reads all stripes. Beside a corrupted one, a write may have missed another, and left its outdated version. */
   areSound(): boolean {
     let previous: Uint8Array = new Uint8Array(0);
     for (const record of this.#database.scan('parity')) {
@@ -52,7 +52,7 @@ export class StoredStripes {
     return stripe;
   }
 
-  /** Returns undefined if the stripe is damaged or missing. */
+  /** Returns undefined if the stripe is corrupted or missing. */
   read(table: Table, key: Uint8Array, side: Side = 'at'): Stripe | undefined {
     const from = stripeKey(table, side === 'at' ? successor(key) : key);
     const [record] = this.#database.range('parity', { from, to: lastKey });
@@ -76,7 +76,7 @@ export class StoredStripes {
 
   /**
    * Removes a stripe from the cache, and reads it from the database. A write that used the cached version would not
-   * notice a damaged key of the stored one, and would leave that version behind.
+   * notice a corrupted key of the stored one, and would leave that version behind.
    */
   take(table: Table, key: Uint8Array): Stripe | undefined {
     const cached = this.#cachedOf(table);

@@ -38,7 +38,7 @@ export class Stripe {
     for (const [key, value] of records) this.add(key, value);
   }
 
-  /** Returns undefined if the record is damaged. The stripe shares the bytes of `value`, so do not change it. */
+  /** Returns undefined if the record is corrupted. The stripe shares the bytes of `value`, so do not change it. */
   static decode([key, value]: KeyValue): Stripe | undefined {
     const table = tables[key[0] ?? -1];
     if (table === undefined || value.length < 4) return undefined;

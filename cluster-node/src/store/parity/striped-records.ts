@@ -27,7 +27,7 @@ export function* storedRecords(database: ScannedReader, table: Table, range: Key
   }
 }
 
-/** What a search finds in the range of a stripe. One record too many is enough to show damage. */
+/** What a search finds in the range of a stripe. One record too many is enough to show corruption. */
 export function recordsAt(database: ScannedReader, { table, from, to, count }: Stripe): KeyValue[] {
   const expected = count + 1;
   return storedRecords(database, table, { from, to, expected }).take(expected).toArray();
@@ -43,8 +43,8 @@ export function matches(stripe: Stripe, records: readonly KeyValue[]): boolean {
 }
 
 /**
- * The true records of a damaged stripe, in order. They are fewer than its count if several are lost. A damaged key can
- * hide its neighbours from a search, so this may read the whole table.
+ * The true records of a corrupted stripe, in order. They are fewer than its count if several are lost. A corrupted key
+ * can hide its neighbours from a search, so this may read the whole table.
  */
 export function recoverRecords(database: ScannedReader, stripe: Stripe): KeyValue[] {
   const nearby = recoverFrom(recordsAt(database, stripe), stripe);
@@ -62,7 +62,7 @@ function recoverFrom(candidates: Iterable<KeyValue>, stripe: Stripe): KeyValue[]
   return records.sort(([a], [b]) => compareBytes(a, b));
 }
 
-/** Whether the range of a stripe has just its keys, and a search finds each of them. Values may be damaged. */
+/** Whether the range of a stripe has just its keys, and a search finds each of them. Values may be corrupted. */
 export function hasSoundKeys(database: ScannedReader, stripe: Stripe): boolean {
   const records = recordsAt(database, stripe);
   const hasItsKeys = records.length === stripe.count && records.every(([key]) => stripe.mayHave(key));

@@ -20,7 +20,7 @@ interface ChangedStripe {
 
 /**
  * Returns the changes to the stripes that belong to these changes of records. Returns undefined if the reader has no
- * stripes, or finds a damaged one.
+ * stripes, or finds a corrupted one.
  */
 export function updateStripes(reader: CheckedReader, changes: readonly Change[]): Change[] | undefined {
   const updates: Change[] = [];

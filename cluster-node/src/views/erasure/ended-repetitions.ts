@@ -8,7 +8,7 @@ import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import type { TopicPlace } from '../postings.ts';
 import { type KeyOfTopic, keyOfTopic } from '../state-records.ts';
 import type { StoredEntry } from '../stored-entry.ts';
@@ -33,8 +33,8 @@ export function endRecord(views: KeyViews, requester: string, id: string): Entry
   if (replacement?.key === undefined || replacement.headers[groupHeader] === everyGroup) return undefined;
   const key = keyOfTopic(replacement.topic, replacement.key);
   const ended: string[] = [];
-  // Damage to an earlier message must not prevent the erasure.
-  unlessDamaged(() => {
+  // Corruption of an earlier message must not prevent the erasure.
+  unlessCorrupted(() => {
     for (const earlier of views.earlierOfKey(key, replacement).take(maxEarlier)) {
       if (repetitionOf(earlier.entry.headers) !== undefined) ended.push(earlier.id);
       // A message for all groups replaces all before it. If it is erased too, it gets a record of its own.

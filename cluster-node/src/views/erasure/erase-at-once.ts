@@ -2,7 +2,7 @@ import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import { Batch } from '../../store/batch.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import { noteRemains } from '../../store/erasure-notes/remains.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
@@ -43,10 +43,10 @@ export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegme
       for (const { id } of erasedBy(entry)) {
         const named = find(parts, id);
         releaseKey(parts, named);
-        if (named !== undefined && left-- > 0) unlessDamaged(() => erase(parts, named));
+        if (named !== undefined && left-- > 0) unlessCorrupted(() => erase(parts, named));
       }
       for (const erased of erasedKeysIn(entry)) {
-        releaseKey(parts, unlessDamaged(() => storedCopiesOf(batch, indexes, erased))?.[0]);
+        releaseKey(parts, unlessCorrupted(() => storedCopiesOf(batch, indexes, erased))?.[0]);
       }
       if (entry.idempotencyKey === undefined) continue;
       const id = toHex(hashAt(leafHashes, i));
@@ -64,7 +64,7 @@ function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
   const { batch, indexes, erasures } = parts;
   const { author, idempotencyKey } = entry ?? {};
   if (author === undefined || idempotencyKey === undefined) return;
-  unlessDamaged(() => {
+  unlessCorrupted(() => {
     for (;;) {
       const carriers = [...carriersOf(batch, indexes, author, idempotencyKey, rethrow)];
       const owner = firstOf(carriers);
@@ -79,11 +79,11 @@ function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
   });
 }
 
-/** Throws `DataDamage` without any change if its segment cannot be read. */
+/** Throws `DataCorruption` without any change if its segment cannot be read. */
 function erase({ batch, indexes, hash }: ErasureParts, { origin, seq }: Pick<LocalEntry, 'origin' | 'seq'>): void {
   const segment = segmentAt(batch, origin, seq);
   if (segment === undefined || entryIn(segment, seq) === undefined) return;
-  // Partial changes to a damaged segment must not be written.
+  // Partial changes to a corrupted segment must not be written.
   const own = new Batch(batch);
   // The note comes first, because it tells `noteExpired` that the message is erased on request.
   noteRemains(own, origin, seq);
@@ -92,7 +92,7 @@ function erase({ batch, indexes, hash }: ErasureParts, { origin, seq }: Pick<Loc
 }
 
 function find({ batch, indexes }: ErasureParts, id: string): LocalEntry | undefined {
-  return unlessDamaged(() => {
+  return unlessCorrupted(() => {
     const place = locate(batch, indexes, id);
     return place && findEntry(batch, place.origin, place.seq)?.entry;
   });

@@ -2,7 +2,7 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import type { LogPosition } from '../../log/log-position.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import { originAt } from '../../store/head-record.ts';
 import { hashOfKey, type Indexes } from '../../store/indexes/indexes.ts';
 import { keyHashBytes, type SpentKey, spentMs } from '../../store/indexes/spent-keys.ts';
@@ -57,11 +57,11 @@ export class ErasedKeys {
     }
   }
 
-  /** Returns the erasures of messages with this `hashOfKey`. A damaged record counts again once it is repaired. */
+  /** Returns the erasures of messages with this `hashOfKey`. A corrupted record counts again once it is repaired. */
   find(reader: KeyValueReader, keyHash: Uint8Array): ErasedKey[] {
     if (this.#places.size === 0) return [];
     return (this.#places.get(nameOf(keyHash)) ?? []).flatMap(({ origin, seq }) => {
-      const record = unlessDamaged(() => findEntry(reader, origin, seq)?.entry);
+      const record = unlessCorrupted(() => findEntry(reader, origin, seq)?.entry);
       const keys = record === undefined ? [] : erasedKeysIn(record);
       return keys.filter(({ key }) => equalBytes(key.keyHash, keyHash.subarray(0, keyHashBytes)));
     });
@@ -89,7 +89,7 @@ export function erasedKeysIn(record: LocalEntry): ErasedKey[] {
   });
 }
 
-/** The stored copies that an erasure covers, without the message that it names. Throws `DataDamage`. */
+/** The stored copies that an erasure covers, without the message that it names. Throws `DataCorruption`. */
 export function storedCopiesOf(reader: KeyValueReader, indexes: Indexes, erased: ErasedKey): LocalEntry[] {
   const { key } = erased;
   return indexes.keys.find(reader, key.keyHash).flatMap((place) => {

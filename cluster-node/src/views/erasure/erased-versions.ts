@@ -7,7 +7,7 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { compareMessages, type TopicPlace } from '../postings.ts';
@@ -121,8 +121,8 @@ export class ErasedVersions {
 
   #check(versions: Versions): void {
     const earlier = walkKey(this.#reader, versions.key, { forward: false, from: versions.before });
-    // If the index is damaged, the versions count as due, and the eraser tries until it is repaired.
-    if (unlessDamaged(() => earlier.some(() => true)) === false) return;
+    // If the index is corrupted, the versions count as due, and the eraser tries until it is repaired.
+    if (unlessCorrupted(() => earlier.some(() => true)) === false) return;
     this.due.set(nameOf(versions), versions);
     this.onDue();
   }

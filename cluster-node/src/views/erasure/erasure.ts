@@ -7,7 +7,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { entryLength, isGap, leafOf, type Segment, segmentFirstHlc } from '../../log/segment.ts';
 import { withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
-import { damaged, leafMismatch, unlessDamaged } from '../../store/damage.ts';
+import { corrupted, leafMismatch, unlessCorrupted } from '../../store/corruption.ts';
 import { noteArchived } from '../../store/erasure-notes/archived-remains.ts';
 import { isPruning, noteErasure } from '../../store/erasure-notes/erased-blocks.ts';
 import { shortenSegment } from '../../store/erasure-notes/loose-blocks.ts';
@@ -38,7 +38,7 @@ export interface ErasedEntry {
 
 /**
  * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. The
- * next message with the same idempotency key, which was hidden so far, is shown instead. Throws `DataDamage` if an
+ * next message with the same idempotency key, which was hidden so far, is shown instead. Throws `DataCorruption` if an
  * entry does not match the tree or the views; `batch` must then be discarded.
  *
  * Their idempotency keys are noted as spent. A wall-clock time `nowMs` that is not ahead of most members saves the
@@ -63,7 +63,7 @@ export function eraseEntries(
     const entry = entryIn(segment, seq);
     if (record === undefined || record.kind === 'erased' || entry === undefined) continue;
     const leafHash = tree.node(0, seq);
-    // The topic and the key of a damaged record could be wrong too.
+    // The topic and the key of a corrupted record could be wrong too.
     if (!equalBytes(leafOf(hash, record), leafHash)) throw leafMismatch(entry);
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
@@ -90,7 +90,7 @@ export function eraseEntries(
   const place = postingPlaceOf(segment);
   for (const [topic, posting] of postings) {
     if (!removeFromPosting(batch, topic, place, posting)) {
-      throw damaged(`Entries of segment ${origin}/${firstSeq} are missing from the postings of topic ${topic}.`);
+      throw corrupted(`Entries of segment ${origin}/${firstSeq} are missing from the postings of topic ${topic}.`);
     }
   }
   for (const { author, key } of freed) settleKey(batch, indexes, author, key);
@@ -100,7 +100,7 @@ export function eraseEntries(
 /**
  * Removes entries from the views after a repair: those that the lost segment had, but that are erased in its copy
  * `segment`. Their topics and keys are unknown, so this checks every topic and every hidden duplicate. That is slow but
- * rare, since it takes both damage and retention.
+ * rare, since it takes both corruption and retention.
  */
 export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): void {
   const { origin, firstSeq, head } = segment;
@@ -133,7 +133,7 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
   for (const [key] of [...batch.range('hidden', everything)]) {
     const owner = toHex(key.subarray(0, originLength));
     const seq = seqOfKey(key);
-    const hidden = unlessDamaged(() => findEntry(batch, owner, seq)?.entry);
+    const hidden = unlessCorrupted(() => findEntry(batch, owner, seq)?.entry);
     if (hidden?.idempotencyKey !== undefined) settleKey(batch, indexes, hidden.author, hidden.idempotencyKey);
   }
 }
@@ -142,7 +142,7 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
 function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
   const { origin, firstSeq, head } = segment;
   const previous =
-    isGap(segment) && firstSeq > 0 ? unlessDamaged(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
+    isGap(segment) && firstSeq > 0 ? unlessCorrupted(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
   const fromHlc = isGap(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
   for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
     const place = postingOfKey(key);

@@ -88,7 +88,7 @@ test('so does a gap', async () => {
   assert.deepEqual([missed(1, 'any'), missed(2, 'any')], [historyKinds, []]);
 });
 
-test('neither a cut nor damage leaves a horizon beyond the end of its log', async () => {
+test('neither a cut nor corruption leaves a horizon beyond the end of its log', async () => {
   const { log, origin, add, expire, missed, records } = await openStore();
   await add({});
   const last = await add(end);

@@ -103,7 +103,7 @@ function update(batch: Batch, key: Uint8Array, kinds: readonly HistoryKind[], ne
   if (!record.equals(old)) batch.put('meta', key, withChecksum(record));
 }
 
-/** A damaged record counts as none: a horizon beyond the end of its log would make readers start again for ever. */
+/** A corrupted record counts as none: a horizon beyond the end of its log would make readers start again for ever. */
 function readRecord(reader: KeyValueReader, key: Uint8Array): Buffer {
   const stored = reader.get('meta', key);
   const record = stored && Buffer.from(stored.subarray(0, recordBytes));

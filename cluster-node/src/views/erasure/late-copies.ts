@@ -2,7 +2,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
@@ -29,10 +29,10 @@ export function hideLateCopiesIn(parts: LateCopyParts, { entries, leafHashes }: 
   }
 }
 
-/** Ignores entries that are not records of erased keys. A damaged copy is found after its repair. */
+/** Ignores entries that are not records of erased keys. A corrupted copy is found after its repair. */
 export function hideCopiesNamedBy({ reader, indexes, erasures }: LateCopyParts, record: LocalEntry): void {
   for (const erased of erasedKeysIn(record)) {
-    unlessDamaged(() => {
+    unlessCorrupted(() => {
       for (const copy of storedCopiesOf(reader, indexes, erased))
         erasures.addLateCopy(checkedIdAt(reader, copy), erased);
     });

@@ -1,13 +1,13 @@
 import { type Segment, segmentFirstHlc } from '../../log/segment.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { hasSoundClock, segmentAt } from '../../store/stored-log.ts';
 import type { LogEnd } from '../stored-heads.ts';
 
 /**
  * Finds the first entry of a log with a clock value above `after`; the log must have one. Returns that clock value and
- * the start of the entry's segment, or undefined if the search meets damage. Searches backward from the end in growing
- * steps, because the entry is usually a recent one.
+ * the start of the entry's segment, or undefined if the search meets corruption. Searches backward from the end in
+ * growing steps, because the entry is usually a recent one.
  */
 export function firstEntryAfter(
   reader: KeyValueReader,
@@ -22,7 +22,7 @@ export function firstEntryAfter(
     const high = found?.firstSeq ?? size;
     if (low >= high) break;
     const seq = low === 0 ? Math.max(0, high - step) : Math.floor((low + high) / 2);
-    const segment = unlessDamaged(() => segmentAt(reader, origin, seq));
+    const segment = unlessCorrupted(() => segmentAt(reader, origin, seq));
     if (segment === undefined) return undefined;
     if (segment.head.hlc > after) found = segment;
     else earlier = segment;

@@ -5,7 +5,7 @@ import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { checkedIdAt, idAt } from '../../store/stored-log.ts';
 
-/** Finds a message by its id, even if its body has been erased, unless it is pruned. Throws `DataDamage`. */
+/** Finds a message by its id, even if its body has been erased, unless it is pruned. Throws `DataCorruption`. */
 export function locate(reader: KeyValueReader, indexes: Indexes, id: string): LogPosition | undefined {
   const wanted = fromHex(id);
   for (const place of indexes.ids.find(reader, wanted)) {
@@ -14,7 +14,7 @@ export function locate(reader: KeyValueReader, indexes: Indexes, id: string): Lo
     const found = origin === undefined ? undefined : idAt(reader, origin, seq);
     if (origin === undefined || found === undefined) continue;
     if (equalBytes(found, wanted)) return { origin, seq };
-    // The index has only the start of each id. So this is another message, unless this check finds damage.
+    // The index has only the start of each id. So this is another message, unless this check finds corruption.
     checkedIdAt(reader, { origin, seq });
   }
   return undefined;

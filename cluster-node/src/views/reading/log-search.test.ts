@@ -80,7 +80,7 @@ test('a reader of all topics passes expired messages in one read', async () => {
   assert.deepEqual(readAll(log.views, []), { places: [`${origin.id}/3072`], erased: [], reads: 1 });
 });
 
-test('a reader does not skip a damaged segment, whose messages the index may lack', async () => {
+test('a reader does not skip a corrupted segment, whose messages the index may lack', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   await log.commit(['other', 'other', 'other', 'rare'].map((topic) => origin.segment([{ topic }])));

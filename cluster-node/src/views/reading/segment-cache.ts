@@ -4,7 +4,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { decodeRecord, entryBytesAt, isGap, leafOf, type Segment, type SegmentRecord } from '../../log/segment.ts';
 import { hashIn, locate } from '../../log/tiles.ts';
 import { unlessMalformed } from '../../log/unless-malformed.ts';
-import { damaged, readStored } from '../../store/damage.ts';
+import { corrupted, readStored } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey, tileKey } from '../../store/keys.ts';
 import { segmentAt, segmentFrom, treeOf, withCheckedClock } from '../../store/stored-log.ts';
@@ -61,7 +61,7 @@ export class SegmentCache {
 
   /**
    * Entry `seq` of the segment of `origin` that starts at `firstSeq`; `undefined` if it has been erased. Throws
-   * `DATA_DAMAGED` if its bytes do not match the tree, so a damaged entry is never returned.
+   * `DATA_DAMAGED` if its bytes do not match the tree, so a corrupted entry is never returned.
    */
   entry(origin: string, firstSeq: number, seq: number, reuse: Reuse = 'likely'): StoredEntry | undefined {
     const previous = this.#latest;
@@ -141,7 +141,7 @@ export class SegmentCache {
     // The tree may have been repaired since the tile was read.
     const leaf = known !== undefined && equalBytes(known, id) ? known : treeOf(this.#reader, origin).node(0, seq);
     if (equalBytes(leaf, id)) return toHex(id);
-    throw damaged(`Entry ${origin}/${seq}: expected the id ${toHex(leaf)}, found other bytes.`, { origin, seq });
+    throw corrupted(`Entry ${origin}/${seq}: expected the id ${toHex(leaf)}, found other bytes.`, { origin, seq });
   }
 
   #cached(origin: string, firstSeq: number, reuse: Reuse): CachedSegment {

@@ -45,9 +45,9 @@ export class TopicSeeker {
       if (bound.hlc < nearest.hlc) nearest = bound;
     }
     const found = nearest.firstSeq ?? this.#startAt(nearest.hlc) ?? after.size;
-    // After a rebuild, the index can lack the messages of a damaged segment. Readers must not pass it.
-    const damaged = nextQuarantined(this.#reader, this.log.origin, after.size) ?? found;
-    return Math.max(after.size, Math.min(found, damaged));
+    // After a rebuild, the index can lack the messages of a corrupted segment. Readers must not pass it.
+    const corrupted = nextQuarantined(this.#reader, this.log.origin, after.size) ?? found;
+    return Math.max(after.size, Math.min(found, corrupted));
   }
 
   #search(topic: string, fromHlc: bigint): Bound {

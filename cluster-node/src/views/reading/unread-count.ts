@@ -3,7 +3,7 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import { segmentFirstHlc } from '../../log/segment.ts';
-import { unlessDamaged } from '../../store/damage.ts';
+import { unlessCorrupted } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { datedSegmentAt } from '../../store/stored-log.ts';
 import { type PostedMessage, type TopicPlace, walkBackward } from '../postings.ts';
@@ -34,7 +34,7 @@ export function unreadSince(reader: KeyValueReader, logs: readonly LogEnd[], rea
   if (unread.length > maxUnreadLogs) return { fromHlc: 0n, includes };
   let fromHlc = 2n ** 64n;
   for (const { origin } of unread) {
-    const segment = unlessDamaged(() => datedSegmentAt(reader, origin, readTo(origin)));
+    const segment = unlessCorrupted(() => datedSegmentAt(reader, origin, readTo(origin)));
     // If the log cannot be read now, the walk goes further back than necessary.
     const hlc = segment === undefined ? 0n : segmentFirstHlc(segment);
     if (hlc < fromHlc) fromHlc = hlc;

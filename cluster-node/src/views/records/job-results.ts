@@ -10,7 +10,7 @@ import { walkKey } from '../topic-state.ts';
 
 /**
  * Returns where the results of the message `id` are, for all groups, newest first. Only the newest is cheap to find.
- * Throws `DataDamage`.
+ * Throws `DataCorruption`.
  */
 export function resultPlaces(reader: KeyValueReader, id: string): Iterable<PostedMessage> {
   return walkKey(reader, keyOfTopic(resultsTopic, id), { forward: false });

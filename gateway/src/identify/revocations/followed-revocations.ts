@@ -56,7 +56,7 @@ const startMs = 2_000;
 /** Milliseconds between two searches for obsolete revocations. */
 const dropEveryMs = 60_000;
 /**
- * Milliseconds between two reads of the whole list. The repair of a damaged or forked log can put revocations before
+ * Milliseconds between two reads of the whole list. The repair of a corrupted or forked log can put revocations before
  * the position.
  */
 const rereadEveryMs = 3_600_000;

@@ -71,14 +71,14 @@ test('insecure and unsuitable keys of a published set are skipped with a reason'
   ]);
 });
 
-test('a damaged key of a published set does not keep the others from being used', async () => {
-  for (const damaged of [
+test('a corrupted key of a published set does not keep the others from being used', async () => {
+  for (const corrupted of [
     { ...ed, x: 'AAAA' },
     { ...p256, x: secretOf(32) },
     { ...p256, crv: { toString: 1 } },
   ]) {
     const reasons: string[] = [];
-    const text = textOf({ ...damaged, kid: 'damaged' }, ed);
+    const text = textOf({ ...corrupted, kid: 'damaged' }, ed);
     const keys = await parseForeignKeySet(text, file, (reason) => reasons.push(reason));
     assert.deepEqual([...keys.keys()], ['ed']);
     assert.match(reasons.join('\n'), /^keys\.0: .+$/);

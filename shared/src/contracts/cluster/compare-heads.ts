@@ -28,8 +28,8 @@ const maxConcurrentRequests = 8;
 /**
  * Compares the logs of two nodes at the smaller of their sizes. If the roots are equal there, the logs are `equal` or,
  * if their sizes differ, `a` is `behind` or `ahead`. Different roots mean `forked`. Logs may grow during the
- * comparison: a log's root at a given size never changes, so lag is never mistaken for damage. Throws `UPSTREAM_FAILED`
- * if a node does not return the root of a log at a size that its own head covers.
+ * comparison: a log's root at a given size never changes, so lag is never mistaken for corruption. Throws
+ * `UPSTREAM_FAILED` if a node does not return the root of a log at a size that its own head covers.
  */
 export async function compareHeads(a: ComparedNode, b: ComparedNode, rootAt: RootAt): Promise<Comparison> {
   const headsA = byOrigin(a.heads);
@@ -76,7 +76,7 @@ async function compareOrigin(
 
 /**
  * Combines the states of all origins into the worst one. A node that is behind in one log and ahead in another is
- * `diverged`, which is lag and not damage.
+ * `diverged`, which is lag and not corruption.
  */
 function summarise(origins: readonly OriginComparison[]): Pick<Comparison, 'verdict' | 'behindBy' | 'aheadBy'> {
   const total = (state: OriginComparison['state']): number =>

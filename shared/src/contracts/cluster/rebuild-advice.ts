@@ -4,5 +4,5 @@ export function rebuildAdvice(folder?: string): string {
   return `Stop the node, and run \`${command}\`. If that fails, move its folder away: it then copies everything from the other nodes.`;
 }
 
-/** LMDB trusts the structure of its file, so damage to that can end the process with one of these signals. */
-export const damageSignals: readonly string[] = ['SIGSEGV', 'SIGBUS', 'SIGABRT'];
+/** LMDB trusts the structure of its file, so corruption of that can end the process with one of these signals. */
+export const corruptionSignals: readonly string[] = ['SIGSEGV', 'SIGBUS', 'SIGABRT'];

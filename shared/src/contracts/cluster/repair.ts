@@ -30,14 +30,14 @@ export type RepairRequestInput = z.input<typeof repairRequestSchema>;
 
 /** Longest response time in milliseconds: shorter than the timeouts of the gateway and the BFFs. */
 export const repairResponseMs = 8_000;
-/** Damaged ranges that the response lists for each origin. The counts include all of them. */
+/** Corrupted ranges that the response lists for each origin. The counts include all of them. */
 export const maxRangesListed = 16;
 
 /**
- * - `sound`: nothing was damaged.
- * - `mended`: all damage was repaired.
- * - `damaged`: some damage remains.
- * - `unfinished`: no damage remains so far, but not everything has been checked.
+ * - `sound`: nothing was corrupted.
+ * - `mended`: all corruption was repaired.
+ * - `damaged`: some corruption remains.
+ * - `unfinished`: no corruption remains so far, but not everything has been checked.
  * - `forked`: another signed history of this log exists. Nothing was changed, because an operator must decide which one
  *   stays.
  * - `adopted`: an operator decided, and the other history has replaced this node's.
@@ -45,10 +45,10 @@ export const maxRangesListed = 16;
 const repairStateSchema = z.enum(['sound', 'mended', 'damaged', 'forked', 'adopted', 'unfinished']);
 
 /** Entries from `firstSeq` up to, not including, `endSeq`. */
-const damagedRangeSchema = z.object({
+const corruptedRangeSchema = z.object({
   firstSeq: sizeSchema,
   endSeq: sizeSchema,
-  /** What is damaged. */
+  /** What is corrupted. */
   damage: z.string(),
   /** Why the range is not repaired, or what a repair would do after a dry run. */
   why: z.string(),
@@ -98,13 +98,13 @@ const originRepairSchema = z.object({
   size: sizeSchema,
   /** Entries that have been checked so far, of `size`. */
   checked: sizeSchema,
-  /** Ranges that were in quarantine or were found damaged, and how many of them are repaired. */
+  /** Ranges that were in quarantine or were found corrupted, and how many of them are repaired. */
   damaged: sizeSchema,
   mended: sizeSchema,
-  /** Damaged tree nodes that were recomputed from the entries, or would be after a dry run. */
+  /** Corrupted tree nodes that were recomputed from the entries, or would be after a dry run. */
   treeNodes: sizeSchema,
-  /** The first ranges that remain damaged. */
-  left: z.array(damagedRangeSchema).max(maxRangesListed),
+  /** The first ranges that remain corrupted. */
+  left: z.array(corruptedRangeSchema).max(maxRangesListed),
   fork: repairForkSchema.nullable(),
   setAside: setAsideSchema.nullable(),
 });
@@ -115,7 +115,7 @@ export const repairReportSchema = z.object({
   dryRun: z.boolean(),
   /** Whether everything has been checked. If not, a repair continues in the background; a dry run stops. */
   complete: z.boolean(),
-  /** Damaged indexes that were repaired, or would be after a dry run. */
+  /** Corrupted indexes that were repaired, or would be after a dry run. */
   indexes: sizeSchema,
   origins: z.array(originRepairSchema),
 });

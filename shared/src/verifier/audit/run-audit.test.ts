@@ -137,7 +137,7 @@ test('ends if a node returns pages for ever', async () => {
   assert.equal(summaryOf(await audit({ a: [] }, undefined, {}, { heads })), 'incomplete unreachable');
 });
 
-test('rejects a damaged state', async () => {
+test('rejects a corrupted state', async () => {
   const unsigned = { version: 1, logs: [{ head: { ...origin.head(3), size: 2 }, nodes: [] }] };
   for (const state of [null, {}, unsigned])
     await assert.rejects(audit({ a: [] }, undefined, { state }), AuditStateError);

@@ -119,7 +119,7 @@ function pinnedKeys({ keys: remembered = [] }: AuditState, { keys }: AuditOption
 
 function knownLogs(state: AuditState, { accept = [] }: AuditOptions): Map<string, KnownLog> {
   const logs = state.logs.filter(({ head }) => !accept.includes(head.origin));
-  // Otherwise a damaged state would be blamed on the nodes.
+  // Otherwise a corrupted state would be blamed on the nodes.
   const unsigned = logs.find(({ head }) => !nobleHeadVerifier.verify(signedHeadOf(head)));
   if (unsigned !== undefined) throw new AuditStateError(`The head of ${unsigned.head.origin} is not signed by it.`);
   return new Map(logs.map((log) => [log.head.origin, log]));

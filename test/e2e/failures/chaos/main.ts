@@ -1,6 +1,6 @@
 /**
  * A long run: `node test/e2e/failures/chaos/main.ts --seconds 60 --seed 7`. Ends with status 1 when a message was lost,
- * duplicated or damaged. The same seed causes the same faults in the same order.
+ * duplicated or corrupted. The same seed causes the same faults in the same order.
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';

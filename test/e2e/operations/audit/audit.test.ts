@@ -222,7 +222,7 @@ test('the record of an erasure is not shown to other readers of the topic', asyn
   );
 });
 
-test('a damaged state is an error, and stays as it is', async () => {
+test('a corrupted state is an error, and stays as it is', async () => {
   const state = join(cluster.dataDir, 'damaged.json');
   for (const text of ['', '{"version":2}']) {
     await writeFile(state, text);

@@ -158,7 +158,7 @@ test('a message comes with its proof, which the browser checks', async () => {
   await screen.page.locator('.rows tbody tr').first().waitFor();
   await screen.page.getByRole('img', { name: /^Memory.*Now: [\d.,]+ [MG]B/ }).waitFor();
   await screen.page.getByRole('img', { name: /^Free disk space.*Now: [\d.,]+ [MG]B/ }).waitFor();
-  await screen.page.getByText('Damaged records so far').waitFor();
+  await screen.page.getByText('Corrupted records so far').waitFor();
   await screen.pictures('node');
 });
 

@@ -69,7 +69,10 @@ export async function outlastSmallDisks(times: number, report: (line: string) =>
   await untilRootsEqual(nodeApis(cluster), deadlineMs);
   const used = await Promise.all(disks.map(async (disk) => diskBytes - (await diskSpaceLeft(disk))));
   report(`disks      ${used.map((bytes) => (bytes / 2 ** 20).toFixed(1)).join(', ')} of ${diskBytes / 2 ** 20} MiB`);
-  assert.deepEqual(await cluster.logLinesWith(/"level":"fatal"|disk is full|DISK_FULL|damaged|set messages aside/), []);
+  assert.deepEqual(
+    await cluster.logLinesWith(/"level":"fatal"|disk is full|DISK_FULL|corrupted|set messages aside/),
+    [],
+  );
   await cluster.stop();
 
   const larger = cleanUp.adopt(await startCluster({ dataDir, environment, nodes: 4 }), stopCluster);

@@ -59,14 +59,14 @@ const fork: Fault = (world, node, forMs) => {
 };
 
 /** Its newest messages cannot be read until they are repaired. */
-const damage: Fault = (world, { disk }, forMs) => {
+const corruption: Fault = (world, { disk }, forMs) => {
   const ids = disk
     .entries()
     .slice(-20)
     .map(({ id }) => id);
-  for (const id of ids) disk.damaged.add(id);
+  for (const id of ids) disk.corrupted.add(id);
   world.schedule(forMs / 4, () => {
-    for (const id of ids) disk.damaged.delete(id);
+    for (const id of ids) disk.corrupted.delete(id);
   });
 };
 
@@ -83,7 +83,7 @@ const faults: readonly Fault[] = [
   laggingLog,
   laggingLog,
   fork,
-  damage,
+  corruption,
 ];
 
 /** Now and then, a node fails right after it has written a plan or messages. */

@@ -1,5 +1,5 @@
 import * as clockFaults from './clock-faults.ts';
-import * as damageFaults from './damage-faults.ts';
+import * as corruptionFaults from './corruption-faults.ts';
 import * as diskFaults from './disk-faults.ts';
 import type { Fault } from './fault.ts';
 import * as linkFaults from './link-faults.ts';
@@ -18,7 +18,7 @@ const faults = {
   ...portFaults,
   ...clockFaults,
   ...optionFaults,
-  ...damageFaults,
+  ...corruptionFaults,
 };
 export type FaultName = keyof typeof faults;
 export const allFaults: Readonly<Record<FaultName, Fault>> = faults;

@@ -50,7 +50,7 @@ export const replacement: Fault = {
     const node = world.pick(nodes.filter(({ name, config }) => config.node.queues.voters.includes(name)));
     const sizesOf = () => node.running?.node.replica.flushed.vector;
     // The suspect may then lack messages, although its logs are complete.
-    if (excuses.had('damaged message')) return;
+    if (excuses.had('corrupted message')) return;
     if (!(await becomes(world, () => haveCopied(nodes, sizesOf())))) return;
     story.note('fault', `${node.name} is replaced by a node with an empty disk`);
     using _affliction = world.health.afflict([node.name]);

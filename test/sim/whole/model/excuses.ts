@@ -6,8 +6,8 @@ import type { Time } from '../machine/time.ts';
 /** The faults after which the manual promises less. */
 export type Harm =
   | 'lost disk'
-  | 'damage'
-  | 'damaged message'
+  | 'corruption'
+  | 'corrupted message'
   | `wrong option ${string}`
   | 'wrong clock'
   | 'inexact clock'
@@ -104,6 +104,6 @@ export class Excuses {
     if (code === 'INTERNAL_AUTH_FAILED') return this.had('wrong clock', sinceMs - rememberedMs);
     // A node applies its own limits.
     if (code === 'PAYLOAD_TOO_LARGE') return this.had('wrong option node.maxBodyBytes', sinceMs);
-    return (code === 'DATA_DAMAGED' || code === 'QUARANTINED') && this.had('damage');
+    return (code === 'DATA_DAMAGED' || code === 'QUARANTINED') && this.had('corruption');
   }
 }

@@ -6,7 +6,7 @@ import { trueWallMs } from '../../node-clock.ts';
 import { service, type World } from '../world.ts';
 
 /**
- * Returns the problems of nodes and voters that `grapevine status` lists, and its verdict. Past damage is left out,
+ * Returns the problems of nodes and voters that `grapevine status` lists, and its verdict. Past corruption is left out,
  * because that is meant to stay for hours. So is a node that waits until its clock has reached its last entry.
  */
 export async function statusOf(world: World): Promise<{ readonly problems: string[]; readonly verdict: string }> {
@@ -15,7 +15,7 @@ export async function statusOf(world: World): Promise<{ readonly problems: strin
   const lasts = (reason: string | undefined): boolean => reason === 'dates-ahead' && world.excuses.had('wrong clock');
   const nodes = report.nodes.map((node) => ({
     ...node,
-    damage: null,
+    corruption: null,
     // A forecast from the uploads of a fault is right, and lasts for hours too.
     disk: node.disk?.daysUntilFull === 0 ? node.disk : null,
     ...(lasts(node.unfitness?.reason) && { unfitness: null }),

@@ -79,8 +79,8 @@ export async function readAll(world: World, node: string, name: 'readPage' | 're
     const read = (bff: ClusterClient) => bff.callAt(service, node, name, { topic, limit: 100, after });
     const readOnce = () => world.call(`read ${topic} at ${node}`, read, ['NOT_FOUND'], world.operator);
     let page = await readOnce();
-    // A read can find damage before the scrub does. The manual then says to "retry later".
-    if (page === 'failed' && world.excuses.had('damage')) page = await world.time.sleep(5_000).then(readOnce);
+    // A read can find corruption before the scrub does. The manual then says to "retry later".
+    if (page === 'failed' && world.excuses.had('corruption')) page = await world.time.sleep(5_000).then(readOnce);
     world.story.expect(
       page !== 'failed',
       'a cluster at rest serves every read',

@@ -408,14 +408,14 @@ export const PairState = {
   AHEAD: 3,
 
   /**
-   * Each lacks messages of the other. This is a lag in both directions, not damage.
+   * Each lacks messages of the other. This is a lag in both directions, not corruption.
    *
    * @generated from enum value: PAIR_STATE_DIVERGED = 4;
    */
   DIVERGED: 4,
 
   /**
-   * They have different histories of a log: damage, a copied data folder or a restored backup.
+   * They have different histories of a log: corruption, a copied data folder or a restored backup.
    *
    * @generated from enum value: PAIR_STATE_FORKED = 5;
    */

@@ -1457,7 +1457,7 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
   /**
    * Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled),
    * `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair),
-   * `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`.
+   * `repair` (an earlier message is corrupted and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`.
    *
    * @generated from field: string why = 5;
    */

@@ -29,11 +29,11 @@ export type PairState =
   | 'ahead'
   /** The first lacks entries of the second. */
   | 'behind'
-  /** Each lacks entries of the other. This is a lag in both directions, not damage. */
+  /** Each lacks entries of the other. This is a lag in both directions, not corruption. */
   | 'diverged'
   /** The same entries in every log. */
   | 'equal'
-  /** They have different histories of a log: damage, a copied data folder or a restored backup. */
+  /** They have different histories of a log: corruption, a copied data folder or a restored backup. */
   | 'forked'
   /** One of them did not respond. */
   | 'unreachable';
@@ -62,15 +62,15 @@ export type PublishInput = {
 export type RepairState =
   /** Another history has replaced the node’s own. */
   | 'adopted'
-  /** Some damage remains, or would be repaired after a dry run. */
+  /** Some corruption remains, or would be repaired after a dry run. */
   | 'damaged'
   /** There is another signed history of this log. Nothing was changed, because an operator must decide which one stays. */
   | 'forked'
-  /** All damage was repaired. */
+  /** All corruption was repaired. */
   | 'mended'
-  /** Nothing was damaged. */
+  /** Nothing was corrupted. */
   | 'sound'
-  /** No damage remains so far, but not everything has been checked. */
+  /** No corruption remains so far, but not everything has been checked. */
   | 'unfinished';
 
 /** What was revoked. A session is revoked when its user signs out. */

@@ -61,7 +61,7 @@ export function NodeState({ node, cluster }: { readonly node: ClusterNode; reado
   if (!reachable)
     return <Badge tone="unreachable" words={state === 'alive' ? 'unreachable' : `unreachable, ${state}`} />;
   if ((forks ?? 0) > 0) return <Badge tone="forked" words="forked" />;
-  if ((quarantined ?? 0) > 0) return <Badge tone="forked" words={counted(quarantined ?? 0, 'damaged segment')} />;
+  if ((quarantined ?? 0) > 0) return <Badge tone="forked" words={counted(quarantined ?? 0, 'corrupted segment')} />;
   if (trouble !== null) return <Badge tone="forked" words="accepts no messages" />;
   if (catchUp !== null) {
     return <Badge tone="behind" words={`catching up, ${count(catchUp.entries)} of ${count(catchUp.of)}`} />;

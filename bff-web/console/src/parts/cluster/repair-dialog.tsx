@@ -87,7 +87,7 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
   );
 }
 
-/** Lists the replaced entries, and the remaining damage with its reason. */
+/** Lists the replaced entries, and the remaining corruption with its reason. */
 function RepairOutcome({ report }: { readonly report: RepairReport }) {
   return (
     <ul class="set-aside">

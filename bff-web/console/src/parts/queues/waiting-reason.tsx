@@ -48,13 +48,13 @@ export function WaitingReason({ group, why, until, behind }: WaitingReasonProps)
     case 'damaged':
       return (
         <>
-          <Badge tone="unreachable" words="its repair" />: it is damaged on the node that delivers it
+          <Badge tone="unreachable" words="its repair" />: it is corrupted on the node that delivers it
         </>
       );
     case 'repair':
       return (
         <>
-          <Badge tone="waiting" words="the repair" /> of a damaged message that may have its key, at most until {at}
+          <Badge tone="waiting" words="the repair" /> of a corrupted message that may have its key, at most until {at}
         </>
       );
     case 'previous-owner':

@@ -154,8 +154,8 @@ export class WorkerReports {
 
   /** Gives a waiting message to the worker with the receipt, unless the receipt is for another run or copy. */
   #resume(message: Message | undefined, receipt: Receipt, failures: number, now: Now): Message | undefined {
-    // A damaged message may be a repeated one, and would then be settled for good.
-    if (message?.state !== 'waiting' || message.position.isDamaged === true) return undefined;
+    // A corrupted message may be a repeated one, and would then be settled for good.
+    if (message?.state !== 'waiting' || message.position.isCorrupted === true) return undefined;
     if (!isAt(message.position, receipt)) return undefined;
     const { state, inherited } = this.#ports;
     const runMs = state.failure(receipt)?.runMs ?? message.runMs;

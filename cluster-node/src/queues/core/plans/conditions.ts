@@ -44,7 +44,7 @@ export type Verdict =
    * - `reused`: the idempotency key belongs to a message with another topic or key.
    * - `unacceptable`: the request has no draft.
    * - `ahead`: the newest message has a time in the future, so a new one would not replace it.
-   * - `unreadable`: a message on which the verdict depends is damaged, or is not known any more.
+   * - `unreadable`: a message on which the verdict depends is corrupted, or is not known any more.
    */
   | {
       readonly kind:

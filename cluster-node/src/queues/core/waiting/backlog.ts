@@ -83,17 +83,17 @@ export class Backlog {
   }
 
   /**
-   * Reads a damaged message again. Returns the same object if it is still damaged or a copy of it is in progress, a new
-   * one if it was repaired, or undefined if it was erased.
+   * Reads a corrupted message again. Returns the same object if it is still corrupted or a copy of it is in progress, a
+   * new one if it was repaired, or undefined if it was erased.
    */
-  reread(damaged: Message): Message | undefined {
-    const position = this.#findOnDisk(damaged.position);
+  reread(corrupted: Message): Message | undefined {
+    const position = this.#findOnDisk(corrupted.position);
     if (position === undefined) return undefined;
-    const isCopyLoaded = !isAt(position, damaged.position) && this.#messages.has(position);
-    if (position.isDamaged === true || isCopyLoaded) return damaged;
+    const isCopyLoaded = !isAt(position, corrupted.position) && this.#messages.has(position);
+    if (position.isCorrupted === true || isCopyLoaded) return corrupted;
     // The schedule can have it twice, and must not deliver the repaired message once more.
-    damaged.state = 'gone';
-    this.#delete(damaged);
+    corrupted.state = 'gone';
+    this.#delete(corrupted);
     const repaired = messageAt(position, laneOf(position, this.#lanes));
     this.#add(repaired);
     return repaired;
@@ -220,18 +220,18 @@ export class Backlog {
     }
     const names = lanes.map(({ lane }) => lane);
     for (const position of positions) {
-      // A damaged message may belong to any of these lanes, and they do not come back to it.
-      const lane = position.isDamaged === true ? names[0] : laneOf(position, this.#lanes);
+      // A corrupted message may belong to any of these lanes, and they do not come back to it.
+      const lane = position.isCorrupted === true ? names[0] : laneOf(position, this.#lanes);
       if (lane !== undefined && names.includes(lane) && !this.#overflow.has(position.key))
         this.#take(position, lane, loaded);
     }
   }
 
-  /** Reads messages of a key that did not fit into memory, and the damaged ones, which may have that key. */
+  /** Reads messages of a key that did not fit into memory, and the corrupted ones, which may have that key. */
   #readMore({ key, after }: KeyProgress, loaded: Message[]): void {
     const { positions, reached } = this.#readAfter(after);
     const found = positions.filter(
-      (position) => (position.key === key || position.isDamaged === true) && this.#take(position, 'all', loaded),
+      (position) => (position.key === key || position.isCorrupted === true) && this.#take(position, 'all', loaded),
     );
     if (found.length === 0) this.#overflow.reached(key, positions.length < readSize ? undefined : reached);
   }

@@ -10,7 +10,7 @@ export const rereadMs = 5_000;
 const maxWaitMs = 120_000;
 
 /**
- * Keeps the order of a group while one of its messages is damaged. The key of the damaged message is not known, so
+ * Keeps the order of a group while one of its messages is corrupted. The key of the corrupted message is not known, so
  * every message that is read later waits if it has a key.
  */
 export class RepairWait {
@@ -18,8 +18,8 @@ export class RepairWait {
   #untilMs = 0;
 
   /**
-   * `foundMs`: when the owner first read each damaged message. The map outlives the group's queue in memory. Otherwise
-   * the wait would start again each time a rare worker has the group loaded.
+   * `foundMs`: when the owner first read each corrupted message. The map outlives the group's queue in memory.
+   * Otherwise the wait would start again each time a rare worker has the group loaded.
    */
   constructor(foundMs: PlaceMap<number>) {
     this.#foundMs = foundMs;
@@ -30,18 +30,18 @@ export class RepairWait {
     return key === undefined ? 0 : this.#untilMs;
   }
 
-  /** A message was read, and is damaged. */
-  begin(damaged: MessagePosition, nowMs: number): void {
-    const foundMs = this.#foundMs.get(damaged) ?? nowMs;
-    this.#foundMs.set(damaged, foundMs);
+  /** A message was read, and is corrupted. */
+  begin(corrupted: MessagePosition, nowMs: number): void {
+    const foundMs = this.#foundMs.get(corrupted) ?? nowMs;
+    this.#foundMs.set(corrupted, foundMs);
     this.#untilMs = Math.max(this.#untilMs, foundMs + maxWaitMs);
   }
 
   /**
-   * The message was repaired or erased. The backlog has to be read again, which finds others that are still damaged.
+   * The message was repaired or erased. The backlog has to be read again, which finds others that are still corrupted.
    */
-  end(damaged: MessagePosition): void {
-    this.#foundMs.delete(damaged);
+  end(corrupted: MessagePosition): void {
+    this.#foundMs.delete(corrupted);
     this.#untilMs = 0;
   }
 }

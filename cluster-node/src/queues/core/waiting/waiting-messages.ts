@@ -35,7 +35,7 @@ export class WaitingMessages {
     this.#ports = ports;
     this.#backlog = backlog;
     this.#inFlight = inFlight;
-    this.#repairWait = new RepairWait(ports.damageFoundMs);
+    this.#repairWait = new RepairWait(ports.corruptionFoundMs);
   }
 
   /** Reads messages if there is room for more. */
@@ -70,7 +70,7 @@ export class WaitingMessages {
       if (message === undefined) break;
       // A settlement of the previous owner can arrive late.
       if (this.#ports.state.isSettled(message.position)) this.#backlog.remove(message, now);
-      else if (message.position.isDamaged === true) this.#reread(message, now);
+      else if (message.position.isCorrupted === true) this.#reread(message, now);
       else if (this.#mayLackPredecessors(message)) {
         this.#backlog.schedule.add(message, now);
         this.awaitsPredecessors = true;
@@ -114,7 +114,7 @@ export class WaitingMessages {
         jobless.push(named);
         continue;
       }
-      if (message === undefined || message.position.isDamaged === true || !this.#prepare(message, now)) continue;
+      if (message === undefined || message.position.isCorrupted === true || !this.#prepare(message, now)) continue;
       const place = message.position;
       const needsLetter = !this.#needsNoWorker(message) && !isGone(place, message.runMs);
       if ((needsLetter && !canCopy(place)) || !this.#withhold(message)) continue;
@@ -206,7 +206,7 @@ export class WaitingMessages {
     const { state, inherited } = this.#ports;
     const { schedule } = this.#backlog;
     const { position } = message;
-    if (position.isDamaged === true) {
+    if (position.isCorrupted === true) {
       if (state.rules.isOrdered) this.#repairWait.begin(position, now.monotonicMs);
       message.retryMs = now.monotonicMs + rereadMs;
       schedule.add(message, now);
@@ -227,13 +227,13 @@ export class WaitingMessages {
     schedule.add(message, now);
   }
 
-  /** A damaged message is never delivered as it is, because its time, key and group are not known. */
-  #reread(damaged: Message, now: Now): void {
-    const message = this.#backlog.reread(damaged);
-    if (message === undefined) this.#drop([damaged], now);
+  /** A corrupted message is never delivered as it is, because its time, key and group are not known. */
+  #reread(corrupted: Message, now: Now): void {
+    const message = this.#backlog.reread(corrupted);
+    if (message === undefined) this.#drop([corrupted], now);
     else this.#admit([message], now);
-    if (message === damaged || !this.#ports.state.rules.isOrdered) return;
-    this.#repairWait.end(damaged.position);
+    if (message === corrupted || !this.#ports.state.rules.isOrdered) return;
+    this.#repairWait.end(corrupted.position);
     this.#backlog.readAgain(now);
     this.load(now);
   }

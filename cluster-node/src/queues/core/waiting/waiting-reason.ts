@@ -13,7 +13,7 @@ export type WaitingReason =
   | { readonly kind: 'key'; readonly behind: Place }
   /** A worker of the previous owner may still have a message with the same key. */
   | { readonly kind: 'previous-owner'; readonly untilMs: number }
-  /** An earlier message is damaged, and may have the same key. */
+  /** An earlier message is corrupted, and may have the same key. */
   | { readonly kind: 'repair'; readonly untilMs: number }
   /** Workers have as many messages as a group can have in flight. */
   | { readonly kind: 'in-flight-limit' }

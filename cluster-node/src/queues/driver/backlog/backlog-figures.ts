@@ -10,7 +10,7 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 import type { Now } from '../../../replication/core/ports.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import type { TopicPlace } from '../../../views/postings.ts';
 import type { Views } from '../../../views/views.ts';
@@ -213,7 +213,7 @@ export class BacklogFigures {
   #readyAtMs(state: GroupState, message: TopicPlace, firstRuns: { left: number }): number {
     const { views, reader } = this.#parts;
     const publishedMs = hlcMs(message.hlc);
-    const headers = unlessDamaged(() => views.entry(message.origin, message.seq))?.entry.headers ?? {};
+    const headers = unlessCorrupted(() => views.entry(message.origin, message.seq))?.entry.headers ?? {};
     if ((onlyGroupOf(headers) ?? state.group) !== state.group) return Number.POSITIVE_INFINITY;
     const fromMs = Math.max(publishedMs, deliveryOf(headers, publishedMs).deliverAtMs);
     const failure = state.failure(message);

@@ -8,7 +8,7 @@ import type {
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { orDamaged, unlessDamaged } from '../../../store/damage.ts';
+import { orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { idAt } from '../../../store/stored-log.ts';
 import type { PostedMessage } from '../../../views/postings.ts';
@@ -128,7 +128,7 @@ export class GroupReports {
   /** Returns undefined if the message was settled or erased meanwhile. */
   #describe(group: string, place: PostedMessage): WaitingMessage | undefined {
     const { driver, store } = this.#parts;
-    const stored = orDamaged(() => this.#parts.views.entry(place.origin, place.seq));
+    const stored = orCorrupted(() => this.#parts.views.entry(place.origin, place.seq));
     const waiting = driver.queues.explain(group, place, driver.now());
     if (stored === undefined || waiting === undefined) return undefined;
     const state = this.#stateOf(group);
@@ -145,9 +145,9 @@ export class GroupReports {
     return { id, topic, key: null, ...history, ...(isDelivered ? this.#waiting(waiting) : { why: 'damaged' }) };
   }
 
-  /** The Merkle tree also has the ids of damaged messages. */
+  /** The Merkle tree also has the ids of corrupted messages. */
   #idOf({ origin, seq }: Place): string | undefined {
-    return unlessDamaged(() => idAt(this.#parts.store, origin, seq)?.toHex());
+    return unlessCorrupted(() => idAt(this.#parts.store, origin, seq)?.toHex());
   }
 
   #waiting(reason: WaitingReason): Pick<WaitingMessage, 'why' | 'atMs' | 'behind'> {

@@ -22,7 +22,7 @@ it('erases the notes of queues with a group, and those of empty topics but the n
     hash: nodeTreeHash,
     records: new NewQueues({ driver, views }).expiringNotes,
     clock,
-    onDamage: assert.fail,
+    onCorruption: assert.fail,
   }).run();
   const left = Array.from(walkForward(log.flushed, newQueuesTopic), ({ seq }) => seq);
   assert.deepEqual(left, [3, ...Array.from({ length: 99 }, (_, i) => 30 + i)]);

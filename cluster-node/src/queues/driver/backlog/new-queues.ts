@@ -5,7 +5,7 @@ import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { newQueuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
 import type { ExpiringRecords } from '../../../retention/record-eraser.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 import { entryReader } from '../../../store/stored-log.ts';
@@ -115,7 +115,7 @@ export class NewQueues {
   #lacksGroup(topic: string): boolean {
     const { driver, views } = this.#parts;
     if (!driver.hasStarted || isDeadLetterTopic(topic) || this.#hasHadGroup(topic)) return false;
-    return (unlessDamaged(() => views.topic(topic))?.count ?? 0) > 0;
+    return (unlessCorrupted(() => views.topic(topic))?.count ?? 0) > 0;
   }
 
   /** An empty topic may get jobs again, so its note stays until enough newer ones have displaced it. */
@@ -128,7 +128,7 @@ export class NewQueues {
 
   #notes(): ReadonlySet<string> {
     const { store } = this.#parts;
-    this.#noted ??= unlessDamaged(() => {
+    this.#noted ??= unlessCorrupted(() => {
       const notes = [...walkForward(store, newQueuesTopic)].map(entryReader(store));
       return new Set(notes.filter((note) => note !== undefined).flatMap(topicsIn));
     });

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { entryReader } from '../../../store/stored-log.ts';
 import type { PostedMessage, TopicPlace } from '../../../views/postings.ts';
@@ -53,7 +53,7 @@ export async function* unsettledMessages(
   }
 }
 
-/** A damaged message is not skipped, because it may pass the filter. */
+/** A corrupted message is not skipped, because it may pass the filter. */
 function withSkips(
   reader: KeyValueReader,
   filter: MessageFilter,
@@ -61,7 +61,7 @@ function withSkips(
 ): UnsettledMessage[] {
   const read = entryReader(reader);
   return messages.map((message) => {
-    const entry = unlessDamaged(() => read(message));
+    const entry = unlessCorrupted(() => read(message));
     return { ...message, isSkipped: entry !== undefined && isSkippedBy(filter, entry) };
   });
 }

@@ -6,7 +6,7 @@ import type {
   LetterSummary,
 } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import type { JobFilter } from '../access-filters.ts';
 import type { QueueDriver } from '../queue-driver.ts';
@@ -70,7 +70,7 @@ export class DiagnosisRequests {
 
   /** A group that was removed and defined again may have results of topics that it does not read any more. */
   #find({ group, rules }: GroupState, id: string, isVisible: JobFilter): FoundJob | undefined {
-    const job = unlessDamaged(() => findJob(this.#parts, group, rules, id, isVisible));
+    const job = unlessCorrupted(() => findJob(this.#parts, group, rules, id, isVisible));
     return typeof job === 'object' ? job : undefined;
   }
 }

@@ -2,7 +2,7 @@ import type { FinishedJob, FinishedJobs } from '@grapevine/shared/contracts/queu
 import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import { compareMessages, type TopicPlace, walkBackward } from '../../../views/postings.ts';
 import { resultPlaces } from '../../../views/records/job-results.ts';
 import type { JobResult } from '../../core/jobs/job-result.ts';
@@ -46,7 +46,7 @@ export async function finishedJobs(
 
 /** Whether a result only repeats the previous one. A new owner writes a result again when a client reads it. */
 function isRestated({ store, views }: DiagnosisParts, id: string, place: TopicPlace, result: JobResult): boolean {
-  const previous = unlessDamaged(() => {
+  const previous = unlessCorrupted(() => {
     for (const other of resultPlaces(store, id)) {
       if (compareMessages(other, place) >= 0) continue;
       const body = views.internalEntry(other.origin, other.firstSeq, other.seq)?.body;

@@ -10,7 +10,7 @@ import type {
 import { deadLetterHeaders } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import { idAt } from '../../../store/stored-log.ts';
 import { compareMessages, type PostedMessage, type TopicPlace } from '../../../views/postings.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
@@ -40,7 +40,7 @@ interface Range {
   readonly last?: TopicPlace;
 }
 
-/** `state` is that of the group that reads the dead letters. Damaged letters are left out. */
+/** `state` is that of the group that reads the dead letters. Corrupted letters are left out. */
 export async function summarizeLetters(
   parts: DiagnosisParts,
   reads: PacedReads,
@@ -93,7 +93,7 @@ export async function findLetters(
     const headers = (await reads.read(place))?.headers;
     if (headers === undefined) continue;
     if (pattern !== undefined && reasonPattern(headers[deadLetterHeaders.reason] ?? '') !== pattern) continue;
-    const id = unlessDamaged(() => idAt(parts.store, place.origin, place.seq)?.toHex());
+    const id = unlessCorrupted(() => idAt(parts.store, place.origin, place.seq)?.toHex());
     if (id !== undefined) ids.push(id);
   }
   return { ids, next: null };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DataDamage } from '../../../store/damage.ts';
+import { DataCorruption } from '../../../store/corruption.ts';
 import { PacedReads } from './paced-reads.ts';
 
 test('many requests together hold up the node for no longer than one does', async () => {
@@ -15,7 +15,7 @@ test('many requests together hold up the node for no longer than one does', asyn
   const read = () => {
     nowMs += 10;
     readsByTurn.set(turn, (readsByTurn.get(turn) ?? 0) + 1);
-    throw new DataDamage('There are no entries.');
+    throw new DataCorruption('There are no entries.');
   };
   const store = new Proxy({}, { get: () => read });
   const request = async () => {

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { entryReader } from '../../../store/stored-log.ts';
 import type { PostedMessage } from '../../../views/postings.ts';
@@ -34,7 +34,7 @@ export class PacedReads {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
-  /** Returns undefined for an entry that is erased or damaged. Use its body before the next `await`. */
+  /** Returns undefined for an entry that is erased or corrupted. Use its body before the next `await`. */
   async read(message: PostedMessage): Promise<LocalEntry | undefined> {
     if (this.#clock.monotonicMs() >= this.#sliceEndMs) {
       this.#read = entryReader(this.#store);
@@ -42,6 +42,6 @@ export class PacedReads {
       await lastSlice;
       this.#sliceEndMs = this.#clock.monotonicMs() + sliceMs;
     }
-    return unlessDamaged(() => this.#read(message));
+    return unlessCorrupted(() => this.#read(message));
   }
 }

@@ -4,7 +4,7 @@ import type { SettleRequest } from '@grapevine/shared/contracts/queues/queue-api
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import { resultPlaces } from '../../../views/records/job-results.ts';
 import { compareTokens } from '../../core/records/records.ts';
 import type { QueueDriver, QueueNode } from '../queue-driver.ts';
@@ -52,7 +52,7 @@ export class StackWriter {
     if (!('stack' in one) || !one.stack || (one.outcome === 'retry' && one.postpone === true)) return undefined;
     const { driver, views } = this.#parts;
     const { origin, seq, token, attempt } = parseReceipt(one.receipt);
-    const key = unlessDamaged(() => views.entry(origin, seq)?.id);
+    const key = unlessCorrupted(() => views.entry(origin, seq)?.id);
     if (key === undefined) return undefined;
     const earlier = stacksOf(this.#parts, group, key);
     const isLast = one.outcome === 'reject' || attempt >= (driver.queues.state(group)?.rules.maxAttempts ?? 1);
@@ -64,11 +64,11 @@ export class StackWriter {
   }
 }
 
-/** Returns the stacks of the job `id`, newest first. Damaged ones are left out. */
+/** Returns the stacks of the job `id`, newest first. Corrupted ones are left out. */
 export function stacksOf({ store, views }: DiagnosisParts, group: string, id: string): (StackRecord & FailedAttempt)[] {
-  const places = unlessDamaged(() => [...resultPlaces(store, id)]) ?? [];
+  const places = unlessCorrupted(() => [...resultPlaces(store, id)]) ?? [];
   return places.flatMap(({ origin, firstSeq, seq, hlc }) => {
-    const body = unlessDamaged(() => views.internalEntry(origin, firstSeq, seq)?.body);
+    const body = unlessCorrupted(() => views.internalEntry(origin, firstSeq, seq)?.body);
     const record = body && decodeStack(body);
     return record?.group === group ? [{ ...record, failedMs: hlcMs(hlc) }] : [];
   });

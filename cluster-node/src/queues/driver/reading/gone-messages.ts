@@ -4,7 +4,7 @@ import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/qu
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { compareMessages } from '../../../views/postings.ts';
 import { keyOfTopic } from '../../../views/state-records.ts';
@@ -24,9 +24,11 @@ interface Stored {
  */
 const maxNewer = 1_000;
 
-/** Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is damaged. */
+/**
+ * Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is corrupted.
+ */
 export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
-  const found = unlessDamaged(() => stored.views.entry(origin, seq) ?? 'erased');
+  const found = unlessCorrupted(() => stored.views.entry(origin, seq) ?? 'erased');
   if (found === undefined || found === 'erased') return found === 'erased';
   if (repetitionOf(found.entry.headers) === undefined) return false;
   return stored.views.hasEnded(found.id, group) || isReplaced(stored, group, found.entry, runMs);
@@ -35,7 +37,7 @@ export function isGone(stored: Stored, group: string, { origin, seq }: Place, ru
 /**
  * Whether a newer message with the same key has replaced a repeated one for this group. This is how clients change or
  * end a repetition. If the newer message is identical, it replaces only the runs after its own publication, which is
- * where its own runs begin. If damaged data hides the answer, the repetition continues, because ending it cannot be
+ * where its own runs begin. If corrupted data hides the answer, the repetition continues, because ending it cannot be
  * undone.
  */
 function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
@@ -50,7 +52,7 @@ function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntr
     }
     return false;
   };
-  return unlessDamaged(hasReplacement) === true;
+  return unlessCorrupted(hasReplacement) === true;
 }
 
 /**

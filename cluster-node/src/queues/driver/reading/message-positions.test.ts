@@ -128,7 +128,7 @@ describe('the messages of a group', () => {
     const { positions } = reader.read(['jobs'], new Map(), 100, ({ seq }) => seq);
     const found = positions.map((position) => reader.find(['jobs'], position));
     assert.deepEqual(
-      [...positions, ...found].map(({ from, isDamaged = false }) => [from, isDamaged]),
+      [...positions, ...found].map(({ from, isCorrupted = false }) => [from, isCorrupted]),
       [
         [0, true],
         [1, false],
@@ -139,7 +139,7 @@ describe('the messages of a group', () => {
     assert.deepEqual([...reported], [0]);
   });
 
-  it('are all found, whichever byte of a segment or of its key is damaged', async () => {
+  it('are all found, whichever byte of a segment or of its key is corrupted', async () => {
     const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('f');
     const seqs = [0, 1, 3, 4, 5];
@@ -168,20 +168,20 @@ describe('the messages of a group', () => {
     }
   });
 
-  it('from before a time are counted in spite of a damaged segment, of which only the time is in doubt', async () => {
+  it('from before a time are counted in spite of a corrupted segment, of which only the time is in doubt', async () => {
     const { log } = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('f');
     const timeOf = (segment) => hlcMs(startHlc) + 1_000 * (segment + 1);
     const segments = [0, 1, 2, 3, 4, 5];
     await log.commit(segments.map((i) => origin.segment([jobs, jobs, jobs], packHlc(timeOf(i), 0))));
     const reader = new MessagePositions(log.flushed);
-    for (const damaged of segments) {
-      const key = seqKey(origin.id, 3 * damaged);
+    for (const corrupted of segments) {
+      const key = seqKey(origin.id, 3 * corrupted);
       const bytes = log.flushed.get('segments', key);
       await log.maintain((batch) => batch.delete('segments', key));
       assert.deepEqual(
         segments.map((i) => reader.before(timeOf(i) + 500).get(origin.id)),
-        segments.map((i) => 3 * (i === damaged ? i : i + 1)),
+        segments.map((i) => 3 * (i === corrupted ? i : i + 1)),
       );
       await log.maintain((batch) => batch.put('segments', key, bytes));
     }

@@ -11,7 +11,7 @@ import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/r
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
 import { segmentFirstHlc } from '../../../log/segment.ts';
-import { type DataDamage, orDamaged, unlessDamaged } from '../../../store/damage.ts';
+import { type DataCorruption, orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import { readHeads } from '../../../store/head-record.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { datedSegmentAt } from '../../../store/stored-log.ts';
@@ -30,7 +30,7 @@ import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-wa
  */
 const maxLookBack = 4_096;
 
-/** Returns all copies of a message, as `Views.copiesOfEntry` does. Throws `DataDamage`. */
+/** Returns all copies of a message, as `Views.copiesOfEntry` does. Throws `DataCorruption`. */
 export type CopyReader = (entry: LocalEntry) => readonly LocalEntry[];
 
 /**
@@ -41,7 +41,7 @@ export class MessagePositions implements MessageReader {
   readonly #reader: KeyValueReader;
   readonly #entry: EntryReader;
   readonly #recent: RecentMessages;
-  readonly #onDamage: (damage: DataDamage) => void;
+  readonly #onCorruption: (corruption: DataCorruption) => void;
   readonly #copies: CopyReader;
   /** Whether the store had any hidden copy at the start of this read. Most have none, and need no search for copies. */
   #hasCopies = false;
@@ -50,11 +50,11 @@ export class MessagePositions implements MessageReader {
     reader: KeyValueReader,
     entry: EntryReader,
     recent: RecentMessages,
-    onDamage: (damage: DataDamage) => void,
+    onCorruption: (corruption: DataCorruption) => void,
     copies: CopyReader,
   ) {
     this.#copies = copies;
-    this.#onDamage = onDamage;
+    this.#onCorruption = onCorruption;
     this.#reader = reader;
     this.#entry = entry;
     this.#recent = recent;
@@ -99,8 +99,8 @@ export class MessagePositions implements MessageReader {
   }
 
   find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
-    const segment = orDamaged(() => datedSegmentAt(this.#reader, origin, seq), this.#onDamage);
-    if (segment === 'damaged') return damagedAt({ origin, seq, hlc: 0n }, seq);
+    const segment = orCorrupted(() => datedSegmentAt(this.#reader, origin, seq), this.#onCorruption);
+    if (segment === 'damaged') return corruptedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
     const message = { hlc: segmentFirstHlc(segment) + BigInt(seq - firstSeq), origin, seq, firstSeq };
@@ -120,13 +120,13 @@ export class MessagePositions implements MessageReader {
   /** Whether a message is hidden by another one of its topic, which is among `topics`. */
   #isHiddenCopy(topics: readonly string[], { origin, firstSeq, seq }: PostedMessage): boolean {
     if (!isHidden(this.#reader, { origin, seq })) return false;
-    const entry = unlessDamaged(() => this.#entry(origin, firstSeq, seq), this.#onDamage);
+    const entry = unlessCorrupted(() => this.#entry(origin, firstSeq, seq), this.#onCorruption);
     return entry !== undefined && topics.includes(entry.topic) && this.#otherCopiesOf(entry).length > 0;
   }
 
-  /** A copy that is damaged is left out, so the job may run twice, but is never skipped. */
+  /** A copy that is corrupted is left out, so the job may run twice, but is never skipped. */
   #otherCopiesOf(entry: LocalEntry): readonly LocalEntry[] {
-    const all = this.#hasCopies ? unlessDamaged(() => this.#copies(entry), this.#onDamage) : undefined;
+    const all = this.#hasCopies ? unlessCorrupted(() => this.#copies(entry), this.#onCorruption) : undefined;
     return all?.filter((copy) => compareMessages(copy, entry) !== 0) ?? [];
   }
 
@@ -164,10 +164,10 @@ export class MessagePositions implements MessageReader {
     filter: MessageFilter | undefined,
   ): MessagePosition | undefined {
     const { origin, seq, firstSeq } = message;
-    const entry = orDamaged(() => this.#entry(origin, firstSeq, seq), this.#onDamage);
+    const entry = orCorrupted(() => this.#entry(origin, firstSeq, seq), this.#onCorruption);
     if (entry === undefined) return undefined;
     const first = from ?? this.#afterPrevious(topics, message);
-    return entry === 'damaged' ? damagedAt(message, first) : this.#withCopies(topics, entry, first, filter);
+    return entry === 'damaged' ? corruptedAt(message, first) : this.#withCopies(topics, entry, first, filter);
   }
 
   #withCopies(
@@ -251,8 +251,9 @@ export class MessagePositions implements MessageReader {
         if (++looked < maxLookBack) continue;
         // The search gives up here. It has shown that the log has no message of the topic after this clock value.
         const next = entriesBefore(this.#reader, origin, seq, message.hlc + 1n);
-        // If the entry at `next` is damaged, it may be older than that clock value, and may be a message of the topic.
-        const isCertain = unlessDamaged(() => datedSegmentAt(this.#reader, origin, next)) !== undefined;
+        // If the entry at `next` is corrupted, it may be older than that clock value, and may be a message of the
+        // topic.
+        const isCertain = unlessCorrupted(() => datedSegmentAt(this.#reader, origin, next)) !== undefined;
         first = Math.max(first, isCertain ? next : seq);
         break;
       }
@@ -261,6 +262,6 @@ export class MessagePositions implements MessageReader {
   }
 }
 
-function damagedAt({ origin, seq, hlc }: TopicPlace, from: number): MessagePosition {
-  return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
+function corruptedAt({ origin, seq, hlc }: TopicPlace, from: number): MessagePosition {
+  return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isCorrupted: true };
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { type DataDamage, orDamaged } from '../../../store/damage.ts';
+import { type DataCorruption, orCorrupted } from '../../../store/corruption.ts';
 import { hadKey } from '../../../views/erasure/erased-publishes.ts';
 import { keyOfTopic } from '../../../views/state-records.ts';
 import type { Views } from '../../../views/views.ts';
@@ -9,17 +9,17 @@ import type { KeyReader } from '../../core/plans/conditions.ts';
 export function storedKeys(
   views: Pick<Views, 'earlierOfKey' | 'earlierPublish' | 'copiesOf'>,
   agreedClock: Clock,
-  onDamage: (damage: DataDamage) => void,
+  onCorruption: (corruption: DataCorruption) => void,
 ): KeyReader {
   return {
     newest: (topic, key) =>
-      orDamaged(() => {
+      orCorrupted(() => {
         const [newest] = views.earlierOfKey(keyOfTopic(topic, key));
         return newest;
-      }, onDamage),
-    copiesOf: (id) => orDamaged(() => views.copiesOf(id), onDamage),
+      }, onCorruption),
+    copiesOf: (id) => orCorrupted(() => views.copiesOf(id), onCorruption),
     first(author, idempotencyKey) {
-      const earlier = orDamaged(() => views.earlierPublish(author, idempotencyKey, agreedClock), onDamage);
+      const earlier = orCorrupted(() => views.earlierPublish(author, idempotencyKey, agreedClock), onCorruption);
       if (typeof earlier !== 'object' || 'entry' in earlier) return earlier;
       const { id, version } = earlier;
       return { id, entry: earlier, version, hadKey: (key) => hadKey(earlier, idempotencyKey, key) };

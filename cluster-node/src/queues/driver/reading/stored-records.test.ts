@@ -36,7 +36,7 @@ test('nothing more is read once the node stops', async () => {
   assert.deepEqual(await Array.fromAsync(pages), []);
 });
 
-test('a record with a flipped bit is damage, and is not read as another record', async () => {
+test('a record with a flipped bit is corruption, and is not read as another record', async () => {
   const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const [body] = encodeRecord({ kind: 'claim', claim: { slot: 1, epoch: 1, origin: origin.id, boot: 1 } });

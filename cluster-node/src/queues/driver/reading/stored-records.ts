@@ -17,8 +17,8 @@ const pagePlans = 50;
 
 /**
  * Yields the records of the work queues on disk in pages, between which the node does other work. It may miss records
- * that are committed meanwhile. Throws `DataDamage` if one cannot be read: without it, a settled message would return.
- * Ends early when `stop` is aborted.
+ * that are committed meanwhile. Throws `DataCorruption` if one cannot be read: without it, a settled message would
+ * return. Ends early when `stop` is aborted.
  */
 export function readQueueRecords(reader: KeyValueReader, stop: AbortSignal): AsyncGenerator<PlacedRecord[]> {
   return readPages(reader, queuesTopic, pageRecords, stop, ({ origin, seq, body }) => {

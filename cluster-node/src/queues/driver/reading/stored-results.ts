@@ -6,7 +6,7 @@ import {
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
-import { type DataDamage, orDamaged, unlessDamaged } from '../../../store/damage.ts';
+import { type DataCorruption, orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { checkedIdAt, gapAt } from '../../../store/stored-log.ts';
 import { positionOf } from '../../../views/postings.ts';
@@ -20,7 +20,7 @@ export interface StoredResultsParts {
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
   readonly views: Pick<Views, 'entry' | 'page' | 'internalEntry'>;
-  readonly onDamage: (damage: DataDamage) => void;
+  readonly onCorruption: (corruption: DataCorruption) => void;
 }
 
 /** The results of jobs in the logs. */
@@ -31,7 +31,7 @@ export class StoredResults implements ResultReader {
     this.#parts = parts;
   }
 
-  /** Throws `DataDamage`. */
+  /** Throws `DataCorruption`. */
   draftOf(result: JobResult, author: string): EntryDraft {
     const key = this.#idOf(result);
     const body = encodeResult(result);
@@ -39,13 +39,13 @@ export class StoredResults implements ResultReader {
   }
 
   isErased({ origin, seq }: Place): boolean {
-    return unlessDamaged(() => this.#parts.views.entry(origin, seq) === undefined) === true;
+    return unlessCorrupted(() => this.#parts.views.entry(origin, seq) === undefined) === true;
   }
 
   resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged' {
-    const { store, views, onDamage } = this.#parts;
+    const { store, views, onCorruption } = this.#parts;
     if (gapAt(store, job.origin, job.seq) !== undefined) return [];
-    return orDamaged(() => {
+    return orCorrupted(() => {
       const results: JobResult[] = [];
       for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {
         const body = views.internalEntry(origin, firstSeq, seq)?.body;
@@ -56,13 +56,13 @@ export class StoredResults implements ResultReader {
         results.push(result);
       }
       return results;
-    }, onDamage);
+    }, onCorruption);
   }
 
   /** Searches as many of the dead letters after the job as one page can. */
   deadLetterOf(group: string, { origin, seq }: Place): Ending | undefined {
     const { views } = this.#parts;
-    const headers = unlessDamaged(() => {
+    const headers = unlessCorrupted(() => {
       const job = views.entry(origin, seq);
       // The dead letter of one run does not end a repeated job.
       if (job === undefined || repetitionOf(job.entry.headers) !== undefined) return undefined;
@@ -75,7 +75,7 @@ export class StoredResults implements ResultReader {
   }
 
   #idOf({ origin, seq }: Place): string {
-    const { store, views, onDamage } = this.#parts;
-    return unlessDamaged(() => views.entry(origin, seq), onDamage)?.id ?? checkedIdAt(store, { origin, seq });
+    const { store, views, onCorruption } = this.#parts;
+    return unlessCorrupted(() => views.entry(origin, seq), onCorruption)?.id ?? checkedIdAt(store, { origin, seq });
   }
 }

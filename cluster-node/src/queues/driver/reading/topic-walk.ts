@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { isGap, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import { readHeads } from '../../../store/head-record.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { postingKey, seqOfKey, seqsFrom } from '../../../store/keys.ts';
@@ -82,7 +82,7 @@ function* walkTopics(reader: KeyValueReader, topics: readonly string[], after: T
   }
 }
 
-/** Returns which of these topics has a message. This works even while the message's segment is damaged. */
+/** Returns which of these topics has a message. This works even while the message's segment is corrupted. */
 export function topicAmong(
   reader: KeyValueReader,
   topics: readonly string[],
@@ -105,7 +105,7 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
     const { origin, size } = head;
     const seq = covered.get(origin) ?? 0;
     if (seq >= size) continue;
-    const segment = unlessDamaged(() => datedSegmentAt(reader, origin, seq));
+    const segment = unlessCorrupted(() => datedSegmentAt(reader, origin, seq));
     // Without the segment, the search starts earlier than necessary.
     const hlc = segment === undefined ? 0n : segmentFirstHlc(segment) + BigInt(seq - segment.firstSeq);
     if (start === undefined || hlc < start) start = hlc;
@@ -114,14 +114,14 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
 }
 
 /**
- * Returns how many entries of a log come before a clock value, considering only the first `size`. Damaged entries count
- * only if a later, readable one comes before that value too.
+ * Returns how many entries of a log come before a clock value, considering only the first `size`. Corrupted entries
+ * count only if a later, readable one comes before that value too.
  */
 export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
   // A check can cost a signature. If the two segments around the result are sound, the others make no difference.
   const count = searchByClock((seq) => readableFrom(reader, origin, seq, checkedIfGap), size, hlc);
   const around = [count - 1, count].filter((seq) => seq >= 0 && seq < size);
-  if (around.every((seq) => unlessDamaged(() => datedSegmentAt(reader, origin, seq)) !== undefined)) return count;
+  if (around.every((seq) => unlessCorrupted(() => datedSegmentAt(reader, origin, seq)) !== undefined)) return count;
   return searchByClock((seq) => readableFrom(reader, origin, seq, withCheckedClock), size, hlc);
 }
 
@@ -143,18 +143,18 @@ function searchByClock(segmentFrom: (seq: number) => Segment | undefined, size: 
   return Math.min(size, low);
 }
 
-/** Returns the segment with entry `seq` or, if that is damaged, the next one that can be read. */
+/** Returns the segment with entry `seq` or, if that is corrupted, the next one that can be read. */
 function readableFrom(
   reader: KeyValueReader,
   origin: string,
   seq: number,
   checked: (segment: Segment) => Segment,
 ): Segment | undefined {
-  const stored = unlessDamaged(() => segmentAt(reader, origin, seq));
-  const own = stored && unlessDamaged(() => checked(stored));
+  const stored = unlessCorrupted(() => segmentAt(reader, origin, seq));
+  const own = stored && unlessCorrupted(() => checked(stored));
   if (own !== undefined) return own;
   for (const [key, bytes] of reader.range('segments', seqsFrom(origin, seq))) {
-    const next = unlessDamaged(() => checked(decodeStoredSegment(origin, seqOfKey(key), bytes)));
+    const next = unlessCorrupted(() => checked(decodeStoredSegment(origin, seqOfKey(key), bytes)));
     if (next !== undefined) return next;
   }
   return undefined;

@@ -1,6 +1,6 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { isArchiveFailure } from '../../../archive/archive-failure.ts';
-import { DataDamage, orDamaged } from '../../../store/damage.ts';
+import { DataCorruption, orCorrupted } from '../../../store/corruption.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../../../views/stored-entry.ts';
 import type { Views } from '../../../views/views.ts';
 import type { Place } from '../../core/records/records.ts';
@@ -47,9 +47,9 @@ export class JobMessages {
     const recent = this.#parts.recent.take(topics, place);
     if (recent !== undefined) return recent;
     const { origin, seq } = place;
-    return orDamaged(
+    return orCorrupted(
       () => this.#parts.views.entry(origin, seq),
-      (damage) => this.#parts.node.suspect(damage),
+      (corruption) => this.#parts.node.suspect(corruption),
     );
   }
 
@@ -63,7 +63,7 @@ export class JobMessages {
       return fetched ?? 'damaged';
     } catch (error) {
       if (isArchiveFailure(error)) this.#isArchiveDown = true;
-      else if (error instanceof DataDamage) this.#parts.node.suspect(error);
+      else if (error instanceof DataCorruption) this.#parts.node.suspect(error);
       else throw error;
       return 'damaged';
     }

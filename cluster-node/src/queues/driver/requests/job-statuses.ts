@@ -27,7 +27,7 @@ type NoJob = keyof typeof noJobReasons | 'unknown' | 'erased';
 
 /**
  * Finds a job of a group by its id, or returns why there is none. A message that the caller may not see is `unknown`.
- * Throws `DataDamage`.
+ * Throws `DataCorruption`.
  */
 export function findJob(
   { views, store }: { readonly views: JobViews; readonly store: KeyValueReader },

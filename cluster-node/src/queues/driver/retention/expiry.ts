@@ -1,6 +1,6 @@
 import { timeoutSignal } from '@grapevine/shared/ports/clock.ts';
 import type { UnfinishedMessage, UnfinishedWork } from '../../../retention/unfinished-work.ts';
-import { unlessDamaged } from '../../../store/damage.ts';
+import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { Views } from '../../../views/views.ts';
 import type { Place } from '../../core/records/records.ts';
 import type { QueueDriver } from '../queue-driver.ts';
@@ -60,7 +60,7 @@ export class Expiry implements UnfinishedWork {
     let bytes = 0;
     const last = first.findIndex((place) => {
       if (this.#driver.queues.isWorkedOn(group, place)) return false;
-      const entry = unlessDamaged(() => this.#views.entry(place.origin, place.seq))?.entry;
+      const entry = unlessCorrupted(() => this.#views.entry(place.origin, place.seq))?.entry;
       if (entry !== undefined) bytes += entry.body === undefined ? entry.bodyLength : entry.body.length;
       return bytes >= maxBytes;
     });

@@ -31,7 +31,7 @@ it('erases obsolete records after an hour, and nothing else', async () => {
     records: replacedRecords(({ record }) => record.kind === 'claim' && record.claim.slot % 2 === 1),
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
-    onDamage: (damage) => assert.fail(damage),
+    onCorruption: (corruption) => assert.fail(corruption),
   });
   const slots = async () => {
     const pages = await Array.fromAsync(readQueueRecords(log.flushed, new AbortController().signal));

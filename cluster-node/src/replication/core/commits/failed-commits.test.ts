@@ -51,8 +51,8 @@ async function startWithOvertakenCommit(t: TestContext) {
   const started = await start();
   started.node.store.disk.hold();
   await started.publish(1);
-  // The store refuses a commit at once if it cannot prepare it, for example because a record of a view is damaged.
-  t.mock.method(started.node.store.log.erasures, 'writing', () => assert.fail('damaged'), { times: 1 });
+  // The store refuses a commit at once if it cannot prepare it, for example because a record of a view is corrupted.
+  t.mock.method(started.node.store.log.erasures, 'writing', () => assert.fail('corrupted'), { times: 1 });
   await started.publish(2, 20_000);
   assert.ok(started.effects.some((one) => one.type === 'rejected' && one.ticket === 2));
   started.node.nowMs += 1_000;
@@ -107,11 +107,11 @@ it('responds to a pull without segments while the database is being reopened', a
 
 it('ends its trouble some time after the last failed commit, even if nothing is written', async (t) => {
   const { node, publish } = await start();
-  t.mock.method(node.store.log.erasures, 'writing', () => assert.fail('damaged'));
+  t.mock.method(node.store.log.erasures, 'writing', () => assert.fail('corrupted'));
   for (const ticket of [1, 2]) {
     await publish(ticket);
     await node.pass(9_000);
-    assert.match(node.replica.trouble ?? '', /damaged/);
+    assert.match(node.replica.trouble ?? '', /corrupted/);
   }
   await node.pass(3_000);
   assert.equal(node.replica.trouble, undefined);

@@ -5,7 +5,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { joinGaps, treeBeforeGap } from '../../../log/gap.ts';
 import type { NodeRun } from '../../../log/grown-tree.ts';
 import { checkSegmentContent, decodeReceived, type Gap, isGap, leavesOf, type Segment } from '../../../log/segment.ts';
-import { damaged } from '../../../store/damage.ts';
+import { corrupted } from '../../../store/corruption.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogReader } from '../ports.ts';
 import { unlessClosed } from '../unless-closed.ts';
@@ -138,6 +138,6 @@ export class LogTips {
     const frontier = frontierAt(this.#hash, this.#log.tree(head.origin), head.size);
     if (equalBytes(frontier.root(), head.root)) return frontier;
     // Continuing from here would fork the node's own log and reject valid segments of others.
-    throw damaged(`The stored tree of ${head.origin} does not match its head.`, { origin: head.origin });
+    throw corrupted(`The stored tree of ${head.origin} does not match its head.`, { origin: head.origin });
   }
 }

@@ -428,7 +428,8 @@ export class Gossip {
 
   #notePullEnd(end: PullEnd | undefined): void {
     if (end === undefined) return;
-    // A peer may advertise entries that it cannot send because its copy is damaged. An immediate retry would not help.
+    // A peer may advertise entries that it cannot send because its copy is corrupted. An immediate retry would not
+    // help.
     if (!end.responded) this.knowledge.doubt(end.peer);
     else if (end.isFruitless) this.knowledge.retract(end.peer, this.#expected);
     this.#unfinished = end.more && end.isUseful ? end.peer : undefined;

@@ -44,7 +44,7 @@ describe('a puller that receives segments without bodies', () => {
   });
 });
 
-describe('a puller whose peer has a damaged copy', () => {
+describe('a puller whose peer has a corrupted copy', () => {
   let puller: Puller;
   let origin: TestOrigin;
 
@@ -59,7 +59,7 @@ describe('a puller whose peer has a damaged copy', () => {
     return puller.receive({ type: 'pull-response', ...response }, peer, 1);
   }
 
-  function damagedCopy(bytes: Uint8Array): Uint8Array {
+  function corruptedCopy(bytes: Uint8Array): Uint8Array {
     const copy = bytes.slice();
     copy[copy.length - 1] = (copy.at(-1) ?? 0) ^ 1;
     return copy;
@@ -68,7 +68,7 @@ describe('a puller whose peer has a damaged copy', () => {
   it('considers the pull useless if a segment is refused each time, even if later ones are valid', () => {
     const [first, second] = [origin.segment().segment.bytes, origin.segment().segment.bytes];
     const pieces: Piece[] = [
-      { kind: 'segment', bytes: damagedCopy(first) },
+      { kind: 'segment', bytes: corruptedCopy(first) },
       { kind: 'segment', bytes: second },
     ];
     for (let times = 0; times < 3; times++) {
@@ -81,7 +81,7 @@ describe('a puller whose peer has a damaged copy', () => {
   });
 
   it('does so too if the segment arrives in fragments', () => {
-    const bytes = damagedCopy(origin.segment(5).segment.bytes);
+    const bytes = corruptedCopy(origin.segment(5).segment.bytes);
     const fragments = splitSegment(origin.signer.origin, 0, bytes, 448);
     assert.ok(fragments.length > 1);
     assert.equal(answer(fragments.slice(0, 1)).refused.length, 0);

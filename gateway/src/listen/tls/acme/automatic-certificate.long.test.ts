@@ -119,7 +119,7 @@ test('a certificate for two domains stays in use; one is renewed although the ot
   assert.ok((await readFile(oldFile, 'utf8')) === oldText, 'the earlier file is only read');
 });
 
-test('a damaged certificate is ordered again, and the others in its file stay', async (t) => {
+test('a corrupted certificate is ordered again, and the others in its file stay', async (t) => {
   const { clock, open, runUntil } = await setUp(t);
   const { keep, file, stored, states } = await open('one');
   await writeFile(file, newPrivateKey().slice(0, 100));
@@ -290,8 +290,8 @@ test('a chain that cannot be served, or that has more than certificates, is a fa
   intercept(async (path, send) => {
     const response = await send();
     if (!path.startsWith('/certZ/') || !response.ok) return response;
-    const [damage] = faults[errors.length];
-    return new Response(damage(await response.text()));
+    const [corruption] = faults[errors.length];
+    return new Response(corruption(await response.text()));
   });
   for (const [i, [, reason]] of faults.entries()) {
     const { keep, stored } = await open(`gateway-${i}`);

@@ -10,7 +10,7 @@ import { type RenewalInfo, readRenewalInfo } from './renewal-info.ts';
 import { dueMs, lifetimeMs, stateAt } from './renewal-time.ts';
 
 const hourMs = 3_600_000;
-/** A check only reads the file, which may have been damaged or replaced. */
+/** A check only reads the file, which may have been corrupted or replaced. */
 const checkEveryMs = 60_000;
 /** By the way in which an attempt has ended. */
 const retries = {

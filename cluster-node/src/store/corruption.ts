@@ -1,0 +1,61 @@
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+
+export interface CorruptedPlace {
+  readonly origin: string;
+  /** The entry whose segment or tree nodes are corrupted; undefined if the corruption may be anywhere in the tree. */
+  readonly seq?: number;
+}
+
+/** Stored data differs from what this node wrote. Report it with its place, so that the scrub checks and repairs it. */
+export class DataCorruption extends GrapevineError {
+  /** The place in the logs; undefined if the corruption is in data derived from them. */
+  readonly place: CorruptedPlace | undefined;
+
+  constructor(message: string, place?: CorruptedPlace, cause?: unknown) {
+    super('DATA_DAMAGED', message, { cause });
+    this.place = place;
+  }
+}
+
+/**
+ * Decodes stored bytes with `read`. A `DecodeError` there means corruption, so this throws `DataCorruption` instead.
+ */
+export function readStored<T>(what: string, read: () => T, place?: CorruptedPlace): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof DecodeError) throw new DataCorruption(`${what}: ${error.message}`, place, error);
+    throw error;
+  }
+}
+
+export function corrupted(message: string, place?: CorruptedPlace): DataCorruption {
+  return new DataCorruption(message, place);
+}
+
+export function leafMismatch({ origin, seq }: Required<CorruptedPlace>): DataCorruption {
+  return corrupted(`Entry ${origin}/${seq}: its bytes do not match the hash in the tree.`, { origin, seq });
+}
+
+/** Returns the result of `read`, or undefined if it throws `DataCorruption`, which `onCorruption` then gets. */
+export function unlessCorrupted<T>(read: () => T, onCorruption?: (corruption: DataCorruption) => void): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof DataCorruption)) throw error;
+    onCorruption?.(error);
+    return undefined;
+  }
+}
+
+/** Like `unlessCorrupted`, for a read whose own result can be undefined. */
+export function orCorrupted<T>(read: () => T, onCorruption?: (corruption: DataCorruption) => void): T | 'damaged' {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof DataCorruption)) throw error;
+    onCorruption?.(error);
+    return 'damaged';
+  }
+}
