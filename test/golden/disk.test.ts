@@ -62,8 +62,8 @@ async function observed(): Promise<z.infer<typeof schema>> {
   for (let i = 0; i < 17; i++) {
     await store.log.commit([early.segment(Array.from({ length: 256 }, () => ({ topic: 'many', erased: true })))]);
   }
-  const stretch = { origin: early.id, firstSeq: 5, endSeq: 7, foundMs: 1_700_000_000_000, repairedMs: undefined };
-  const corruption = { ...stretch, reason: 'Ü', bytes: Uint8Array.of(1, 2, 3) };
+  const range = { origin: early.id, firstSeq: 5, endSeq: 7, foundMs: 1_700_000_000_000, repairedMs: undefined };
+  const corruption = { ...range, reason: 'Ü', bytes: Uint8Array.of(1, 2, 3) };
   await store.log.maintain((batch) => putQuarantined(batch, corruption));
   await store.log.maintain((batch) => {
     resumeProgress(batch, new Uint8Array(32).fill(7), 1_700_000_000_000);

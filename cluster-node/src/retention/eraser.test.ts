@@ -254,8 +254,8 @@ test('a body that a repair brought back is erased again', async () => {
   await store.log.maintain((batch) => {
     batch.put('segments', seqKey(author.id, 0), segment.segment.bytes);
     showReturned(batch, segment);
-    const stretch = { origin: author.id, firstSeq: 0, endSeq: 2 };
-    putQuarantined(batch, { ...stretch, foundMs: 1, repairedMs: 2, reason: 'a test', bytes: new Uint8Array(0) });
+    const range = { origin: author.id, firstSeq: 0, endSeq: 2 };
+    putQuarantined(batch, { ...range, foundMs: 1, repairedMs: 2, reason: 'a test', bytes: new Uint8Array(0) });
   });
   assert.deepEqual(textsIn(store), ['secret 0']);
   assert.equal(store.log.views.message(id), undefined, 'reads never show it');

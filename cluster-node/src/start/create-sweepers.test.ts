@@ -74,7 +74,7 @@ async function openNode({ prunes = true } = {}) {
     },
     erase: ({ segment, seq }) => log.maintain((batch, indexes) => eraseEntries(batch, indexes, hash, segment, [seq])),
     quarantine(repairedMs) {
-      const stretch = {
+      const range = {
         origin: 'b'.repeat(32),
         firstSeq: 0,
         endSeq: 1,
@@ -82,7 +82,7 @@ async function openNode({ prunes = true } = {}) {
         reason: '',
         bytes: new Uint8Array(),
       };
-      return log.maintain((batch) => putQuarantined(batch, { ...stretch, repairedMs }));
+      return log.maintain((batch) => putQuarantined(batch, { ...range, repairedMs }));
     },
     /** Searches twice, each time after `stepMs`. Returns the number of entries that `topic` still has. */
     async left(topic, stepMs = graceMs) {

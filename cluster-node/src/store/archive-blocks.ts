@@ -13,7 +13,7 @@ import { unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { seqKey, seqOfKey } from './keys.ts';
-import type { Stretch } from './quarantine.ts';
+import type { EntryRange } from './quarantine.ts';
 import { decodeStoredSegment, gapAt, segmentAt, treeOf } from './stored-log.ts';
 
 export const blockEntries = 256;
@@ -95,8 +95,8 @@ export function blockName(reader: KeyValueReader, origin: string, start: number)
 }
 
 /** The starts of the segments in a peer's gap whose archived bodies may not be found once `stretch` is pruned. */
-export function archivedNamedBy(reader: KeyValueReader, stretch: Stretch, gap: Gap): number[] {
-  const { origin, firstSeq, endSeq } = stretch;
+export function archivedNamedBy(reader: KeyValueReader, range: EntryRange, gap: Gap): number[] {
+  const { origin, firstSeq, endSeq } = range;
   const start = blockStart(firstSeq);
   if (endSeq < start + blockEntries || gapAt(reader, origin, start + blockEntries - 1) !== undefined) return [];
   const earlier = { from: seqKey(origin, Math.max(start, gap.firstSeq)), to: seqKey(origin, firstSeq) };

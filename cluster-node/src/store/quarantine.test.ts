@@ -14,7 +14,7 @@ test('an erasure removes the kept bytes of its segment, also under a corrupted k
     ['another segment', log.id, 0, 3, first],
     ['inside another segment', log.id, 1, 1, second],
     ['unreadable', log.id, 3, 6, Uint8Array.of(1)],
-    ['inside its own stretch', log.id, 4, 4, second],
+    ['inside its own range', log.id, 4, 4, second],
     ['in another log', other.id, 1, 1, second],
     ['unreadable in another log', other.id, 3, 6, Uint8Array.of(1)],
   ]) {

@@ -1,7 +1,7 @@
 /**
- * The table `quarantine`: stretches of logs that were found corrupted. While a stretch is in quarantine, its segment is
+ * The table `quarantine`: ranges of logs that were found corrupted. While a range is in quarantine, its segment is
  * not in the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went
- * wrong on a disk. A record that cannot be read counts as missing: the scrub finds its stretch again.
+ * wrong on a disk. A record that cannot be read counts as missing: the scrub finds its range again.
  *
  * ```
  * key    origin 16 · firstSeq u48
@@ -16,21 +16,21 @@ import { readStored, unlessCorrupted } from './corruption.ts';
 import type { KeyRange, KeyValue, KeyValueReader } from './key-value.ts';
 import { everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom } from './keys.ts';
 
-/** A stretch of a log, from `firstSeq` up to but excluding `endSeq`. */
-export interface Stretch {
+/** A range of a log, from `firstSeq` up to but excluding `endSeq`. */
+export interface EntryRange {
   readonly origin: string;
   readonly firstSeq: number;
   readonly endSeq: number;
 }
 
-export function contains({ firstSeq, endSeq }: Omit<Stretch, 'origin'>, seq: number): boolean {
+export function contains({ firstSeq, endSeq }: Omit<EntryRange, 'origin'>, seq: number): boolean {
   return seq >= firstSeq && seq < endSeq;
 }
 
-export interface Quarantined extends Stretch {
+export interface Quarantined extends EntryRange {
   /** Wall clock in milliseconds. */
   readonly foundMs: number;
-  /** Undefined while the stretch is corrupted. */
+  /** Undefined while the range is corrupted. */
   readonly repairedMs: number | undefined;
   readonly reason: string;
   /**
@@ -48,7 +48,7 @@ const maxKeptBytes = 64 * 1024;
 const maxKept = 64;
 const maxReasonLength = 300;
 
-/** The record of the stretch that starts at `firstSeq`, repaired or not. */
+/** The record of the range that starts at `firstSeq`, repaired or not. */
 export function readQuarantined(reader: KeyValueReader, origin: string, firstSeq: number): Quarantined | undefined {
   const key = seqKey(origin, firstSeq);
   const value = reader.get('quarantine', key);
@@ -60,20 +60,20 @@ export function isQuarantined(reader: KeyValueReader, origin: string, seq: numbe
   return quarantinedAt(reader, origin, seq) !== undefined;
 }
 
-/** Whether any stretch is in quarantine now. */
+/** Whether any range is in quarantine now. */
 export function hasQuarantine(reader: KeyValueReader): boolean {
   return listQuarantined(reader).some(({ repairedMs }) => repairedMs === undefined);
 }
 
-/** The stretch around entry `seq` that is in quarantine now. */
-export function quarantinedAt(reader: KeyValueReader, origin: string, seq: number): Stretch | undefined {
+/** The range around entry `seq` that is in quarantine now. */
+export function quarantinedAt(reader: KeyValueReader, origin: string, seq: number): EntryRange | undefined {
   for (const record of listQuarantined(reader, seqsDownFrom(origin, seq))) {
     if (record.repairedMs === undefined) return seq < record.endSeq ? record : undefined;
   }
   return undefined;
 }
 
-/** The start of the first stretch from entry `seq` on that is in quarantine now. */
+/** The start of the first range from entry `seq` on that is in quarantine now. */
 export function nextQuarantined(reader: KeyValueReader, origin: string, seq: number): number | undefined {
   for (const { firstSeq, repairedMs } of listQuarantined(reader, seqsFrom(origin, seq))) {
     if (repairedMs === undefined) return firstSeq;
@@ -89,7 +89,7 @@ export function* listQuarantined(reader: KeyValueReader, range: KeyRange = every
   }
 }
 
-/** Stores or updates the record of a stretch, and deletes old ones beyond the limit. */
+/** Stores or updates the record of a range, and deletes old ones beyond the limit. */
 export function putQuarantined(batch: Batch, record: Quarantined): void {
   let withBytes = 0;
   let repaired: Quarantined[] = [];

@@ -27,7 +27,7 @@ import { corrupted, leafMismatch, readStored, unlessCorrupted } from './corrupti
 import { sizeOf } from './head-record.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
-import type { Stretch } from './quarantine.ts';
+import type { EntryRange } from './quarantine.ts';
 import { mayHaveGaps } from './schema.ts';
 
 /** The hash function and the signature check for logs. */
@@ -171,10 +171,10 @@ export function checkedIdAt(reader: KeyValueReader, { origin, seq }: LogPosition
   throw leafMismatch({ origin, seq });
 }
 
-/** The leaves that the stored tree has in a stretch, with their sequence numbers. Takes no time for pruned ones. */
+/** The leaves that the stored tree has in a range, with their sequence numbers. Takes no time for pruned ones. */
 export function* storedLeaves(
   reader: KeyValueReader,
-  { origin, firstSeq, endSeq }: Stretch,
+  { origin, firstSeq, endSeq }: EntryRange,
 ): Generator<[seq: number, hash: Uint8Array]> {
   const from = tileKey(origin, 0, Math.floor(firstSeq / tileWidth));
   for (const [key, tile] of reader.range('tiles', { from, to: tileKey(origin, 0, Math.ceil(endSeq / tileWidth)) })) {

@@ -26,7 +26,7 @@ const RepairStateType = builder.enumType('RepairState', {
   } as const,
 });
 
-const DamagedStretchType = builder.objectRef<OriginRepair['left'][number]>('DamagedStretch').implement({
+const CorruptedRangeType = builder.objectRef<OriginRepair['left'][number]>('DamagedStretch').implement({
   description: 'A corrupted range of a log.',
   fields: (t) => ({
     firstSeq: t.expose('firstSeq', { type: 'BigInt' }),
@@ -97,7 +97,7 @@ const OriginRepairType = builder.objectRef<OriginRepair>('OriginRepair').impleme
       description: 'Corrupted nodes of the Merkle tree, which are recomputed from the entries.',
     }),
     left: t.expose('left', {
-      type: [DamagedStretchType],
+      type: [CorruptedRangeType],
       description: `Ranges that remain corrupted, at most ${maxRangesListed}.`,
     }),
     fork: t.field({ type: RepairForkType, nullable: true, resolve: ({ fork }) => fork }),

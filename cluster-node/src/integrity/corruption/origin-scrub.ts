@@ -11,18 +11,18 @@ import { DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValue, KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../store/keys.ts';
-import { readQuarantined, type Stretch } from '../../store/quarantine.ts';
+import { readQuarantined, type EntryRange } from '../../store/quarantine.ts';
 import { gapAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Corruption in a log. */
 export type Finding =
   /** The segment that belongs here is missing, or its bytes are corrupted. */
-  | ({ readonly kind: 'segment'; readonly reason: string; readonly bytes: Uint8Array | undefined } & Stretch)
+  | ({ readonly kind: 'segment'; readonly reason: string; readonly bytes: Uint8Array | undefined } & EntryRange)
   /** Tree nodes that do not match the entries; `nodes` are the correct ones. */
   | { readonly kind: 'tree'; readonly origin: string; readonly nodes: readonly NodeRun[] };
 
-/** The result of checking one segment, or the stretch where a segment is missing. */
+/** The result of checking one segment, or the range where a segment is missing. */
 export interface ScrubStep {
   readonly findings: readonly Finding[];
   /** Bytes that were read and hashed. */
@@ -33,7 +33,7 @@ export interface ScrubStep {
   readonly isInconclusive: boolean;
 }
 
-/** Leaves of a corrupted stretch that are read from the tree one by one. For longer ones, the upper nodes are used. */
+/** Leaves of a corrupted range that are read from the tree one by one. For longer ones, the upper nodes are used. */
 const maxLeavesRead = 4096;
 
 /**
@@ -160,7 +160,7 @@ export class OriginScrub {
   }
 
   /**
-   * Finds everything corrupted up to the next segment. A misplaced record does not end the stretch: its key may lie in
+   * Finds everything corrupted up to the next segment. A misplaced record does not end the range: its key may lie in
    * the middle of a segment, and no copy would then match.
    */
   #reject(firstSeq: number, bytes: Uint8Array | undefined, reason: string): ScrubStep {
@@ -193,8 +193,8 @@ export class OriginScrub {
 
   #leavesInTree(from: number, end: number): Uint8Array | undefined {
     if (end - from > maxLeavesRead) return undefined;
-    const stretch = { origin: this.origin, firstSeq: from, endSeq: end };
-    const leaves = Array.from(storedLeaves(this.#data, stretch), ([, hash]) => hash);
+    const range = { origin: this.origin, firstSeq: from, endSeq: end };
+    const leaves = Array.from(storedLeaves(this.#data, range), ([, hash]) => hash);
     return leaves.length === end - from ? new Uint8Array(Buffer.concat(leaves)) : undefined;
   }
 

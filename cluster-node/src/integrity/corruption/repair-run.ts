@@ -37,9 +37,9 @@ interface LogRepair {
   /** Number of entries from the start of the log that are known to be sound or corrupted. */
   checked: number;
   treeNodes: number;
-  /** First entries of the stretches that are or were corrupted. */
+  /** First entries of the ranges that are or were corrupted. */
   readonly damaged: Set<number>;
-  /** Stretches that are still corrupted, by first entry. */
+  /** Ranges that are still corrupted, by first entry. */
   readonly left: Map<number, OriginRepair['left'][number]>;
 }
 
@@ -155,20 +155,20 @@ export class RepairRun implements RepairTask {
     log.left.set(firstSeq, { firstSeq, endSeq, damage, why: dryRun ? this.#plan() : 'Not tried yet.' });
   }
 
-  /** Tries each stretch of the log once. If a stretch was repaired in part, the rest counts as another stretch. */
+  /** Tries each range of the log once. If a range was repaired in part, the rest counts as another range. */
   async #repairQuarantined(log: LogRepair): Promise<void> {
     const tried = new Set<number>();
     const untried = () =>
       this.#parts.repairer.open().filter(({ origin, firstSeq }) => origin === log.origin && !tried.has(firstSeq));
     for (let open = untried(); open.length > 0 && !this.#stop.aborted; open = untried()) {
-      for (const stretch of open) {
+      for (const range of open) {
         if (this.#stop.aborted) break;
-        tried.add(stretch.firstSeq);
-        log.damaged.add(stretch.firstSeq);
-        const { firstSeq, endSeq, reason: damage } = stretch;
+        tried.add(range.firstSeq);
+        log.damaged.add(range.firstSeq);
+        const { firstSeq, endSeq, reason: damage } = range;
         const why = this.#request.dryRun
           ? this.#plan()
-          : await this.#parts.repairer.repair(stretch, this.#request.from);
+          : await this.#parts.repairer.repair(range, this.#request.from);
         if (why === undefined) log.left.delete(firstSeq);
         else log.left.set(firstSeq, { firstSeq, endSeq, damage, why });
       }

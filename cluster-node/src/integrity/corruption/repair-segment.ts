@@ -21,7 +21,7 @@ import { readHead } from '../../store/head-record.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey } from '../../store/keys.ts';
-import { putQuarantined, type Quarantined, readQuarantined, type Stretch } from '../../store/quarantine.ts';
+import { putQuarantined, type Quarantined, readQuarantined, type EntryRange } from '../../store/quarantine.ts';
 import { replaceSegments } from '../../store/replace-segments.ts';
 import { mayHaveGaps } from '../../store/schema.ts';
 import { type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
@@ -35,7 +35,7 @@ import { isPosted, postingPlaceOf } from '../../views/topic-postings.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /**
- * Puts `bytes`, a peer's copy of the first segment of a quarantined stretch, back into the log. The copy must be signed
+ * Puts `bytes`, a peer's copy of the first segment of a quarantined range, back into the log. The copy must be signed
  * by the origin and must match this node's own signed head, so a peer can neither alter the log nor introduce another
  * branch. Throws `DataCorruption` with the reason if it does not match. Returns false if nothing is quarantined there
  * any more.
@@ -48,7 +48,7 @@ export function repairSegment(
   batch: Batch,
   indexes: Indexes,
   checks: LogChecks,
-  { origin, firstSeq }: Pick<Stretch, 'origin' | 'firstSeq'>,
+  { origin, firstSeq }: Pick<EntryRange, 'origin' | 'firstSeq'>,
   bytes: Uint8Array,
   nowMs: number,
 ): boolean {
@@ -118,19 +118,19 @@ function gapIn(bytes: Uint8Array): Gap | undefined {
 }
 
 /**
- * Prunes a quarantined stretch as far as a peer's gap reaches, and returns where the new gap ends. Its hashes come from
+ * Prunes a quarantined range as far as a peer's gap reaches, and returns where the new gap ends. Its hashes come from
  * this node's own tree, and no readable message is removed.
  */
-function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, stretch: Stretch, copy: Gap): number {
-  const { origin, firstSeq, endSeq } = stretch;
+function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, range: EntryRange, copy: Gap): number {
+  const { origin, firstSeq, endSeq } = range;
   const covers = copy.origin === origin && copy.firstSeq <= firstSeq && firstSeq < copy.head.size;
   if (!covers || !leadsToHead(checks.hash, copy) || !checks.verifier.verify(copy.head)) {
-    throw refused(stretch, 'it is no valid gap around this place');
+    throw refused(range, 'it is no valid gap around this place');
   }
-  const head = copy.head.size <= endSeq ? copy.head : headAfter(batch, stretch);
+  const head = copy.head.size <= endSeq ? copy.head : headAfter(batch, range);
   const gap = provenGap(batch, checks, firstSeq, head);
   const archived = archivedNamedBy(batch, { origin, firstSeq, endSeq: head.size }, copy);
-  if (archived.length > 0) throw refused(stretch, 'it is a gap over messages that this node has in the archive');
+  if (archived.length > 0) throw refused(range, 'it is a gap over messages that this node has in the archive');
   // The order matters: `forgetErased` has to read the stored gap, and the ids that `settleGap` removes from the tree.
   replaceSegments(batch, { kind: 'repair', after: gap });
   forgetErased(batch, indexes, gap);
@@ -139,12 +139,12 @@ function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, stretc
   return head.size;
 }
 
-/** The first head from the end of a stretch on that this node still has, if only erased entries lie in between. */
-function headAfter(batch: Batch, stretch: Stretch): SignedHead {
-  const next = segmentAt(batch, stretch.origin, stretch.endSeq);
-  const head = (next ?? readHead(batch, stretch.origin))?.head;
+/** The first head from the end of a range on that this node still has, if only erased entries lie in between. */
+function headAfter(batch: Batch, range: EntryRange): SignedHead {
+  const next = segmentAt(batch, range.origin, range.endSeq);
+  const head = (next ?? readHead(batch, range.origin))?.head;
   if (head !== undefined && (next === undefined || isAllErased(next))) return head;
-  throw refused(stretch, 'it is a gap over messages that this node still has');
+  throw refused(range, 'it is a gap over messages that this node still has');
 }
 
 /** Whether `tree` is a prefix of this node's log, according to its own head, its own tree, or the next segment. */
@@ -160,6 +160,6 @@ function isInOwnLog(data: KeyValueReader, { segment }: FoundSegment, tree: Front
   return following !== undefined && withSegment(checks.hash, tree, following) !== undefined;
 }
 
-function refused({ origin, firstSeq }: Stretch, why: string) {
+function refused({ origin, firstSeq }: EntryRange, why: string) {
   return corrupted(`Segment ${origin}/${firstSeq}: ${why}.`, { origin, seq: firstSeq });
 }

@@ -11,7 +11,7 @@ import { readHead } from '../../store/head-record.ts';
 import { seqKey } from '../../store/keys.ts';
 import type { LogStore, Maintenance } from '../../store/log-store.ts';
 import type { ParityCheck } from '../../store/parity/parity-database.ts';
-import { listQuarantined, type Quarantined, type Stretch } from '../../store/quarantine.ts';
+import { listQuarantined, type Quarantined, type EntryRange } from '../../store/quarantine.ts';
 import type { LogChecks } from '../../store/stored-log.ts';
 import { checkSegmentViews, repairSegmentViews, type ViewFinding } from '../../views/segment-views.ts';
 import { applyFinding } from './apply-finding.ts';
@@ -63,7 +63,7 @@ export class Repairer {
     this.counts.history = readCorruptionHistory(parts.store.flushed);
   }
 
-  /** Quarantined stretches that are not repaired yet, by origin and position. */
+  /** Quarantined ranges that are not repaired yet, by origin and position. */
   open(): Quarantined[] {
     return [...listQuarantined(this.#parts.store.flushed)].filter(({ repairedMs }) => repairedMs === undefined);
   }
@@ -133,9 +133,9 @@ export class Repairer {
 
   /**
    * Tries one copy after another. Copies with erased entries come last, because another peer may have the bodies.
-   * Returns undefined once the stretch is no longer corrupted, otherwise the reasons why no copy could be used.
+   * Returns undefined once the range is no longer corrupted, otherwise the reasons why no copy could be used.
    */
-  async repair({ origin, firstSeq }: Stretch, from?: string): Promise<string | undefined> {
+  async repair({ origin, firstSeq }: EntryRange, from?: string): Promise<string | undefined> {
     const { source, logger } = this.#parts;
     const reasons: string[] = [];
     const tryCopy = async (copy: Copy): Promise<boolean> => {

@@ -82,7 +82,7 @@ describe('a repair that an operator requests', () => {
     assert.deepEqual(contents(store, tables), before);
   });
 
-  it('reports a stretch as repaired that the scrub has repaired meanwhile', async () => {
+  it('reports a range as repaired that the scrub has repaired meanwhile', async () => {
     await corrupt(3);
     const parts = { store: store.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock: systemClock };
     const repairer = new Repairer({ ...parts, source: segmentsOf(peer.log), logger: { warn() {}, error() {} } });

@@ -291,7 +291,7 @@ describe('the scrub', () => {
     assert.ok(scrubber.counts.found <= 20, 'no sound segment was quarantined');
   });
 
-  it('repairs a stretch of several lost segments', async () => {
+  it('repairs a range of several lost segments', async () => {
     const sound = contents(store, 'segments');
     for (const seq of [70, 73, 74]) {
       await store.disk.write([{ table: 'segments', key: seqKey(alice.id, seq), value: undefined }]);
@@ -367,7 +367,7 @@ describe('the scrub', () => {
     }
   }
 
-  it('repairs a stretch whose record in the quarantine cannot be read', async () => {
+  it('repairs a range whose record in the quarantine cannot be read', async () => {
     const key = seqKey(alice.id, 70);
     await store.disk.write([
       { table: 'segments', key, value: undefined },
@@ -507,7 +507,7 @@ describe('a repair from a peer that has not erased the bodies yet', () => {
   });
 });
 
-describe('a log with a quarantined stretch', () => {
+describe('a log with a quarantined range', () => {
   it('keeps the tree that its head names, and accepts new segments', async () => {
     const writer = new OriginLog('dave');
     const first = writer.segment(messages(3));

@@ -326,8 +326,8 @@ export class Scrubber implements Task {
   async #repairQuarantined(): Promise<void> {
     const { repairer, clock, logger } = this.#parts;
     let failed = 0;
-    for (const stretch of repairer.open()) {
-      if (!this.#isStopped && (await repairer.repair(stretch)) !== undefined) failed += 1;
+    for (const range of repairer.open()) {
+      if (!this.#isStopped && (await repairer.repair(range)) !== undefined) failed += 1;
     }
     repairer.count();
     if (failed === 0) return;

@@ -103,7 +103,7 @@ export class AdoptRun implements RepairTask {
   report(): OriginRepair[] {
     return this.#logs.map(({ fork: { origin, seq, own, other }, why, setAside = null }) => {
       const { adopt: peer } = this.#request;
-      const stretch = {
+      const range = {
         firstSeq: seq,
         endSeq: own.head.size,
         damage: `Node ${peer} has another branch, also signed by the origin.`,
@@ -116,7 +116,7 @@ export class AdoptRun implements RepairTask {
         damaged: 0,
         mended: 0,
         treeNodes: 0,
-        left: why === undefined ? [] : [{ ...stretch, why }],
+        left: why === undefined ? [] : [{ ...range, why }],
         fork: { seq, own: toHex(own.id), other: toHex(other.id), peer },
         setAside,
       };

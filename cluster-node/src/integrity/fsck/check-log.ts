@@ -60,8 +60,8 @@ export function checkLog(
     segments += 1;
     onSegment(step.sound);
   }
-  for (const stretch of listQuarantined(data)) {
-    if (stretch.origin === origin && stretch.repairedMs === undefined) problems.add(describeQuarantine(stretch));
+  for (const range of listQuarantined(data)) {
+    if (range.origin === origin && range.repairedMs === undefined) problems.add(describeQuarantine(range));
   }
   problems.attempt(`Head of ${origin}`, () => checkHeadRecord(data, origin, newest, problems));
   const size = newest?.size ?? 0;

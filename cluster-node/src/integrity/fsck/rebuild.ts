@@ -30,7 +30,7 @@ import {
   topicOfPosting,
 } from '../../store/keys.ts';
 import { unsignedPlace } from '../../store/old-formats/unsigned-record.ts';
-import type { Stretch } from '../../store/quarantine.ts';
+import type { EntryRange } from '../../store/quarantine.ts';
 import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../store/schema.ts';
 import { type LogChecks, originsIn, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { postedBytes, postedRecords } from '../../views/postings.ts';
@@ -141,8 +141,8 @@ class ViewsRebuild {
   #waiting = 0;
   #done = 0;
   readonly #entries: number;
-  /** Unreadable stretches by origin: as many as there are corrupted places. */
-  readonly #unread = new Map<string, Stretch[]>();
+  /** Unreadable ranges by origin: as many as there are corrupted places. */
+  readonly #unread = new Map<string, EntryRange[]>();
 
   constructor(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions) {
     this.#source = source;
@@ -217,9 +217,9 @@ class ViewsRebuild {
    * Keeps unreadable entries in the views: indexes their ids and keeps the marks of hidden ones. Their postings follow
    * at the end.
    */
-  async #keepUnread(stretch: Stretch, ordinal: number): Promise<void> {
-    const { origin, firstSeq, endSeq } = stretch;
-    this.#unread.set(origin, [...(this.#unread.get(origin) ?? []), stretch]);
+  async #keepUnread(range: EntryRange, ordinal: number): Promise<void> {
+    const { origin, firstSeq, endSeq } = range;
+    this.#unread.set(origin, [...(this.#unread.get(origin) ?? []), range]);
     const hidden = { from: seqKey(origin, firstSeq), to: seqKey(origin, endSeq) };
     await copy(this.#target, 'hidden', hidden, (range) => readable(this.#source.range('hidden', range)));
     for (let from = firstSeq; from < endSeq; ) {
@@ -279,9 +279,9 @@ class ViewsRebuild {
   }
 
   /** Whether the segment of `origin` that starts at `firstSeq` cannot be read. */
-  #isUnread({ origin, firstSeq }: Pick<Stretch, 'origin' | 'firstSeq'>): boolean {
-    const stretches = this.#unread.get(origin) ?? [];
-    return stretches.some((stretch) => stretch.firstSeq <= firstSeq && firstSeq < stretch.endSeq);
+  #isUnread({ origin, firstSeq }: Pick<EntryRange, 'origin' | 'firstSeq'>): boolean {
+    const ranges = this.#unread.get(origin) ?? [];
+    return ranges.some((range) => range.firstSeq <= firstSeq && firstSeq < range.endSeq);
   }
 
   async #write(): Promise<void> {

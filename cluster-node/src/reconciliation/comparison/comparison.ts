@@ -11,7 +11,7 @@ import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecke
 import { hasUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
 import { readHeads, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
-import type { Stretch } from '../../store/quarantine.ts';
+import type { EntryRange } from '../../store/quarantine.ts';
 import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
 import type { Views } from '../../views/views.ts';
 import type { Members } from '../members/members.ts';
@@ -105,10 +105,10 @@ export class Comparison {
     return (isAboutToDoubt || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
   }
 
-  /** The stretch of a log in which this node may lack messages by mistake; undefined if there is none. */
-  uncheckedIn(origin: string): Stretch | undefined {
+  /** The range of a log in which this node may lack messages by mistake; undefined if there is none. */
+  uncheckedIn(origin: string): EntryRange | undefined {
     const { flushed } = this.#parts.store;
-    if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.stretchIn(flushed, origin);
+    if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.rangeIn(flushed, origin);
     return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
   }
 
@@ -141,7 +141,7 @@ export class Comparison {
   holdings(origin: string, from: number): Holdings {
     const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
     const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(
-      (stretch) => stretch && { firstSeq: stretch.firstSeq, endSeq: stretch.endSeq },
+      (range) => range && { firstSeq: range.firstSeq, endSeq: range.endSeq },
     );
     const forks = openForks(this.#parts.store.flushed);
     const fork = forks.some((one) => one.origin === origin) ? 'this-log' : forks[0] && 'other-log';
@@ -198,11 +198,11 @@ export class Comparison {
     return !openCases.isEmpty;
   }
 
-  /** The stretch of a log in which this node's holes confirm nothing to other members; undefined if there is none. */
-  #doubtedIn(origin: string): Stretch | undefined {
+  /** The range of a log in which this node's holes confirm nothing to other members; undefined if there is none. */
+  #doubtedIn(origin: string): EntryRange | undefined {
     const { flushed } = this.#parts.store;
     const mayHaveErred = hadOtherRules(flushed, this.#rules) || hasUnconfirmedClock(flushed);
-    if (!mayHaveErred) return doubtedHoles.stretchIn(flushed, origin);
+    if (!mayHaveErred) return doubtedHoles.rangeIn(flushed, origin);
     return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
   }
 
@@ -243,7 +243,7 @@ export class Comparison {
     const { flushed } = this.#parts.store;
     const mustCheckAllLogs = !this.#isNew && !uncheckedHoles.isListed(flushed);
     const mayHaveErred = hadOtherRules(flushed, this.#rules) || mustCheckAllLogs;
-    const hasOpenChecks = uncheckedHoles.hasStretches(flushed) || !this.#holes.isEmpty;
+    const hasOpenChecks = uncheckedHoles.hasRanges(flushed) || !this.#holes.isEmpty;
     if (!mayHaveErred && !hasOpenChecks) return null;
     const { messages, pruned, differing, awaited } = this.#holes;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };

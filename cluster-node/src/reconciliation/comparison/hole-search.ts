@@ -10,7 +10,7 @@ import { isWitness, keepsMessage } from '../members/vote.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';
 import { hasHoles, holesIn } from './holes-in.ts';
 import type { OpenCases } from './open-cases.ts';
-import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface HoleSearchParts extends WalkParts, FillParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
@@ -58,9 +58,9 @@ export class HoleSearch {
       isRelevant: hasHoles,
       decide: (part) => this.#decide(part, openCases),
     };
-    for (const stretch of uncheckedHoles.taken(store.flushed)) {
-      const rest = await walkStretch(this.#parts, search, stretch, stop);
-      await store.maintain((batch) => uncheckedHoles.endCheck(batch, stretch.origin, rest));
+    for (const range of uncheckedHoles.taken(store.flushed)) {
+      const rest = await walkRange(this.#parts, search, range, stop);
+      await store.maintain((batch) => uncheckedHoles.endCheck(batch, range.origin, rest));
     }
   }
 

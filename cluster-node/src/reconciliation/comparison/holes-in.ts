@@ -1,6 +1,6 @@
 import { isGap, type Segment } from '../../log/segment.ts';
 import { contains } from '../../store/quarantine.ts';
-import type { PolledPart } from './walk-stretch.ts';
+import type { PolledPart } from './walk-range.ts';
 
 export function hasHoles(segment: Segment): boolean {
   return isGap(segment) || segment.records.some(({ kind }) => kind === 'erased');

@@ -11,14 +11,14 @@ import {
 } from '../../store/erasure-notes/missed-entries.ts';
 import { readHeads } from '../../store/head-record.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { contains, type Stretch } from '../../store/quarantine.ts';
+import { contains, type EntryRange } from '../../store/quarantine.ts';
 import { entriesLeftIn } from '../../store/stored-log.ts';
 import type { Members } from '../members/members.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
-import { type PolledPart, type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface LeftoverSearchParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
@@ -40,7 +40,7 @@ export class LeftoverSearch {
   readonly #parts: LeftoverSearchParts;
   #rollCall: RollCall;
   /** What is left to compare. Undefined before the first round. */
-  #rest: readonly Stretch[] | undefined;
+  #rest: readonly EntryRange[] | undefined;
   #hasEndedRound = false;
 
   constructor(parts: LeftoverSearchParts) {
@@ -68,9 +68,9 @@ export class LeftoverSearch {
       isRelevant: (segment) => !isAllErased(segment),
       decide: (part) => this.#decide(part, openCases),
     };
-    const rest: Stretch[] = [];
-    for (const stretch of this.#rest) {
-      const undecided = await walkStretch(this.#parts, search, stretch, stop);
+    const rest: EntryRange[] = [];
+    for (const range of this.#rest) {
+      const undecided = await walkRange(this.#parts, search, range, stop);
       if (undecided !== undefined) rest.push(undecided);
     }
     if (rest.length === 0) await store.maintain(endComparison);
@@ -118,7 +118,7 @@ export class LeftoverSearch {
   }
 }
 
-function begin(batch: Batch): Stretch[] {
+function begin(batch: Batch): EntryRange[] {
   beginComparison(batch);
   return readHeads(batch).map(({ head: { origin, size } }) => ({ origin, firstSeq: 0, endSeq: size }));
 }

@@ -18,7 +18,7 @@ import { notePruned } from '../../store/erasure-notes/archived-remains.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { isQuarantined, quarantinedAt, type Stretch } from '../../store/quarantine.ts';
+import { isQuarantined, quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
 import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
@@ -148,10 +148,10 @@ function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, gap: Gap):
 }
 
 /**
- * Returns the last segments of a stretch, as many as one transaction can take. Stops at a corrupted segment, whose
+ * Returns the last segments of a range, as many as one transaction can take. Stops at a corrupted segment, whose
  * repair waits until the segments after it are pruned.
  */
-function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
+function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: EntryRange): Segment[] {
   const segments: Segment[] = [];
   let end = endSeq;
   let bytes = 0;

@@ -1,12 +1,12 @@
 import type { Replica } from '../../replication/core/replica.ts';
 import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import type { Stretch } from '../../store/quarantine.ts';
+import type { EntryRange } from '../../store/quarantine.ts';
 import type { Members } from '../members/members.ts';
 import { isVouchedFor } from '../members/verdicts.ts';
 import { hasHoles, holesIn } from './holes-in.ts';
 import type { OpenCases } from './open-cases.ts';
-import { type Search, type WalkParts, walkStretch } from './walk-stretch.ts';
+import { type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface VouchingParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
@@ -36,13 +36,13 @@ export async function askToVouch(parts: VouchingParts, openCases: OpenCases, sto
   for (const doubted of doubtedHoles.taken(store.flushed)) {
     const open = members.isAlone
       ? undefined
-      : overlap(doubted, uncheckedHoles.stretchIn(store.flushed, doubted.origin));
-    const rest = open && (await walkStretch(parts, search, open, stop));
+      : overlap(doubted, uncheckedHoles.rangeIn(store.flushed, doubted.origin));
+    const rest = open && (await walkRange(parts, search, open, stop));
     await store.maintain((batch) => doubtedHoles.endCheck(batch, doubted.origin, rest));
   }
 }
 
-function overlap(one: Stretch, other: Stretch | undefined): Stretch | undefined {
+function overlap(one: EntryRange, other: EntryRange | undefined): EntryRange | undefined {
   if (other === undefined) return undefined;
   const firstSeq = Math.max(one.firstSeq, other.firstSeq);
   const endSeq = Math.min(one.endSeq, other.endSeq);

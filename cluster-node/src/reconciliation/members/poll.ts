@@ -41,7 +41,7 @@ export class Poll {
       ...member,
       copy: held.has(seq) ? 'kept' : absenceOf(seq, holdings, member.hasSameRules),
       branch: isOfOwnBranch ? sameBranchWith(holdings?.fork) : 'unproven',
-      isFinal: holdings?.final.some((stretch) => contains(stretch, seq)) ?? false,
+      isFinal: holdings?.final.some((range) => contains(range, seq)) ?? false,
     }));
   }
 }

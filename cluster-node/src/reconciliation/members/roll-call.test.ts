@@ -5,15 +5,15 @@ import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { RollCall } from './roll-call.ts';
 
-const stretch = { firstSeq: 0, endSeq: 2 };
+const range = { firstSeq: 0, endSeq: 2 };
 
 for (const [what, change, isProven] of [
   ['nothing has changed', {}, true],
   ['the log has grown', { endSeq: 3, held: [2] }, true],
   ['the member has gained a message', { held: [1] }, false],
   ['the member describes fewer entries', { endSeq: 1 }, false],
-  ['the member has unchecked holes', { unchecked: stretch }, false],
-  ['the member has doubted holes', { doubted: stretch }, false],
+  ['the member has unchecked holes', { unchecked: range }, false],
+  ['the member has doubted holes', { doubted: range }, false],
 ]) {
   test(`a requested root proves ${isProven ? 'the' : 'no'} branch if meanwhile ${what}`, async () => {
     const { log } = await MemoryLogStore.open(nodeTreeHash);

@@ -9,7 +9,7 @@
 import type { Batch } from '../batch.ts';
 import type { KeyRange, KeyValueReader } from '../key-value.ts';
 import { seqKey, seqOfKey } from '../keys.ts';
-import type { Stretch } from '../quarantine.ts';
+import type { EntryRange } from '../quarantine.ts';
 import { noteKey } from './pruning-notes.ts';
 
 const prefix = noteKey('requested ');
@@ -22,17 +22,17 @@ export function wasRequested(reader: KeyValueReader, origin: string, seq: number
   return reader.get('meta', keyOf(origin, seq)) !== undefined;
 }
 
-/** The marked entries of a stretch, ascending. */
-export function requestedIn(reader: KeyValueReader, stretch: Stretch): number[] {
-  return Array.from(reader.range('meta', rangeOf(stretch)), ([key]) => seqOfKey(key.subarray(prefix.length)));
+/** The marked entries of a range, ascending. */
+export function requestedIn(reader: KeyValueReader, range: EntryRange): number[] {
+  return Array.from(reader.range('meta', rangeOf(range)), ([key]) => seqOfKey(key.subarray(prefix.length)));
 }
 
-/** Call it for a stretch that is pruned, or cut from its log. */
-export function forgetRequested(batch: Batch, stretch: Stretch): void {
-  batch.deleteRange('meta', rangeOf(stretch));
+/** Call it for a range that is pruned, or cut from its log. */
+export function forgetRequested(batch: Batch, range: EntryRange): void {
+  batch.deleteRange('meta', rangeOf(range));
 }
 
-function rangeOf({ origin, firstSeq, endSeq }: Stretch): KeyRange {
+function rangeOf({ origin, firstSeq, endSeq }: EntryRange): KeyRange {
   return { from: keyOf(origin, firstSeq), to: keyOf(origin, endSeq) };
 }
 

@@ -1,10 +1,10 @@
 /**
- * Notes which holes still need one kind of check. Each log has one stretch with such holes:
+ * Notes which holes still need one kind of check. Each log has one range with such holes:
  *
  * ```
  * "pruning KIND listed"               the notes below are complete; without this mark, every hole needs the check
  * "pruning KIND new " · origin 16     →  firstSeq u48 · endSeq u48
- * "pruning KIND taken " · origin 16   →  the same, for a stretch whose check has begun
+ * "pruning KIND taken " · origin 16   →  the same, for a range whose check has begun
  * ```
  */
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -13,7 +13,7 @@ import type { Batch } from '../batch.ts';
 import { readHeads, sizeOf } from '../head-record.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { keysUnder } from '../keys.ts';
-import { contains, type Stretch } from '../quarantine.ts';
+import { contains, type EntryRange } from '../quarantine.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 export class HoleNotes {
@@ -37,8 +37,8 @@ export class HoleNotes {
     if (this.isListed(batch)) batch.delete('meta', this.#mark);
   }
 
-  /** The stretch of a log whose holes need the check; undefined if there is none. */
-  stretchIn(reader: KeyValueReader, origin: string): Stretch | undefined {
+  /** The range of a log whose holes need the check; undefined if there is none. */
+  rangeIn(reader: KeyValueReader, origin: string): EntryRange | undefined {
     if (!this.isListed(reader)) return { origin, firstSeq: 0, endSeq: sizeOf(reader, origin) };
     const fresh = read(reader, this.#new, origin);
     const taken = read(reader, this.#taken, origin);
@@ -47,13 +47,13 @@ export class HoleNotes {
 
   /** Whether a hole at entry `seq` would need the check. */
   has(reader: KeyValueReader, origin: string, seq: number): boolean {
-    const stretch = this.stretchIn(reader, origin);
-    return stretch !== undefined && contains(stretch, seq);
+    const range = this.rangeIn(reader, origin);
+    return range !== undefined && contains(range, seq);
   }
 
   /** Whether no hole needs the check. */
   isEmpty(reader: KeyValueReader): boolean {
-    return this.isListed(reader) && !this.hasStretches(reader);
+    return this.isListed(reader) && !this.hasRanges(reader);
   }
 
   /** Whether holes have been added since the last `take`. */
@@ -61,12 +61,12 @@ export class HoleNotes {
     return !this.isListed(reader) || all(reader, this.#new).length > 0;
   }
 
-  /** Whether some stretch is noted, whether or not its check has begun. */
-  hasStretches(reader: KeyValueReader): boolean {
+  /** Whether some range is noted, whether or not its check has begun. */
+  hasRanges(reader: KeyValueReader): boolean {
     return all(reader, this.#new).length > 0 || this.taken(reader).length > 0;
   }
 
-  /** Whether only the noted stretches need the check. False before the first `take`, and after `addAll`. */
+  /** Whether only the noted ranges need the check. False before the first `take`, and after `addAll`. */
   isListed(reader: KeyValueReader): boolean {
     return reader.get('meta', this.#mark) !== undefined;
   }
@@ -75,46 +75,46 @@ export class HoleNotes {
   take(batch: Batch): void {
     const logs = this.isListed(batch) ? [] : readHeads(batch).map(({ head }) => head);
     const whole = logs.map(({ origin, size }) => ({ origin, firstSeq: 0, endSeq: size }));
-    for (const stretch of [...all(batch, this.#new), ...whole]) widen(batch, this.#taken, stretch);
+    for (const range of [...all(batch, this.#new), ...whole]) widen(batch, this.#taken, range);
     batch.deleteRange('meta', keysUnder(this.#new));
     batch.put('meta', this.#mark, new Uint8Array(0));
   }
 
-  /** The stretches whose check has begun. */
-  taken(reader: KeyValueReader): Stretch[] {
+  /** The ranges whose check has begun. */
+  taken(reader: KeyValueReader): EntryRange[] {
     return all(reader, this.#taken);
   }
 
-  /** Ends the check of a log, except for the stretch `rest`. */
-  endCheck(batch: Batch, origin: string, rest: Stretch | undefined): void {
+  /** Ends the check of a log, except for the range `rest`. */
+  endCheck(batch: Batch, origin: string, rest: EntryRange | undefined): void {
     batch.delete('meta', keyOf(this.#taken, origin));
     if (rest !== undefined) widen(batch, this.#taken, rest);
   }
 }
 
-/** The shortest stretch that contains both. */
-export function spanning(one: Stretch, other: Stretch = one): Stretch {
+/** The shortest range that contains both. */
+export function spanning(one: EntryRange, other: EntryRange = one): EntryRange {
   const firstSeq = Math.min(one.firstSeq, other.firstSeq);
   const endSeq = Math.max(one.endSeq, other.endSeq);
   return { origin: one.origin, firstSeq, endSeq };
 }
 
-function widen(batch: Batch, prefix: Uint8Array, stretch: Stretch): void {
-  const { origin, firstSeq, endSeq } = spanning(stretch, read(batch, prefix, stretch.origin));
+function widen(batch: Batch, prefix: Uint8Array, range: EntryRange): void {
+  const { origin, firstSeq, endSeq } = spanning(range, read(batch, prefix, range.origin));
   batch.put('meta', keyOf(prefix, origin), Buffer.concat([encodeNote(firstSeq), encodeNote(endSeq)]));
 }
 
-function read(reader: KeyValueReader, prefix: Uint8Array, origin: string): Stretch | undefined {
+function read(reader: KeyValueReader, prefix: Uint8Array, origin: string): EntryRange | undefined {
   const value = reader.get('meta', keyOf(prefix, origin));
   return value && decode(origin, value);
 }
 
-function all(reader: KeyValueReader, prefix: Uint8Array): Stretch[] {
+function all(reader: KeyValueReader, prefix: Uint8Array): EntryRange[] {
   const notes = reader.range('meta', keysUnder(prefix));
   return Array.from(notes, ([key, value]) => decode(toHex(key.subarray(prefix.length)), value));
 }
 
-function decode(origin: string, value: Uint8Array): Stretch {
+function decode(origin: string, value: Uint8Array): EntryRange {
   const half = value.length / 2;
   return { origin, firstSeq: decodeNote(value.subarray(0, half)), endSeq: decodeNote(value.subarray(half)) };
 }

@@ -86,9 +86,9 @@ test('a reader does not skip a corrupted segment, whose messages the index may l
   await log.commit(['other', 'other', 'other', 'rare'].map((topic) => origin.segment([{ topic }])));
   await log.maintain((batch) => {
     batch.delete('segments', seqKey(origin.id, 2));
-    const stretch = { origin: origin.id, firstSeq: 2, endSeq: 3 };
+    const range = { origin: origin.id, firstSeq: 2, endSeq: 3 };
     putQuarantined(batch, {
-      ...stretch,
+      ...range,
       foundMs: 1,
       repairedMs: undefined,
       reason: 'a test',

@@ -6,7 +6,7 @@ const seq = z
   .min(0)
   .max(2 ** 48 - 1);
 
-const stretch = z.object({ firstSeq: seq, endSeq: seq });
+const range = z.object({ firstSeq: seq, endSeq: seq });
 
 /**
  * Forms of records that not every release can read. Nodes write a new form only while every member can read it. An
@@ -58,14 +58,14 @@ export const holdingsSchema = z.object({
   endSeq: seq,
   held: z.array(seq),
   /** The range of unconfirmed hash-only entries: the node may have erased these entries by mistake. */
-  unchecked: stretch.optional(),
-  /** Unchecked entries outside this stretch are not doubted; null if none is. */
-  doubted: stretch.nullable(),
+  unchecked: range.optional(),
+  /** Unchecked entries outside this range are not doubted; null if none is. */
+  doubted: range.nullable(),
   /** Where it has an open fork, if it has one. */
   fork: z.enum(['this-log', 'other-log']).optional(),
   /** The node's roots at `endSeq` and at the end of its log. After a fork, they show which history the node has. */
   roots: z.array(z.object({ size: seq, root: z.string() })),
   /** Entries that it has pruned, or erased on request. */
-  final: z.array(stretch),
+  final: z.array(range),
 });
 export type Holdings = z.infer<typeof holdingsSchema>;

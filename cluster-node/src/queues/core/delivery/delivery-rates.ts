@@ -18,7 +18,7 @@ interface Window {
 
 /**
  * Applies the rate limits of the groups in a slot, for as long as one node owns it. A delivery counts for one period,
- * so no stretch of that length has too many. Times are monotonic.
+ * so no range of that length has too many. Times are monotonic.
  */
 export class DeliveryRates {
   readonly #startedMs: number;

@@ -21,7 +21,7 @@ const maxSettled = 512;
 export type SettledUntil = (place: Place) => number;
 
 /**
- * Like `walkTopics`, without the messages that are settled. Skips long stretches of them, such as those after a job
+ * Like `walkTopics`, without the messages that are settled. Skips long ranges of them, such as those after a job
  * that waits for a year. `next` gets the entry after the previous message of each log, settled or not; it lacks the
  * logs for which that is not known.
  */

@@ -1,7 +1,7 @@
 import type { Segment } from '../../log/segment.ts';
 import { spanning } from '../../store/erasure-notes/hole-notes.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { quarantinedAt, type Stretch } from '../../store/quarantine.ts';
+import { quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
 import type { Poll } from '../members/poll.ts';
 import type { RollCall } from '../members/roll-call.ts';
 import { nextSegments } from './holdings.ts';
@@ -13,7 +13,7 @@ export interface WalkParts {
 }
 
 /** About a thousand entries of a log, with what the other members have of them. */
-export interface PolledPart extends Stretch {
+export interface PolledPart extends EntryRange {
   /** This node's segments. They can reach beyond the part at both ends. */
   readonly segments: readonly Segment[];
   readonly poll: Poll;
@@ -28,25 +28,25 @@ export interface Search {
 }
 
 /**
- * Compares a stretch with the other members, part by part. Returns the stretch that has to be compared again, if any.
+ * Compares a range with the other members, part by part. Returns the range that has to be compared again, if any.
  * Throws `DataCorruption`.
  */
-export async function walkStretch(
+export async function walkRange(
   { store, pause }: WalkParts,
   { rollCall, isRelevant, decide }: Search,
-  stretch: Stretch,
+  range: EntryRange,
   stop: AbortSignal,
-): Promise<Stretch | undefined> {
-  const { origin } = stretch;
-  let rest: Stretch | undefined;
-  for (let firstSeq = stretch.firstSeq; firstSeq < stretch.endSeq; await pause()) {
+): Promise<EntryRange | undefined> {
+  const { origin } = range;
+  let rest: EntryRange | undefined;
+  for (let firstSeq = range.firstSeq; firstSeq < range.endSeq; await pause()) {
     stop.throwIfAborted();
     // Corrupted entries are skipped, because their repair may be waiting for the removal of a later leftover. The
     // repair then causes another comparison.
     const corrupted = quarantinedAt(store.flushed, origin, firstSeq);
     const segments = corrupted === undefined ? nextSegments(store.flushed, origin, firstSeq) : [];
     // If there is neither corruption nor a segment, the log was shortened after a fork, and the walk ends.
-    let endSeq = Math.min(stretch.endSeq, corrupted?.endSeq ?? segments.at(-1)?.head.size ?? stretch.endSeq);
+    let endSeq = Math.min(range.endSeq, corrupted?.endSeq ?? segments.at(-1)?.head.size ?? range.endSeq);
     if (segments.some(isRelevant)) {
       const poll = await rollCall.poll(origin, firstSeq);
       endSeq = Math.min(endSeq, poll.endSeq);
