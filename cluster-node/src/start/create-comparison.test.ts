@@ -7,7 +7,7 @@ import { running } from '../background/scheduler.fixture.ts';
 import { askingToVouch, fillingHoles } from './create-comparison.ts';
 
 for (const search of [askingToVouch, fillingHoles]) {
-  test(`${search.name} slows down, and is back within a second when a roll call makes holes doubted`, async () => {
+  test(`${search.name} slows down, and is back within a second when a status poll makes holes doubted`, async () => {
     const clock = new ManualClock();
     const times = [];
     const round = async () => {

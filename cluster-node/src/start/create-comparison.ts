@@ -95,7 +95,7 @@ function inRounds(
       };
       node.driver.events.on('membersChanged', wake);
       node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && wake());
-      // A roll call can make holes doubted too, for example when the agreed time has gone back.
+      // A status poll can make holes doubted too, for example when the agreed time has gone back.
       node.fitness.events.on('compared', () => pace.isCalm && node.fitness.comparison?.hasDoubtedHoles && wake());
     },
   };

@@ -21,7 +21,7 @@ import type { Startup } from './startup.ts';
 const requestMs = 5_000;
 /** Time between two looks at the members that gossip lists, in milliseconds. Retention runs as often. */
 const everyMs = 1_000;
-/** Members that change within this time are asked in one roll call, in milliseconds. */
+/** Members that change within this time are asked in one status poll, in milliseconds. */
 const gatherMs = 20;
 
 /** Creates what follows the other members, their clocks and their rules. `stopping` ends all requests to them. */
@@ -92,7 +92,7 @@ export function askingMembers(members: Members, { driver, fitness }: ClusterNode
     async step() {
       await members.watch();
       fitness.events.emit('compared');
-      return Math.max(gatherMs, Math.min(everyMs, members.nextRollCallInMs));
+      return Math.max(gatherMs, Math.min(everyMs, members.nextStatusPollInMs));
     },
     hurryWith(hurry) {
       driver.events.on('membersChanged', () => hurry(gatherMs));

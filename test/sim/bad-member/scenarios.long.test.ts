@@ -305,7 +305,7 @@ test('a new node that cannot ask any member reports that it may lack messages', 
   assert.ok(reportOf(a).holes?.waitsFor.includes(c.name));
 });
 
-test('the archive does not wait again for a member that has failed the last roll call', async (t) => {
+test('the archive does not wait again for a member that has failed the last status poll', async (t) => {
   const scenario = await Scenario.start();
   const [a, b] = scenario.nodes;
   await scenario.publishExpiring(a, 1);

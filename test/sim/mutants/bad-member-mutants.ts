@@ -39,7 +39,7 @@ export const badMemberMutants: readonly Mutant[] = [
   ),
   mutant(
     'overlooks members that only others know',
-    'reconciliation/members/roll-call.ts',
+    'reconciliation/members/status-poll.ts',
     ['[...statuses, ...absent.map(unreachable)]', 'statuses'],
     scenarios,
   ),

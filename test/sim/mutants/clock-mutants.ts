@@ -22,7 +22,7 @@ export const clockMutants: readonly Mutant[] = [
     '',
   ),
   mutant(
-    'notices a pause only at its next roll call',
+    'notices a pause only at its next status poll',
     [['pausedHost']],
     'start/create-node.ts',
     'if (!insecure) listenForTimes',

@@ -41,7 +41,7 @@ export const pruningMutants: readonly Mutant[] = [
   ),
   mutant(
     'takes other rules for its own',
-    'reconciliation/members/roll-call.ts',
+    'reconciliation/members/status-poll.ts',
     'state.rules === settings.rulesDigest',
     'true',
   ),

@@ -147,7 +147,7 @@ test('a member that lacks the newest gap is no witness, although it had everythi
   await scenario.erase(b, id);
   await scenario.run();
   Object.assign(a.node.comparison, { state: () => reported, holdings: () => held });
-  // The gap with the erasure arrives only after the first roll call.
+  // The gap with the erasure arrives only after the first status poll.
   for (const node of [a, b]) node.alter = (message) => withoutLog(message, b.origin);
   await scenario.restart(c, restore);
   await scenario.run();

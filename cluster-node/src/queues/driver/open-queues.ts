@@ -155,7 +155,7 @@ export function openQueues({
       told,
       checked,
       isStalled: () => node.driver.stalledMs !== undefined,
-      poll: (origin, from) => node.fitness.members?.newRollCall().poll(origin, from),
+      poll: (origin, from) => node.fitness.members?.newStatusPoll().poll(origin, from),
     }),
     service: new WorkerRequests({ ...common, newQueues, recent, closedLogs }),
   };

@@ -15,7 +15,7 @@ import { Comparison } from './comparison.ts';
 test('a node with changed rules reports that it may lack messages even before its first search', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [mistyped, corrected] = [1, 1_000].map((maxAgeSeconds) => new RetentionRules([{ topics: '*', maxAgeSeconds }]));
-  const members = { clock: new ManualClock(), isAlone: false, newRollCall: () => undefined, differences: () => ({}) };
+  const members = { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined, differences: () => ({}) };
   const holesWith = (rules) =>
     new Comparison({ rules, store: log, members, replica: { overtaken: new Map() } }).report().holes;
   assert.equal(holesWith(mistyped), null);
@@ -26,7 +26,7 @@ test('a node with changed rules reports that it may lack messages even before it
 
 test('a node reports at once that all its holes have become unchecked, also after a restart', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const members = { clock: new ManualClock(), isAlone: false, newRollCall: () => undefined, differences: () => ({}) };
+  const members = { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined, differences: () => ({}) };
   const start = () =>
     new Comparison({ rules: new RetentionRules([]), store: log, members, replica: { overtaken: new Map() } });
   const running = start();
@@ -46,7 +46,7 @@ test('an interrupted comparison suspends the rules by size and by key only if it
       pruneAfterSeconds,
       rules: new RetentionRules([]),
       store: log,
-      members: { clock: new ManualClock(), isAlone: false, newRollCall: () => undefined },
+      members: { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined },
       replica: { overtaken: new Map() },
     });
     return { continues: !comparison.isReconciled, suspends: comparison.mayHaveLeftovers(log.flushed) };
@@ -61,7 +61,7 @@ test('an interrupted comparison suspends the rules by size and by key only if it
 test('a node does not vouch for what it may have erased by other rules or an unconfirmed clock', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [earlier, later] = [1, 1_000].map((maxAgeSeconds) => new RetentionRules([{ topics: '*', maxAgeSeconds }]));
-  const members = { clock: new ManualClock(), newRollCall: () => undefined };
+  const members = { clock: new ManualClock(), newStatusPoll: () => undefined };
   const written = new OriginLog('a').segment([{}]);
   const { origin } = written.segment;
   const doubtedWith = (rules) => new Comparison({ rules, store: log, members }).holdings(origin, 0).doubted;

@@ -121,7 +121,7 @@ export class Comparison {
     return this.#readHold.isHolding;
   }
 
-  /** This node's response to a roll call. */
+  /** This node's response to a status poll. */
   state(): PruningState {
     const { store, views, members, replica } = this.#parts;
     return {

@@ -4,7 +4,7 @@ import { decodeReceived, type Segment } from '../../log/segment.ts';
 import { uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Members } from '../members/members.ts';
-import type { RollCall } from '../members/roll-call.ts';
+import type { StatusPoll } from '../members/status-poll.ts';
 import { verdictOnHole } from '../members/verdicts.ts';
 import { isWitness, keepsMessage } from '../members/vote.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';
@@ -14,7 +14,7 @@ import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-
 
 export interface HoleSearchParts extends WalkParts, FillParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly members: Pick<Members, 'newRollCall' | 'peerNamed'>;
+  readonly members: Pick<Members, 'newStatusPoll' | 'peerNamed'>;
   /** Throws `DISK_FULL` if the disk has no room for more messages. */
   readonly requireRoom: () => void;
   /** Called after messages have come back from the member `peer`. */
@@ -29,19 +29,19 @@ export interface HoleSearchParts extends WalkParts, FillParts {
  */
 export class HoleSearch {
   readonly #parts: HoleSearchParts;
-  #rollCall: RollCall;
+  #statusPoll: StatusPoll;
   /** Each round fetches from another witness, so that one which cannot deliver does not hold up the search. */
   #rounds = 0;
 
   constructor(parts: HoleSearchParts) {
     this.#parts = parts;
-    this.#rollCall = parts.members.newRollCall();
+    this.#statusPoll = parts.members.newStatusPoll();
   }
 
   /** Call it again after a pause until no hole is unchecked, even if it throws. */
   async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
-    const statuses = await this.#rollCall.take();
+    const statuses = await this.#statusPoll.take();
     const absent = statuses.filter(({ response }) => response === 'unreachable');
     if (absent.length === statuses.length) {
       for (const { name } of absent) openCases.awaited.add(name);
@@ -49,12 +49,13 @@ export class HoleSearch {
     }
     if (uncheckedHoles.hasNew(store.flushed)) {
       await store.maintain((batch) => uncheckedHoles.take(batch));
-      // The new holes may have arrived together with erasures. A new roll call accepts only witnesses that have those.
-      this.#rollCall = members.newRollCall();
+      // The new holes may have arrived together with erasures. A new status poll accepts only witnesses that have
+      // those.
+      this.#statusPoll = members.newStatusPoll();
     }
     this.#rounds += 1;
     const search: Search = {
-      rollCall: this.#rollCall,
+      statusPoll: this.#statusPoll,
       isRelevant: hasHoles,
       decide: (part) => this.#decide(part, openCases),
     };

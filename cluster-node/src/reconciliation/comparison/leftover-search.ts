@@ -14,7 +14,7 @@ import type { LogStore } from '../../store/log-store.ts';
 import { contains, type EntryRange } from '../../store/quarantine.ts';
 import { entriesLeftIn } from '../../store/stored-log.ts';
 import type { Members } from '../members/members.ts';
-import type { RollCall } from '../members/roll-call.ts';
+import type { StatusPoll } from '../members/status-poll.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
@@ -22,7 +22,7 @@ import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-
 
 export interface LeftoverSearchParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly members: Pick<Members, 'newRollCall'>;
+  readonly members: Pick<Members, 'newStatusPoll'>;
   readonly leftovers: Leftovers;
 }
 
@@ -38,14 +38,14 @@ const segmentsPerStep = 16;
  */
 export class LeftoverSearch {
   readonly #parts: LeftoverSearchParts;
-  #rollCall: RollCall;
+  #statusPoll: StatusPoll;
   /** What is left to compare. Undefined before the first round. */
   #rest: readonly EntryRange[] | undefined;
   #hasEndedRound = false;
 
   constructor(parts: LeftoverSearchParts) {
     this.#parts = parts;
-    this.#rollCall = parts.members.newRollCall();
+    this.#statusPoll = parts.members.newStatusPoll();
   }
 
   /** Whether a round has gone through all logs, and the node has missed nothing since. */
@@ -60,11 +60,11 @@ export class LeftoverSearch {
     if (this.#rest === undefined || hasNewMisses(store.flushed)) {
       this.#hasEndedRound = false;
       this.#rest = await store.maintain(begin);
-      // A new roll call accepts only witnesses that have the entries which this node has missed.
-      this.#rollCall = members.newRollCall();
+      // A new status poll accepts only witnesses that have the entries which this node has missed.
+      this.#statusPoll = members.newStatusPoll();
     }
     const search: Search = {
-      rollCall: this.#rollCall,
+      statusPoll: this.#statusPoll,
       isRelevant: (segment) => !isAllErased(segment),
       decide: (part) => this.#decide(part, openCases),
     };
@@ -84,7 +84,7 @@ export class LeftoverSearch {
    */
   async #isWorthwhile(openCases: OpenCases): Promise<boolean> {
     const { store } = this.#parts;
-    const statuses = await this.#rollCall.take();
+    const statuses = await this.#statusPoll.take();
     const absent = statuses.filter(({ response }) => response === 'unreachable');
     for (const { name } of absent) openCases.awaited.add(name);
     if (absent.length === statuses.length) return false;

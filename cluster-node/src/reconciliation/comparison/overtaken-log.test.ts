@@ -33,7 +33,7 @@ async function overtakenNode(settings = {}, knowsErasures = true) {
   const rules = new RetentionRules([]);
   const erasures = { has: () => knowsErasures, onDue: () => {} };
   const leftovers = new Leftovers({ store: log, rules, erasures, checks, clock, setAside: async () => true });
-  const parts = { store: log, archive, checks, leftovers, members: { newRollCall: () => ({ poll }) } };
+  const parts = { store: log, archive, checks, leftovers, members: { newStatusPoll: () => ({ poll }) } };
   const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);
   const prune = () => pruneOvertakenEnd(parts, gap, new OpenCases(), new AbortController().signal);
   return { ...node, archive, texts, prune, leftovers };

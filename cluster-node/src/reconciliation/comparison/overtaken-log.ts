@@ -22,7 +22,7 @@ import { isQuarantined, quarantinedAt, type EntryRange } from '../../store/quara
 import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
-import type { RollCall } from '../members/roll-call.ts';
+import type { StatusPoll } from '../members/status-poll.ts';
 import { asVoteOnGap, verdictOnMessage } from '../members/verdicts.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
 import type { OpenCases } from './open-cases.ts';
@@ -32,7 +32,7 @@ export interface OvertakenParts {
   readonly checks: LogChecks;
   readonly archive: Pick<Archive, 'get'> | undefined;
   readonly leftovers: Leftovers;
-  readonly members: { newRollCall(): Pick<RollCall, 'poll'> };
+  readonly members: { newStatusPoll(): Pick<StatusPoll, 'poll'> };
 }
 
 /** Bytes of segments that one transaction removes. Commits wait a few milliseconds meanwhile. */
@@ -47,7 +47,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
   const { store, checks, leftovers, members } = parts;
   const { origin } = gap;
   const size = sizeOf(store.flushed, origin);
-  const poll = await members.newRollCall().poll(origin, size);
+  const poll = await members.newStatusPoll().poll(origin, size);
   // A member that has pruned less than the sender of the gap can supply the entries before its own gap.
   const from = Math.max(gap.firstSeq, poll.prunedFrom ?? size);
   if (from >= size) return;

@@ -44,7 +44,7 @@ const responses = {
 
 async function isDoubtedAfter(store, others) {
   const votes = others.map((name) => ({ name, isOfOwnBranch: true, ...responses[name] }));
-  const members = { isAlone: others.length === 0, newRollCall: () => ({ poll: async () => new Poll(0, votes) }) };
+  const members = { isAlone: others.length === 0, newStatusPoll: () => ({ poll: async () => new Poll(0, votes) }) };
   const replica = { hasSentHole: (name) => name.startsWith('sender') };
   await askToVouch({ store, members, replica, pause: async () => {} }, new OpenCases(), new AbortController().signal);
   return !doubtedHoles.isEmpty(store.flushed);

@@ -10,7 +10,7 @@ import { type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface VouchingParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  readonly members: Pick<Members, 'newRollCall' | 'isAlone'>;
+  readonly members: Pick<Members, 'newStatusPoll' | 'isAlone'>;
   readonly replica: Pick<Replica, 'hasSentHole'>;
 }
 
@@ -23,7 +23,7 @@ export async function askToVouch(parts: VouchingParts, openCases: OpenCases, sto
   const { store, members, replica } = parts;
   if (doubtedHoles.hasNew(store.flushed)) await store.maintain((batch) => doubtedHoles.take(batch));
   const search: Search = {
-    rollCall: members.newRollCall(),
+    statusPoll: members.newStatusPoll(),
     isRelevant: hasHoles,
     async decide(part) {
       const open = holesIn(part).filter(

@@ -3,7 +3,7 @@ import { spanning } from '../../store/erasure-notes/hole-notes.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
 import type { Poll } from '../members/poll.ts';
-import type { RollCall } from '../members/roll-call.ts';
+import type { StatusPoll } from '../members/status-poll.ts';
 import { nextSegments } from './holdings.ts';
 
 export interface WalkParts {
@@ -20,7 +20,7 @@ export interface PolledPart extends EntryRange {
 }
 
 export interface Search {
-  readonly rollCall: Pick<RollCall, 'poll'>;
+  readonly statusPoll: Pick<StatusPoll, 'poll'>;
   /** The members are asked only about parts that have a segment for which this is true. */
   readonly isRelevant: (segment: Segment) => boolean;
   /** Acts on the votes. Returns the entries that stay undecided. */
@@ -33,7 +33,7 @@ export interface Search {
  */
 export async function walkRange(
   { store, pause }: WalkParts,
-  { rollCall, isRelevant, decide }: Search,
+  { statusPoll, isRelevant, decide }: Search,
   range: EntryRange,
   stop: AbortSignal,
 ): Promise<EntryRange | undefined> {
@@ -48,7 +48,7 @@ export async function walkRange(
     // If there is neither corruption nor a segment, the log was shortened after a fork, and the walk ends.
     let endSeq = Math.min(range.endSeq, corrupted?.endSeq ?? segments.at(-1)?.head.size ?? range.endSeq);
     if (segments.some(isRelevant)) {
-      const poll = await rollCall.poll(origin, firstSeq);
+      const poll = await statusPoll.poll(origin, firstSeq);
       endSeq = Math.min(endSeq, poll.endSeq);
       const undecided = await decide({ origin, firstSeq, endSeq, segments, poll });
       for (const seq of undecided) {

@@ -4,7 +4,7 @@ import { MemoryKeyValue } from '../../store/memory-key-value.fixture.ts';
 import { CatchingUp } from './catching-up.ts';
 import { FirstResponses } from './first-responses.ts';
 
-/** Starts the node `a`, which has 10 entries. The result takes the sizes in a roll call, and says who is ahead. */
+/** Starts the node `a`, which has 10 entries. The result takes the sizes in a status poll, and says who is ahead. */
 function startWith(voters) {
   const first = new FirstResponses();
   const having = (size) => new Map([['log', size]]);

@@ -1,6 +1,6 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { noteVector } from '../../replication/core/members/owed-vectors.ts';
-import type { PeerStatus } from './roll-call.ts';
+import type { PeerStatus } from './status-poll.ts';
 
 /**
  * For how long this node waits for the first response of a member that gossips, in milliseconds. A starting member
@@ -21,7 +21,7 @@ export class FirstResponses {
     return this.#owed.size > 0 || this.#copied.size > 0;
   }
 
-  /** Notes a roll call that has taken from `askedMs` until `nowMs`. `reachable` were the members that gossiped. */
+  /** Notes a status poll that has taken from `askedMs` until `nowMs`. `reachable` were the members that gossiped. */
   note(statuses: readonly PeerStatus[], reachable: readonly string[], askedMs: number, nowMs: number): void {
     const names = new Set(statuses.map(({ name }) => name));
     for (const kept of [this.#askedMs, this.#owed, this.#copied]) {

@@ -21,16 +21,16 @@ async function cluster(names, voters = names) {
       forgetAfterMs: 1e9,
       isAlone: () => false,
     });
-    const takeRoll = async ({ isCutOff = false } = {}) => {
+    const pollStatuses = async ({ isCutOff = false } = {}) => {
       const others = nodes.filter((node) => node.name !== name);
       if (!isCutOff) for (const other of others) clocks.agreed.note(other.name, other.clock.wallMs());
       clocks.beginComparison()(others.map((other) => ({ name: other.name, hasToldTime: !isCutOff })));
       await clocks.earlyExpiry.review(clocks.agreed, clocks.own);
     };
     const hear = (other) => clocks.hear(other.name, other.clocks.attestedMs);
-    return { name, log, clock, clocks, takeRoll, hear };
+    return { name, log, clock, clocks, pollStatuses, hear };
   });
-  for (const node of nodes) await node.takeRoll();
+  for (const node of nodes) await node.pollStatuses();
   return nodes;
 }
 
@@ -38,21 +38,21 @@ async function cluster(names, voters = names) {
 async function run(nodes, options) {
   for (let i = 0; i < 7; i++) {
     for (const node of nodes) node.clock.advance(10_000);
-    for (const node of nodes) await node.takeRoll(options);
+    for (const node of nodes) await node.pollStatuses(options);
   }
 }
 
-/** Returns the names of the nodes whose clocks count as wrong after roll calls and datagrams. */
+/** Returns the names of the nodes whose clocks count as wrong after status polls and datagrams. */
 async function wrongAmong(nodes) {
-  for (const node of nodes) await node.takeRoll();
+  for (const node of nodes) await node.pollStatuses();
   for (const node of nodes) for (const other of nodes) if (other !== node) node.hear(other);
-  for (const node of nodes) await node.takeRoll();
+  for (const node of nodes) await node.pollStatuses();
   return nodes.filter(({ clocks }) => clocks.own.wrongByMs !== undefined).map(({ name }) => name);
 }
 
 const doubts = ({ log }) => !doubtedHoles.isEmpty(log.flushed);
 
-test('one datagram reveals a pause, whatever a roll call from before it says', async () => {
+test('one datagram reveals a pause, whatever a status poll from before it says', async () => {
   const [a, b, c] = await cluster(['a', 'b', 'c']);
   const compare = c.clocks.beginComparison();
   await run([a, b]);
@@ -116,11 +116,11 @@ test('a node whose clocks ran fast while it was cut off doubts its holes', async
   assert.deepEqual(nodes.map(doubts), [false, false, true]);
 });
 
-test('hints cause one roll call every two seconds, and stop nothing', async () => {
-  const [{ clock, clocks, takeRoll }] = await cluster(['a', 'b']);
-  assert.deepEqual([clocks.hint(), clocks.needsRollCall, clocks.own.isConfirmed], [true, true, true]);
-  await takeRoll();
-  assert.deepEqual([clocks.hint(), clocks.needsRollCall], [false, false]);
+test('hints cause one status poll every two seconds, and stop nothing', async () => {
+  const [{ clock, clocks, pollStatuses }] = await cluster(['a', 'b']);
+  assert.deepEqual([clocks.hint(), clocks.needsStatusPoll, clocks.own.isConfirmed], [true, true, true]);
+  await pollStatuses();
+  assert.deepEqual([clocks.hint(), clocks.needsStatusPoll], [false, false]);
   clock.advance(2_000);
   assert.equal(clocks.hint(), true);
 });

@@ -3,7 +3,7 @@ import { isMajority } from '../../replication/core/members/majority.ts';
 import { AgreedClock, maxDifferenceMs } from './agreed-clock.ts';
 import { EarlyExpiry, type EarlyExpiryParts } from './early-expiry.ts';
 import { OwnClock } from './own-clock.ts';
-import type { PeerStatus } from './roll-call.ts';
+import type { PeerStatus } from './status-poll.ts';
 
 export interface MemberClocksParts extends EarlyExpiryParts {
   /** The name of this node. */
@@ -16,17 +16,19 @@ export interface MemberClocksParts extends EarlyExpiryParts {
 }
 
 /**
- * For how long the attested time advances after a comparison, in milliseconds. That reaches beyond the next roll call,
- * but not so far that a clock that runs fast could contradict a right one.
+ * For how long the attested time advances after a comparison, in milliseconds. That reaches beyond the next status
+ * poll, but not so far that a clock that runs fast could contradict a right one.
  */
 const attestForMs = 20_000;
-/** Least time between two roll calls for hints, in milliseconds. A BFF with a wrong clock gives one with each call. */
+/**
+ * Least time between two status polls for hints, in milliseconds. A BFF with a wrong clock gives one with each call.
+ */
 const hintEveryMs = 2_000;
 
 /**
- * Compares this machine's clock with those of the other members: at each roll call, and by the *attested time* in each
- * datagram. At least half of all clocks have reached that time, so one datagram proves that a clock is behind. It never
- * proves that a clock is ahead, because it may be late.
+ * Compares this machine's clock with those of the other members: at each status poll, and by the *attested time* in
+ * each datagram. At least half of all clocks have reached that time, so one datagram proves that a clock is behind. It
+ * never proves that a clock is ahead, because it may be late.
  */
 export class MemberClocks {
   readonly agreed: AgreedClock;
@@ -53,7 +55,7 @@ export class MemberClocks {
     return this.own.isConfirmed ? Math.max(0, Math.min(this.agreed.wallMs(), this.#attestsUntilMs)) : 0;
   }
 
-  get needsRollCall(): boolean {
+  get needsStatusPoll(): boolean {
     return this.#hasHint || !this.agreed.hasHeardOthers || this.own.hasJumped || this.own.wrongByMs !== undefined;
   }
 
@@ -69,7 +71,7 @@ export class MemberClocks {
     return isContradicted;
   }
 
-  /** Notes that some clock is wrong, which need not be this one. Returns whether that calls for a roll call now. */
+  /** Notes that some clock is wrong, which need not be this one. Returns whether that calls for a status poll now. */
   hint(): boolean {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs < this.#nextHintMs) return false;
@@ -78,7 +80,7 @@ export class MemberClocks {
     return true;
   }
 
-  /** Call this before a roll call, and the returned function with its result. */
+  /** Call this before a status poll, and the returned function with its result. */
   beginComparison(): (statuses: readonly Pick<PeerStatus, 'name' | 'hasToldTime'>[]) => void {
     const contradictions = this.#contradictions;
     this.#hasHint = false;

@@ -30,7 +30,7 @@ test('holes are checked when the time goes back, even if a member is listed befo
   others.push(other);
   await members.watch();
   assert.deepEqual([members.clock.wallMs(), uncheckedHoles.hasNew(log.flushed)], [0, false]);
-  peer = { rollCall: async () => ({ wallMs: clock.wallMs() - 3_600_000, state: 'refused' }) };
+  peer = { statusPoll: async () => ({ wallMs: clock.wallMs() - 3_600_000, state: 'refused' }) };
   await members.watch();
   assert.equal(uncheckedHoles.hasNew(log.flushed), true);
 });
@@ -59,7 +59,7 @@ async function startOneOfTwo(log) {
       members: [],
       voters: [],
     };
-    Object.assign(other, { gossips: true, peer: { rollCall: async () => ({ wallMs: clock.wallMs(), state }) } });
+    Object.assign(other, { gossips: true, peer: { statusPoll: async () => ({ wallMs: clock.wallMs(), state }) } });
   };
   await members.watch();
   return { members, clock, other, respondWith };

@@ -5,8 +5,8 @@ import type { AgreedClock } from './agreed-clock.ts';
 import { CatchingUp } from './catching-up.ts';
 import { FirstResponses } from './first-responses.ts';
 import { MemberClocks } from './member-clocks.ts';
-import { type PeerStatus, RollCall, type RollCallParts } from './roll-call.ts';
-import { RollCallSchedule } from './roll-call-schedule.ts';
+import { type PeerStatus, StatusPoll, type StatusPollParts } from './status-poll.ts';
+import { StatusPollSchedule } from './status-poll-schedule.ts';
 import { Roster } from './roster.ts';
 import { otherVotersAmong } from './settings.ts';
 import { SharedSettings, type SharedSettingsParts } from './shared-settings.ts';
@@ -14,7 +14,7 @@ import { isErasedEverywhere } from './verdicts.ts';
 
 export interface MembersParts
   extends SharedSettingsParts,
-    Pick<RollCallParts, 'peerNamed' | 'views' | 'hash' | 'onCorruption'> {
+    Pick<StatusPollParts, 'peerNamed' | 'views' | 'hash' | 'onCorruption'> {
   readonly forgetAfterMs: number;
   readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
   /** The clock of this machine. */
@@ -23,7 +23,7 @@ export interface MembersParts
 
 /**
  * What this node knows about the other members before it destroys or decides anything: who they are, their time and
- * their settings. Each of these has a class of its own; this one takes the roll calls and passes the responses on.
+ * their settings. Each of these has a class of its own; this one takes the status polls and passes the responses on.
  * It has no timers: its user calls `watch` about once a second, and when members change.
  */
 export class Members {
@@ -31,15 +31,15 @@ export class Members {
   readonly clocks: MemberClocks;
   readonly clock: AgreedClock;
   readonly settings: SharedSettings;
-  readonly peerNamed: RollCallParts['peerNamed'];
+  readonly peerNamed: StatusPollParts['peerNamed'];
   readonly #parts: MembersParts;
   readonly #first = new FirstResponses();
   readonly #catchingUp: CatchingUp;
-  readonly #rollCall: RollCall;
-  readonly #schedule: RollCallSchedule;
+  readonly #statusPoll: StatusPoll;
+  readonly #schedule: StatusPollSchedule;
   /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
   #hasAsked = false;
-  /** From the last roll call. */
+  /** From the last status poll. */
   #statuses: readonly PeerStatus[] = [];
 
   constructor(parts: MembersParts) {
@@ -53,8 +53,8 @@ export class Members {
     const { voters } = parts.settings;
     this.clocks = new MemberClocks({ ...parts, self: replica.membership.self.name, voters, isAlone });
     this.clock = this.clocks.agreed;
-    this.#schedule = new RollCallSchedule(parts.clock);
-    this.#rollCall = this.newRollCall();
+    this.#schedule = new StatusPollSchedule(parts.clock);
+    this.#statusPoll = this.newStatusPoll();
   }
 
   get isAlone(): boolean {
@@ -72,8 +72,8 @@ export class Members {
 
   /** Whether this node knows nothing of the other members yet, but is about to. */
   get isAsking(): boolean {
-    const hasTakenRoll = this.settings.hasFoundMajority || this.#statuses.length > 0;
-    return !this.#first.hasAny && (this.#awaitsResponse() || (!hasTakenRoll && !this.isAlone));
+    const hasPolled = this.settings.hasFoundMajority || this.#statuses.length > 0;
+    return !this.#first.hasAny && (this.#awaitsResponse() || (!hasPolled && !this.isAlone));
   }
 
   get hasSharedRules(): boolean {
@@ -98,17 +98,17 @@ export class Members {
     return this.#catchingUp.ahead;
   }
 
-  /** Time until the next roll call is due, in milliseconds. */
-  get nextRollCallInMs(): number {
+  /** Time until the next status poll is due, in milliseconds. */
+  get nextStatusPollInMs(): number {
     return this.#schedule.dueInMs;
   }
 
   /**
-   * In a new roll call, a member's vote is current only once it has the entries that this node had when first asking.
+   * In a new status poll, a member's vote is current only once it has the entries that this node had when first asking.
    */
-  newRollCall(): RollCall {
+  newStatusPoll(): StatusPoll {
     const { roster, clock, settings } = this;
-    return new RollCall({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, settings });
+    return new StatusPoll({ ...this.#parts, self: this.#parts.replica.membership.self.name, roster, clock, settings });
   }
 
   /**
@@ -127,14 +127,14 @@ export class Members {
     const { replica } = this.#parts;
     const { clock } = this;
     this.#schedule.noteReachable(replica.membership.reachable());
-    const cannotWait = this.clocks.needsRollCall || !this.settings.hasFoundMajority;
-    if (cannotWait || this.#schedule.dueInMs <= 0) await this.#takeRoll();
+    const cannotWait = this.clocks.needsStatusPoll || !this.settings.hasFoundMajority;
+    if (cannotWait || this.#schedule.dueInMs <= 0) await this.#pollStatuses();
     await this.settings.save(clock.wallMs());
     await this.roster.save();
     await this.clocks.earlyExpiry.review(clock, this.clocks.own);
   }
 
-  /** Whether a member has responded to the last roll call of `watch`. */
+  /** Whether a member has responded to the last status poll of `watch`. */
   responds(name: string): boolean {
     return this.#statuses.some((status) => status.name === name && status.response !== 'unreachable');
   }
@@ -154,26 +154,26 @@ export class Members {
     // A node that has just started may not know yet that it has peers.
     if (this.clock.wallMs() === 0) return erased;
     for (let rest = seqs; rest[0] !== undefined; ) {
-      const poll = await this.#rollCall.poll(origin, rest[0]);
+      const poll = await this.#statusPoll.poll(origin, rest[0]);
       for (const seq of rest) if (seq < poll.endSeq && isErasedEverywhere(poll.votesOn(seq))) erased.add(seq);
       rest = rest.filter((seq) => seq >= poll.endSeq);
     }
     return erased;
   }
 
-  async #takeRoll(): Promise<void> {
+  async #pollStatuses(): Promise<void> {
     const { clock } = this;
     const reachable = this.#reachable();
     const askedMs = clock.monotonicMs();
     const { hasJoined } = this.#parts.replica;
     const compareClocks = this.clocks.beginComparison();
-    const statuses = await this.#rollCall.take();
+    const statuses = await this.#statusPoll.take();
     this.#statuses = statuses;
     this.#first.note(statuses, reachable, askedMs, clock.monotonicMs());
     compareClocks(statuses);
     this.settings.note(statuses, hasJoined);
     const lacksResponse = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
-    this.#schedule.noteRollCall(lacksResponse);
+    this.#schedule.noteStatusPoll(lacksResponse);
   }
 
   #awaitsResponse(): boolean {

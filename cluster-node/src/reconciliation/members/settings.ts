@@ -1,6 +1,6 @@
 /** Compares the settings that all members should have alike. Each function gets the status of every other member. */
 import { isMajority, majorityOf } from '../../replication/core/members/majority.ts';
-import type { PeerStatus } from './roll-call.ts';
+import type { PeerStatus } from './status-poll.ts';
 
 /** Returns the digest of the retention rules that a majority has. Without a majority, those from `before` stay. */
 export function sharedRulesAmong(

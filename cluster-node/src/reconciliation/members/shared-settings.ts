@@ -8,7 +8,7 @@ import { confirmedSettings, noteConfirmedSettings } from '../../store/erasure-no
 import { noteSharedRules, sharedRules } from '../../store/erasure-notes/shared-rules.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { digestOf, digestsOf, type ErasingSettings, type SettingDigests } from './erasing-settings.ts';
-import type { PeerStatus } from './roll-call.ts';
+import type { PeerStatus } from './status-poll.ts';
 import { retentionOf, sharedRulesAmong } from './settings.ts';
 
 export interface SharedSettingsParts {
@@ -38,7 +38,7 @@ export class SharedSettings {
   /** The digest of the retention rules that most members have, in hex. Undefined until a majority was found. */
   #shared: string | undefined;
   #hasSeenOtherRules = false;
-  /** From the last roll call. Empty until the members have had a chance to respond. */
+  /** From the last status poll. Empty until the members have had a chance to respond. */
   #statuses: readonly PeerStatus[] = [];
 
   constructor(parts: SharedSettingsParts, isAlone: () => boolean) {
@@ -94,7 +94,7 @@ export class SharedSettings {
     return `This node erases nothing by rule, because ${cause}.`;
   }
 
-  /** Notes a roll call. `hasJoined`: whether this node had joined when it began. */
+  /** Notes a status poll. `hasJoined`: whether this node had joined when it began. */
   note(statuses: readonly PeerStatus[], hasJoined: boolean): void {
     // Before it has joined, a node may not know that it has peers.
     if (hasJoined || statuses.length > 0) this.#shared = sharedRulesAmong(this.#retention, statuses, this.#shared);

@@ -1,4 +1,4 @@
-import type { Holdings, RollCallResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import type { Holdings, StatusPollResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { type EncodedRequest, encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HeadsResponse, Member } from '@grapevine/shared/contracts/node-api.ts';
@@ -137,7 +137,7 @@ export class PeerClient {
   }
 
   /** A peer tells its time in the header `Date`, even if it rejects the request because the two clocks differ. */
-  async rollCall(): Promise<RollCallResponse> {
+  async statusPoll(): Promise<StatusPollResponse> {
     const response = await this.#request(encodeRequest('pruningState', {}), ['cluster:read']);
     const state = operations.pruningState.response.safeParse(await this.#bodyOf(response)).data;
     // The header is rounded down to seconds. Equal clocks must not look as if the peer's were behind.

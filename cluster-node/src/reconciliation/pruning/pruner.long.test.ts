@@ -246,7 +246,7 @@ test('for entries that were erased while pruning was off, the period begins when
   const segment = keyed(own, 1);
   await log.commit([segment]);
   await prunerOf(log, clock).slice(true);
-  const off = new Pruning({ pruneAfterSeconds: undefined, store: log, members: { clock, newRollCall() {} } });
+  const off = new Pruning({ pruneAfterSeconds: undefined, store: log, members: { clock, newStatusPoll() {} } });
   while (await off.prune());
   clock.advance(afterMs);
   await erase(log, [segment]);

@@ -15,7 +15,7 @@ test('a member that is back is no longer reported as unreachable, although pruni
   const membership = { self, records: () => [self, other], reachable: () => reachable, forgotten: () => [] };
   const replica = { membership, hasJoined: true, mayWrite: true };
   const parts = { store: log, views: log.views, replica, pruneAfterSeconds: 604_800 };
-  const peer = { rollCall: async () => ({ wallMs: clock.wallMs(), state: 'earlier-release' }) };
+  const peer = { statusPoll: async () => ({ wallMs: clock.wallMs(), state: 'earlier-release' }) };
   const peerNamed = () => (reachable.length > 0 ? peer : undefined);
   const members = new Members({ ...parts, settings: { retention: [] }, forgetAfterMs: 3_600_000, clock, peerNamed });
   const pruning = new Pruning({ ...parts, members, comparison: { isReconciled: true } });

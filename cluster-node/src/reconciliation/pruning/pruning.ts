@@ -8,14 +8,14 @@ import { contains } from '../../store/quarantine.ts';
 import type { Views } from '../../views/views.ts';
 import type { Comparison } from '../comparison/comparison.ts';
 import type { Members } from '../members/members.ts';
-import type { RollCall } from '../members/roll-call.ts';
+import type { StatusPoll } from '../members/status-poll.ts';
 import { differs } from '../members/shared-settings.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
 export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onCorruption' | 'isArchiveOff'> {
   /** Undefined if this node does not prune. It still accepts the gaps of others. */
   readonly pruneAfterSeconds: number | undefined;
-  readonly members: Pick<Members, 'clock' | 'newRollCall' | 'isAlone' | 'responds'>;
+  readonly members: Pick<Members, 'clock' | 'newStatusPoll' | 'isAlone' | 'responds'>;
   readonly comparison: Pick<Comparison, 'isReconciled' | 'uncheckedIn'>;
   readonly views: Pick<Views, 'vector' | 'expand'>;
   readonly replica: Pick<Replica, 'membership' | 'mayWrite'>;
@@ -24,8 +24,8 @@ export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'on
 /** A member because of which this node prunes less than it could. */
 type Obstacle = PruningReport['heldUpBy'][number];
 
-/** Limits of the time between two roll calls, in milliseconds. Each costs one request to every member. */
-const rollCallMs = { min: 500, max: 60_000 };
+/** Limits of the time between two status polls, in milliseconds. Each costs one request to every member. */
+const statusPollMs = { min: 500, max: 60_000 };
 
 /**
  * Decides when a node may prune, which cannot be undone. Every member must respond, have the same settings, and have
@@ -38,8 +38,8 @@ export class Pruning implements CommonHistory {
   readonly #parts: PruningParts;
   readonly #afterMs: number;
   readonly #pruner: Pruner;
-  readonly #rollCall: RollCall;
-  #nextRollCallMs = Number.NEGATIVE_INFINITY;
+  readonly #statusPoll: StatusPoll;
+  #nextStatusPollMs = Number.NEGATIVE_INFINITY;
   #obstacles: readonly Obstacle[] = [];
   /** What this node has in common with each member. Undefined while nothing may be pruned. */
   #common: readonly Vector[] | undefined;
@@ -49,9 +49,9 @@ export class Pruning implements CommonHistory {
     const { pruneAfterSeconds, members } = parts;
     this.#parts = parts;
     this.#afterMs = (pruneAfterSeconds ?? Number.POSITIVE_INFINITY) * 1_000;
-    this.everyMs = Math.max(rollCallMs.min, Math.min(rollCallMs.max, this.#afterMs / 10));
+    this.everyMs = Math.max(statusPollMs.min, Math.min(statusPollMs.max, this.#afterMs / 10));
     this.#pruner = new Pruner({ ...parts, clock: members.clock, afterMs: this.#afterMs, common: this });
-    this.#rollCall = members.newRollCall();
+    this.#statusPoll = members.newStatusPoll();
   }
 
   includes({ origin, seq }: { readonly origin: string; readonly seq: number }): boolean {
@@ -78,9 +78,9 @@ export class Pruning implements CommonHistory {
     const { pruneAfterSeconds, store, members } = this.#parts;
     const { clock } = members;
     if (pruneAfterSeconds === undefined) return this.#pruner.turnOff();
-    if (clock.monotonicMs() >= this.#nextRollCallMs) {
+    if (clock.monotonicMs() >= this.#nextStatusPollMs) {
       await this.#askMembers();
-      this.#nextRollCallMs = clock.monotonicMs() + this.everyMs / 2;
+      this.#nextStatusPollMs = clock.monotonicMs() + this.everyMs / 2;
     }
     // The pruner notes the time from which erased entries wait for pruning. A clock that is behind would shorten that
     // wait.
@@ -93,7 +93,7 @@ export class Pruning implements CommonHistory {
   async #askMembers(): Promise<void> {
     const { store, views, replica, comparison } = this.#parts;
     const own = views.expand(views.vector());
-    const members = await this.#rollCall.take();
+    const members = await this.#statusPoll.take();
     const forks = openForks(store.flushed);
     const blocking = members.flatMap((member): Obstacle | [] => {
       const { name: node, response, common } = member;

@@ -37,7 +37,7 @@ export const pruningStateSchema = z.object({
 export type PruningState = z.infer<typeof pruningStateSchema>;
 
 /** What a node learns when it asks a member for its state. */
-export interface RollCallResponse {
+export interface StatusPollResponse {
   /** The time of the member's wall clock; undefined if it has not told it. */
   readonly wallMs: number | undefined;
   /**

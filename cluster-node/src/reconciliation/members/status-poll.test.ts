@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
-import { RollCall } from './roll-call.ts';
+import { StatusPoll } from './status-poll.ts';
 
 const range = { firstSeq: 0, endSeq: 2 };
 
@@ -28,9 +28,9 @@ for (const [what, change, isProven] of [
         return root.toHex();
       },
     };
-    const rollCall = new RollCall({ store: log, hash: nodeTreeHash, peerNamed: () => peer });
-    rollCall.take = async () => [{ name: 'other', response: 'same-rules' }];
-    const [{ branch }] = (await rollCall.poll(origin, 0)).votesOn(1);
+    const statusPoll = new StatusPoll({ store: log, hash: nodeTreeHash, peerNamed: () => peer });
+    statusPoll.take = async () => [{ name: 'other', response: 'same-rules' }];
+    const [{ branch }] = (await statusPoll.poll(origin, 0)).votesOn(1);
     assert.equal(branch, isProven ? 'same' : 'unproven');
   });
 }

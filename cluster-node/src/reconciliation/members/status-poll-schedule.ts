@@ -2,12 +2,12 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 
 /**
- * Time between two roll calls while no member starts or stops, in milliseconds. Each costs one request to every member,
- * and operators learn of a wrong clock this much later.
+ * Time between two status polls while no member starts or stops, in milliseconds. Each costs one request to every
+ * member, and operators learn of a wrong clock this much later.
  */
-const rollCallMs = 10_000;
-/** While a member gossips but does not respond, as in its first moments, roll calls come sooner. */
-const retryMs = { firstMs: 100, maxMs: rollCallMs };
+const statusPollMs = 10_000;
+/** While a member gossips but does not respond, as in its first moments, status polls come sooner. */
+const retryMs = { firstMs: 100, maxMs: statusPollMs };
 
 /** A member that gossips, and which of its starts that is. */
 interface MemberProcess {
@@ -15,11 +15,11 @@ interface MemberProcess {
   readonly bootEpoch: number;
 }
 
-/** Says when the next roll call is due. */
-export class RollCallSchedule {
+/** Says when the next status poll is due. */
+export class StatusPollSchedule {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #dueMs = Number.NEGATIVE_INFINITY;
-  /** Roll calls in a row at which a reachable member has not responded. */
+  /** Status polls in a row at which a reachable member has not responded. */
   #retries = 0;
   #processes = '';
 
@@ -31,7 +31,7 @@ export class RollCallSchedule {
     return this.#dueMs - this.#clock.monotonicMs();
   }
 
-  /** Makes a roll call due if a member has started or stopped. Its settings can change only with a restart. */
+  /** Makes a status poll due if a member has started or stopped. Its settings can change only with a restart. */
   noteReachable(members: readonly MemberProcess[]): void {
     const processes = members.map(({ name, bootEpoch }) => `${name} ${bootEpoch}`).join();
     if (processes === this.#processes) return;
@@ -41,8 +41,8 @@ export class RollCallSchedule {
   }
 
   /** `lacksResponse`: whether a reachable member has not responded. */
-  noteRollCall(lacksResponse: boolean): void {
-    this.#dueMs = this.#clock.monotonicMs() + (lacksResponse ? backoffMs(retryMs, this.#retries) : rollCallMs);
+  noteStatusPoll(lacksResponse: boolean): void {
+    this.#dueMs = this.#clock.monotonicMs() + (lacksResponse ? backoffMs(retryMs, this.#retries) : statusPollMs);
     this.#retries = lacksResponse ? this.#retries + 1 : 0;
   }
 }

@@ -1,4 +1,4 @@
-import type { Holdings, PruningState, RollCallResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import type { Holdings, PruningState, StatusPollResponse } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../../views/views.ts';
@@ -11,14 +11,14 @@ import type { ComparisonState } from './vote.ts';
 
 /** Another member. Its methods reject with a `GrapevineError` if it cannot be reached. */
 export interface Peer {
-  rollCall(): Promise<RollCallResponse>;
+  statusPoll(): Promise<StatusPollResponse>;
   holdings(origin: string, from: number): Promise<Holdings>;
   rootAt(origin: string, size: number): Promise<string | undefined>;
   /** Some segments in a row, starting with the one that contains entry `from`. They are not verified. */
   segmentsFrom(origin: string, from: number): Promise<Uint8Array[]>;
 }
 
-export interface RollCallParts extends BranchParts {
+export interface StatusPollParts extends BranchParts {
   /** The name of this node. */
   readonly self: string;
   readonly roster: Pick<Roster, 'names' | 'update'>;
@@ -31,7 +31,7 @@ export interface RollCallParts extends BranchParts {
   readonly clock: Pick<AgreedClock, 'note' | 'keepOnly'>;
 }
 
-/** What a roll call has learnt about another member. */
+/** What a status poll has learnt about another member. */
 export interface PeerStatus {
   readonly name: string;
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
@@ -52,7 +52,7 @@ export interface PeerStatus {
    * everything else that the member had when it first reported these entries.
    */
   readonly common: Vector | undefined;
-  /** Whether the member lacks entries that this node had at an earlier roll call. */
+  /** Whether the member lacks entries that this node had at an earlier status poll. */
   readonly isBehind: boolean;
 }
 
@@ -74,11 +74,11 @@ interface Exchange {
 const maxCalls = 16;
 
 /** Asks all members again and again what they have. */
-export class RollCall {
-  readonly #parts: RollCallParts;
+export class StatusPoll {
+  readonly #parts: StatusPollParts;
   #exchanges = new Map<string, Exchange>();
 
-  constructor(parts: RollCallParts) {
+  constructor(parts: StatusPollParts) {
     this.#parts = parts;
   }
 
@@ -127,7 +127,7 @@ export class RollCall {
     const { views, settings, clock } = this.#parts;
     const exchange = this.#exchanges.getOrInsert(name, { ours: this.#own(), theirs: undefined, common: undefined });
     const status = await this.#call(name, async (peer): Promise<PeerStatus> => {
-      const { wallMs, state } = await peer.rollCall();
+      const { wallMs, state } = await peer.statusPoll();
       if (wallMs !== undefined) clock.note(name, wallMs);
       const hasToldTime = wallMs !== undefined;
       if (state === 'refused') return { ...unreachable(name), hasToldTime };
