@@ -44,9 +44,9 @@ export const badMemberMutants: readonly Mutant[] = [
     scenarios,
   ),
   mutant(
-    'takes a member that has missed erasures for a witness',
+    'takes a member that has missed erasures for authoritative',
     'reconciliation/members/vote.ts',
-    ['isWitnessOnceCurrent(vote) && ', 'vote.hasSameRules && '],
+    ['isAuthoritativeOnceCurrent(vote) && ', 'vote.hasSameRules && '],
     scenarios,
   ),
   mutant(

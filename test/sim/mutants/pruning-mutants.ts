@@ -78,7 +78,7 @@ export const pruningMutants: readonly Mutant[] = [
     'if (isGap(segment)) noteMissed(batch, segment);',
   ),
   mutant(
-    'believes a single witness',
+    'believes a single authoritative member',
     'reconciliation/members/verdicts.ts',
     'isMajorityOfAll(votes, countsForGivingUp)',
     'votes.some(countsForGivingUp)',

@@ -5,7 +5,7 @@ import { Scenario, shows } from '../scripted/scenario.ts';
 
 /**
  * Leaves the first node on a branch with an expired entry in the place of a message. The second has erased that message
- * by a wrong rule. The third has the only copy, but is no witness, because it runs from a backup.
+ * by a wrong rule. The third has the only copy, but is not authoritative, because it runs from a backup.
  */
 async function forkAtHole(onStart) {
   const scenario = await Scenario.start();

@@ -132,7 +132,7 @@ test('an erased message does not return when a repair copies its segment from a 
   );
 });
 
-test('a member that lacks the newest gap is no witness, although it had everything before', async () => {
+test('a member that lacks the newest gap is not authoritative, although it had everything before', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const id = await scenario.publish(a, topics.kept);

@@ -74,7 +74,8 @@ interface Offer {
 function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): keyof FilledHoles | undefined {
   const { origin, seq } = entry;
   const record = copy.records[seq - copy.firstSeq];
-  // The peer sends no body if it cannot read it from the archive. A later round asks again, perhaps another witness.
+  // The peer sends no body if it cannot read it from the archive. A later round asks again, perhaps another
+  // authoritative member.
   if (record?.kind !== 'entry') return undefined;
   const id = parts.checks.hash.leaf(record.bytes);
   // The hash is checked before the rules, because a corrupted copy can look expired.

@@ -6,7 +6,7 @@ import type { LogStore } from '../../store/log-store.ts';
 import type { Members } from '../members/members.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { verdictOnHole } from '../members/verdicts.ts';
-import { isWitness, keepsMessage } from '../members/vote.ts';
+import { isAuthoritative, keepsMessage } from '../members/vote.ts';
 import { type FillParts, fillHoles } from './fill-holes.ts';
 import { hasHoles, holesIn } from './holes-in.ts';
 import type { OpenCases } from './open-cases.ts';
@@ -24,13 +24,15 @@ export interface HoleSearchParts extends WalkParts, FillParts {
 /**
  * Fetches the messages that this node lacks although its rules keep them: it has erased them by an earlier rule or a
  * wrong clock, or has copied the log of a node that did. Each round asks the other members about the holes (entries
- * with only a hash) that may come from such a mistake, and fetches their messages from a *witness*: a member that has
- * the same rules and has missed no erasure.
+ * with only a hash) that may come from such a mistake, and fetches their messages from an *authoritative member*: a
+ * member that has the same rules and has missed no erasure.
  */
 export class HoleSearch {
   readonly #parts: HoleSearchParts;
   #statusPoll: StatusPoll;
-  /** Each round fetches from another witness, so that one which cannot deliver does not hold up the search. */
+  /**
+   * Each round fetches from another authoritative member, so that one which cannot deliver does not hold up the search.
+   */
   #rounds = 0;
 
   constructor(parts: HoleSearchParts) {
@@ -49,8 +51,8 @@ export class HoleSearch {
     }
     if (uncheckedHoles.hasNew(store.flushed)) {
       await store.maintain((batch) => uncheckedHoles.take(batch));
-      // The new holes may have arrived together with erasures. A new status poll accepts only witnesses that have
-      // those.
+      // The new holes may have arrived together with erasures. A new status poll accepts only authoritative members
+      // that have those.
       this.#statusPoll = members.newStatusPoll();
     }
     this.#rounds += 1;
@@ -69,7 +71,7 @@ export class HoleSearch {
     const { origin, poll } = part;
     const open = new Set(holesIn(part).filter((seq) => verdictOnHole(poll.votesOn(seq)) !== 'confirm'));
     const bySource = Map.groupBy(open, (seq) => {
-      const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isWitness);
+      const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isAuthoritative);
       return witnesses[this.#rounds % witnesses.length]?.name;
     });
     for (const [name, seqs] of bySource) {

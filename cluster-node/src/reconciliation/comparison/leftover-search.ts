@@ -60,7 +60,7 @@ export class LeftoverSearch {
     if (this.#rest === undefined || hasNewMisses(store.flushed)) {
       this.#hasEndedRound = false;
       this.#rest = await store.maintain(begin);
-      // A new status poll accepts only witnesses that have the entries which this node has missed.
+      // A new status poll accepts only authoritative members that have the entries which this node has missed.
       this.#statusPoll = members.newStatusPoll();
     }
     const search: Search = {

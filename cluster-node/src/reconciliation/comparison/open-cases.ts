@@ -1,12 +1,12 @@
 import { verdictOnMessage } from '../members/verdicts.ts';
-import { hasHole, isSilent, isWitnessOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
+import { hasHole, isSilent, isAuthoritativeOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
 
 /** What one round of a search for leftovers or holes has left undecided, for the report to operators. */
 export class OpenCases {
   messages = 0;
   /** Messages that only an operator can decide on. */
   disputed = 0;
-  /** Messages that this node has pruned, although a witness keeps them. */
+  /** Messages that this node has pruned, although an authoritative member keeps them. */
   pruned = 0;
   /** The members whose copies differ from this node's. */
   readonly differing = new Set<string>();
@@ -38,7 +38,7 @@ export class OpenCases {
     if (differing.length > 0) this.messages += count;
     for (const { name } of differing) this.differing.add(name);
     for (const vote of votes) {
-      if (isSilent(vote) || !isWitnessOnceCurrent(vote)) this.awaited.add(vote.name);
+      if (isSilent(vote) || !isAuthoritativeOnceCurrent(vote)) this.awaited.add(vote.name);
     }
   }
 }

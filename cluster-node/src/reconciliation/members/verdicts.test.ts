@@ -44,7 +44,7 @@ const hasProvenBranch = ({ branch }) => branch !== 'unproven';
 const hasNoForkHere = ({ branch }) => branch === 'same' || branch === 'same-with-fork-elsewhere';
 const hasConfirmed = ({ copy }) => copy === 'confirmed-hole';
 const keepsRightly = (vote) => keeps(vote) && vote.hasSameRules && vote.comparison === 'done';
-const isWitness = (vote) => keepsRightly(vote) && vote.isCurrent;
+const isAuthoritative = (vote) => keepsRightly(vote) && vote.isCurrent;
 const sentByNobody = () => false;
 
 test('the order of the votes changes no verdict', () => {
@@ -65,17 +65,17 @@ test('a node never gives up a message on its own word, or on that of its only pe
   for (const vote of votesOfB) assert.notEqual(verdictOnMessage([vote]), 'give-up', inspect(vote));
 });
 
-test('one witness keeps a message against a majority of five', () => {
+test('one authoritative member keeps a message against a majority of five', () => {
   const erased = votesOfC.find((vote) => verdictOnMessage([vote, vote]) === 'give-up');
   for (const vote of votesOfB) {
-    assert.equal(verdictOnMessage([erased, erased, erased, vote]), isWitness(vote) ? 'keep' : 'give-up', inspect(vote));
+    assert.equal(verdictOnMessage([erased, erased, erased, vote]), isAuthoritative(vote) ? 'keep' : 'give-up', inspect(vote));
   }
 });
 
-test('a message is settled as kept by a witness, or if all respond and none knows of its erasure', () => {
+test('a message is settled as kept by an authoritative member, or if all respond and none knows of its erasure', () => {
   const knowsOfErasure = (vote) => hasConfirmed(vote) || (lacksBody(vote) && vote.isFinal);
   forAllPairs((votes) => {
-    const isKept = votes.some(isWitness) || !votes.some((vote) => isSilent(vote) || knowsOfErasure(vote));
+    const isKept = votes.some(isAuthoritative) || !votes.some((vote) => isSilent(vote) || knowsOfErasure(vote));
     return (verdictOnMessage(votes) === 'keep') === isKept;
   });
 });
@@ -94,8 +94,8 @@ test('at the end of an overtaken log, two confirmations are enough, and nothing 
   forAllPairs((votes) => (verdictOnMessage(votes.map(asVoteOnGap)) === 'give-up') === votes.every(hasConfirmed));
 });
 
-test('a missing body is fetched exactly if a witness keeps it', () => {
-  forAllPairs((votes) => (verdictOnHole(votes) === 'fetch') === votes.some(isWitness));
+test('a missing body is fetched exactly if an authoritative member keeps it', () => {
+  forAllPairs((votes) => (verdictOnHole(votes) === 'fetch') === votes.some(isAuthoritative));
 });
 
 test('an erasure is not confirmed while a peer is silent, or may keep the message rightly', () => {

@@ -9,8 +9,8 @@ import {
   hasConfirmedHole,
   hasHole,
   isSilent,
-  isWitness,
-  isWitnessOnceCurrent,
+  isAuthoritative,
+  isAuthoritativeOnceCurrent,
   keepsMessage,
   type Vote,
 } from './vote.ts';
@@ -20,10 +20,10 @@ import {
  * is `undecided` while a later vote can settle the question, and `disputed` if only an operator can.
  */
 export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | 'undecided' | 'disputed' {
-  if (votes.filter(keepsMessage).some(isWitness)) return 'keep';
+  if (votes.filter(keepsMessage).some(isAuthoritative)) return 'keep';
   if (isMajorityOfAll(votes, countsForGivingUp)) return 'give-up';
   if (votes.length === 0 || votes.some(isSilent)) return 'undecided';
-  // After a long partition, no member is a witness. The message stays if none knows of a reason to erase it.
+  // After a long partition, no member is authoritative. The message stays if none knows of a reason to erase it.
   if (!votes.some(knowsReasonToErase)) return 'keep';
   return maySettleLater(votes) ? 'undecided' : 'disputed';
 }
@@ -50,9 +50,9 @@ function knowsReasonToErase(vote: Vote): boolean {
 function maySettleLater(votes: readonly Vote[]): boolean {
   // One confirmed hole lets the other members confirm theirs.
   const mayGetMajority = votes.some(hasConfirmedHole) && isMajorityOfAll(votes, hasHole);
-  const mayGetWitness = votes.filter(keepsMessage).some(({ comparison }) => comparison === 'done');
+  const mayGetAuthoritativeVote = votes.filter(keepsMessage).some(({ comparison }) => comparison === 'done');
   const mayChangeRules = votes.some(({ hasSameRules }) => !hasSameRules);
-  return mayGetMajority || mayGetWitness || mayChangeRules;
+  return mayGetMajority || mayGetAuthoritativeVote || mayChangeRules;
 }
 
 /**
@@ -68,14 +68,14 @@ export function asVoteOnGap(vote: Vote): Vote {
 /** Decides on an unchecked hole of this node. A confirmed hole may be pruned, and counts in the polls of others. */
 export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'confirm' | 'undecided' {
   const keepers = votes.filter(keepsMessage);
-  if (keepers.some(isWitness)) return 'fetch';
-  if (keepers.some(isWitnessOnceCurrent) || votes.some(isSilent)) return 'undecided';
+  if (keepers.some(isAuthoritative)) return 'fetch';
+  if (keepers.some(isAuthoritativeOnceCurrent) || votes.some(isSilent)) return 'undecided';
 
   // The remaining keepers have other rules, or may have missed the erasure. This node must not wait for the latter,
   // because they wait for its vote.
   const confirming = votes.filter(hasConfirmedHole);
   if (confirming.some(({ branch }) => branch === 'same')) return 'confirm';
-  // The word of a member with a fork is not enough against a keeper that may become a witness by comparing.
+  // The word of a member with a fork is not enough against a keeper that may become authoritative by comparing.
   if (keepers.some(({ comparison }) => comparison === 'due')) return 'undecided';
   if (confirming.some(isOfUnforkedLog)) return 'confirm';
 

@@ -63,11 +63,11 @@ export function isSilent({ copy }: Vote): boolean {
   return copy === 'no-response';
 }
 
-/** A *witness* has carried out every erasure. So a message that it keeps is rightly kept. */
-export function isWitness(vote: Vote): boolean {
-  return isWitnessOnceCurrent(vote) && vote.isCurrent;
+/** An *authoritative member* has carried out every erasure. So a message that it keeps is rightly kept. */
+export function isAuthoritative(vote: Vote): boolean {
+  return isAuthoritativeOnceCurrent(vote) && vote.isCurrent;
 }
 
-export function isWitnessOnceCurrent({ hasSameRules, comparison }: Vote): boolean {
+export function isAuthoritativeOnceCurrent({ hasSameRules, comparison }: Vote): boolean {
   return hasSameRules && comparison === 'done';
 }
