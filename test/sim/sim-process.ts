@@ -325,7 +325,7 @@ export class SimProcess {
       if (await closer.close()) situations.reached('logs closed');
     });
     if (settings.eraseAfterSeconds === 0) return;
-    const retention = new Retention({ ...erasing, rules: rulesOf(settings), mayHaveLeftovers: () => false });
+    const retention = new Retention({ ...erasing, rules: rulesOf(settings), mayHaveStaleMessages: () => false });
     this.#repeat(() => retention.slice());
   }
 

@@ -44,7 +44,7 @@ export interface RetentionParts {
    * While this returns true, the rules by size and by key are suspended. A message whose erasure this node has missed
    * would count for them, and could cause another message to be erased.
    */
-  readonly mayHaveLeftovers?: (reader: KeyValueReader) => boolean;
+  readonly mayHaveStaleMessages?: (reader: KeyValueReader) => boolean;
   readonly hash: TreeHash;
   readonly clock: Clock;
   /** Called for segments that could not be read. */
@@ -140,7 +140,7 @@ export class Retention implements Task {
     const expiry = { rules, nowMs };
     const more = eraseByAge(byAge, expiry);
     const lastPostponed = erasePostponed(postponed, expiry, this.#lastPostponed);
-    const isCurrent = this.#parts.mayHaveLeftovers?.(batch) !== true;
+    const isCurrent = this.#parts.mayHaveStaleMessages?.(batch) !== true;
     const nextTopic =
       isCurrent && rules.hasSizes ? eraseBySize(bySize, rules, this.#excess, this.#nextTopic ?? firstKey) : undefined;
     const searches = isCurrent && rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;

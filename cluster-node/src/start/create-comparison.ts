@@ -7,7 +7,7 @@ import type { ReplicaDriver } from '../node/replica-driver.ts';
 import { Comparison } from '../reconciliation/comparison/comparison.ts';
 import { observeComparison } from '../reconciliation/comparison/comparison-metrics.ts';
 import { hasHoles } from '../reconciliation/comparison/holes-in.ts';
-import { LeftoverFile } from '../reconciliation/comparison/leftover-file.ts';
+import { StaleMessageFile } from '../reconciliation/comparison/stale-message-file.ts';
 import { RoundPace, usualPauseMs } from '../reconciliation/comparison/round-pace.ts';
 import type { Members } from '../reconciliation/members/members.ts';
 import { DataCorruption } from '../store/corruption.ts';
@@ -25,7 +25,7 @@ export function createComparison(
   members: Members,
 ): Comparison {
   const { own, rules } = members.settings;
-  const file = new LeftoverFile({ folder, reserve, logger }, clock.wallMs());
+  const file = new StaleMessageFile({ folder, reserve, logger }, clock.wallMs());
   let fetched = 0;
   const comparison = new Comparison({
     pruneAfterSeconds: own.pruneAfterSeconds,
@@ -51,8 +51,8 @@ export function createComparison(
   return comparison;
 }
 
-export function removingLeftovers(comparison: Comparison, node: ClusterNode): Task {
-  return inRounds('catching up with pruned logs', node, (stop) => comparison.removeLeftovers(stop));
+export function removingStaleMessages(comparison: Comparison, node: ClusterNode): Task {
+  return inRounds('catching up with pruned logs', node, (stop) => comparison.removeStaleMessages(stop));
 }
 
 export function fillingHoles(comparison: Comparison, node: ClusterNode): Task {

@@ -4,7 +4,7 @@ import { onlyWhile } from '../background/only-while.ts';
 import type { Task } from '../background/scheduler.ts';
 import { Retention } from '../retention/retention.ts';
 import { observeRetention } from '../retention/retention-metrics.ts';
-import { removingLeftovers } from './create-comparison.ts';
+import { removingStaleMessages } from './create-comparison.ts';
 import { pruningEntries } from './create-pruning.ts';
 import { createSweepers } from './create-sweepers.ts';
 import { erasing, type Kept } from './kept.ts';
@@ -18,8 +18,8 @@ export function erasingByRule(kept: Kept, metrics: Registry, onProgress: OnProgr
   const tasks = [
     ...expiringMessages(kept, metrics, onProgress),
     ...expiringRecords(kept),
-    // The rules say which leftovers go without a vote, and without being set aside.
-    removingLeftovers(node.comparison, node),
+    // The rules say which stale messages go without a vote, and without being set aside.
+    removingStaleMessages(node.comparison, node),
     pruningEntries(node.pruning),
   ];
   return tasks.map((task) => onlyWhile(() => members.settings.mayErase, task));
@@ -34,7 +34,7 @@ function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress)
     onProgress,
     work: queues?.checkedWork,
     // A comparison needs the node to catch up first, for which only these rules may be able to make room.
-    mayHaveLeftovers: (reader) => node.driver.stalledMs === undefined && node.comparison.mayHaveLeftovers(reader),
+    mayHaveStaleMessages: (reader) => node.driver.stalledMs === undefined && node.comparison.mayHaveStaleMessages(reader),
   });
   observeRetention(metrics, retention);
   return rules.all.length > 0 ? [retention] : [];

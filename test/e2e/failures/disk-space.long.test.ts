@@ -21,15 +21,15 @@ test('a killed node is compacted, keeps its origin and its messages, and status 
   const { ending, stdout, stderr } = await grapevine('compact', dataDir);
   assert.equal(ending, 0, stderr);
   assert.match(stdout, /node-1: compacted from [\d.]+ kB to [\d.]+ kB\n$/);
-  const leftover = join(dataDir, 'node-1/db/compact.mdb');
-  writeFileSync(leftover, 'the copy of a compaction that was killed');
+  const staleMessage = join(dataDir, 'node-1/db/compact.mdb');
+  writeFileSync(staleMessage, 'the copy of a compaction that was killed');
 
   const stored = await nodeApis(await start())[0].topic('kept');
   assert.deepEqual(
     stored.map(({ id }) => id),
     results.map(({ id }) => id),
   );
-  assert.ok(!existsSync(leftover));
+  assert.ok(!existsSync(staleMessage));
   const [status] = JSON.parse((await grapevine('status', '--json', '--data-dir', dataDir)).stdout).nodes;
   assert.equal(status.origin, origin);
   const { messagesBytes, proofsBytes, indexesBytes, otherBytes, reusableBytes, roomBytes } = status.disk;

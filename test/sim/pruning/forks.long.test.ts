@@ -66,7 +66,7 @@ test('a replaced value returns although the node that keeps it is slow to compar
   const [a, b, c] = scenario.nodes;
   const id = await publish(scenario, a, oldValue);
   await fork(scenario, () => publish(scenario, c, newValue, lasting));
-  const comparing = t.mock.method(c.node.comparison, 'removeLeftovers', async () => false);
+  const comparing = t.mock.method(c.node.comparison, 'removeStaleMessages', async () => false);
   const reconnect = scenario.cutOff([c]);
   await scenario.publishExpiring(a, 1);
   await scenario.run(5_000);

@@ -117,7 +117,7 @@ test('an erased message does not return when a repair copies its segment from a 
   const { origin } = a;
   const id = await scenario.publish(a, topics.kept);
   await scenario.restart(c, await eraseAfterBackup(scenario, id));
-  c.node.comparison.removeLeftovers = async () => {};
+  c.node.comparison.removeStaleMessages = async () => {};
   await scenario.run(3_000);
   b.kill();
   a.flip(origin, a.segments(origin)[0], 8 * 40);

@@ -1,4 +1,4 @@
-import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Agreement, HolesReport, StaleMessagesReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { builder } from '../builder.ts';
 
 const waitsFor = {
@@ -13,7 +13,7 @@ const WrongClockType = builder.objectRef<Agreement['wrongClocks'][number]>('Wron
   }),
 });
 
-const LeftoversType = builder.objectRef<LeftoversReport>('Leftovers').implement({
+const StaleMessagesType = builder.objectRef<StaleMessagesReport>('Leftovers').implement({
   description: 'A node may show erased messages, because it has missed entries that are gone everywhere.',
   fields: (t) => ({
     messages: t.expose('messages', {
@@ -51,7 +51,7 @@ export const AgreementType = builder.objectRef<Agreement>('Agreement').implement
     otherRules: t.exposeIDList('otherRules', {
       description: 'The members whose `retention` or `pruneAfterSeconds` differs from this node’s.',
     }),
-    leftovers: t.expose('leftovers', { type: LeftoversType, nullable: true }),
+    leftovers: t.expose('leftovers', { type: StaleMessagesType, nullable: true }),
     holes: t.expose('holes', { type: HolesType, nullable: true }),
   }),
 });

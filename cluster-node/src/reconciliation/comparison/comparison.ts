@@ -1,4 +1,4 @@
-import type { Agreement, HolesReport, LeftoversReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Agreement, HolesReport, StaleMessagesReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { type Holdings, newForms, type PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { openForks } from '../../integrity/forks/fork-log.ts';
@@ -17,15 +17,15 @@ import type { Views } from '../../views/views.ts';
 import type { Members } from '../members/members.ts';
 import { holdingsFrom } from './holdings.ts';
 import { HoleSearch, type HoleSearchParts } from './hole-search.ts';
-import { LeftoverSearch } from './leftover-search.ts';
-import { type LeftoverParts, Leftovers } from './leftovers.ts';
+import { StaleMessageSearch } from './stale-message-search.ts';
+import { type StaleMessageParts, StaleMessages } from './stale-messages.ts';
 import { OpenCases } from './open-cases.ts';
 import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
 import { ReadHold } from './read-hold.ts';
 import { askToVouch } from './vouching.ts';
 
 export interface ComparisonParts
-  extends Omit<LeftoverParts, 'clock'>,
+  extends Omit<StaleMessageParts, 'clock'>,
     Pick<OvertakenParts, 'archive'>,
     Pick<HoleSearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
   /** Undefined if this node does not prune. */
@@ -36,7 +36,7 @@ export interface ComparisonParts
   readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined' | 'hasSentHole'>;
   /** Makes the node stop writing to its log, and take a new origin. */
   readonly retire: (reason: string) => void;
-  /** Called when reads are no longer held back, although this node may still have leftovers. */
+  /** Called when reads are no longer held back, although this node may still have stale messages. */
   readonly onOverdue: () => void;
 }
 
@@ -48,17 +48,18 @@ const disputeMs = 10_000;
 
 /**
  * Equal roots mean equal hashes, but not that nodes have erased the same messages. This class brings a node in line
- * with the other members in both directions: it erases *leftovers*, which a majority has erased, and fills *holes*,
- * whose messages it lacks. It has no timers: its user calls `removeLeftovers`, `fillHoles` and `vouch` repeatedly.
+ * with the other members in both directions: it erases *stale messages*, which a majority has erased, and fills
+ * *holes*, whose messages it lacks. It has no timers: its user calls `removeStaleMessages`, `fillHoles` and `vouch`
+ * repeatedly.
  */
 export class Comparison {
-  readonly #parts: ComparisonParts & { readonly leftovers: Leftovers };
+  readonly #parts: ComparisonParts & { readonly staleMessages: StaleMessages };
   readonly #rules: Uint8Array;
-  readonly #leftoverSearch: LeftoverSearch;
+  readonly #staleMessageSearch: StaleMessageSearch;
   readonly #holeSearch: HoleSearch;
   readonly #readHold: ReadHold;
   /** What the last rounds have left undecided. */
-  #leftovers = new OpenCases();
+  #staleMessages = new OpenCases();
   #holes = new OpenCases();
   #disputedSinceMs: number | undefined;
   /** Whether this node has started without logs, and has not checked holes yet. It cannot have erased by mistake. */
@@ -66,10 +67,10 @@ export class Comparison {
 
   constructor(parts: ComparisonParts) {
     const timed = { ...parts, clock: parts.members.clock };
-    this.#parts = { ...parts, leftovers: new Leftovers(timed) };
+    this.#parts = { ...parts, staleMessages: new StaleMessages(timed) };
     this.#rules = parts.rules.digest();
     this.#isNew = readHeads(parts.store.flushed).length === 0;
-    this.#leftoverSearch = new LeftoverSearch(this.#parts);
+    this.#staleMessageSearch = new StaleMessageSearch(this.#parts);
     this.#holeSearch = new HoleSearch(timed);
     this.#readHold = new ReadHold(parts.onOverdue);
   }
@@ -86,8 +87,8 @@ export class Comparison {
    * Like `hasUncomparedData`, but false while only an operator can decide on some messages. Retention suspends some
    * rules while this is true, and the disk could fill during such a long wait.
    */
-  mayHaveLeftovers(reader: KeyValueReader): boolean {
-    return this.#leftovers.disputed === 0 && this.#hasUncomparedData(reader);
+  mayHaveStaleMessages(reader: KeyValueReader): boolean {
+    return this.#staleMessages.disputed === 0 && this.#hasUncomparedData(reader);
   }
 
   /**
@@ -116,8 +117,8 @@ export class Comparison {
   reviewReadHold(): boolean {
     const { store, members } = this.#parts;
     // The agreed time is 0 until a member has told its own, and gossip can bring the missed entries before that.
-    const mayHaveLeftovers = this.#hasUncomparedData(store.flushed, members.clock.usualMs());
-    this.#readHold.note(mayHaveLeftovers, members.clock.monotonicMs());
+    const mayHaveStaleMessages = this.#hasUncomparedData(store.flushed, members.clock.usualMs());
+    this.#readHold.note(mayHaveStaleMessages, members.clock.monotonicMs());
     return this.#readHold.isHolding;
   }
 
@@ -129,7 +130,7 @@ export class Comparison {
       rules: members.settings.rulesDigest,
       settings: members.settings.digests,
       isReconciled: this.isReconciled,
-      hasCompared: this.#leftoverSearch.hasComparedAll && replica.overtaken.size === 0,
+      hasCompared: this.#staleMessageSearch.hasComparedAll && replica.overtaken.size === 0,
       keptSinceMs: keptSinceMs(store.flushed),
       members: members.roster.names,
       voters: members.settings.own.voters,
@@ -150,8 +151,8 @@ export class Comparison {
 
   report(): Agreement {
     const { members } = this.#parts;
-    const leftovers = members.isAlone || this.isReconciled ? null : this.#leftoversReport();
-    return { ...members.differences(), leftovers, holes: members.isAlone ? null : this.#holesReport() };
+    const staleMessages = members.isAlone || this.isReconciled ? null : this.#staleMessagesReport();
+    return { ...members.differences(), leftovers: staleMessages, holes: members.isAlone ? null : this.#holesReport() };
   }
 
   /**
@@ -161,7 +162,7 @@ export class Comparison {
    * It may run only while most members have this node's settings, which `start/erasing-by-rule.ts` ensures: the rules
    * say which messages go without a vote, and without being set aside.
    */
-  async removeLeftovers(stop: AbortSignal): Promise<boolean> {
+  async removeStaleMessages(stop: AbortSignal): Promise<boolean> {
     const { replica, members } = this.#parts;
     const openCases = new OpenCases();
     const failures: unknown[] = [];
@@ -170,8 +171,8 @@ export class Comparison {
       await this.#overcome(gap, openCases, stop).catch((error: unknown) => failures.push(error));
     }
     if (failures.length > 0) throw failures[0];
-    if (!this.isReconciled && replica.overtaken.size === 0) await this.#leftoverSearch.round(openCases, stop);
-    this.#leftovers = openCases;
+    if (!this.isReconciled && replica.overtaken.size === 0) await this.#staleMessageSearch.round(openCases, stop);
+    this.#staleMessages = openCases;
     this.reviewReadHold();
     this.#disputedSinceMs = openCases.disputed > 0 ? (this.#disputedSinceMs ?? members.clock.monotonicMs()) : undefined;
     return !openCases.isEmpty;
@@ -232,8 +233,8 @@ export class Comparison {
     else await pruneOvertakenEnd(this.#parts, gap, openCases, stop);
   }
 
-  #leftoversReport(): LeftoversReport {
-    const { messages, differing, awaited } = this.#leftovers;
+  #staleMessagesReport(): StaleMessagesReport {
+    const { messages, differing, awaited } = this.#staleMessages;
     const nowMs = this.#parts.members.clock.monotonicMs();
     const needsDecision = nowMs - (this.#disputedSinceMs ?? nowMs) >= disputeMs;
     return { messages, erasedAt: [...differing], waitsFor: [...awaited], needsDecision };

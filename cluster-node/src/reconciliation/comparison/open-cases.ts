@@ -1,7 +1,7 @@
 import { verdictOnMessage } from '../members/verdicts.ts';
 import { hasHole, isSilent, isAuthoritativeOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
 
-/** What one round of a search for leftovers or holes has left undecided, for the report to operators. */
+/** What one round of a search for stale messages or holes has left undecided, for the report to operators. */
 export class OpenCases {
   messages = 0;
   /** Messages that only an operator can decide on. */

@@ -9,7 +9,7 @@ import { RetentionRules } from '../../retention/rules.ts';
 import { noWork } from '../../retention/unfinished-work.ts';
 import { gapAt, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { provenGap } from '../../views/stored-gaps.ts';
-import { Leftovers } from './leftovers.ts';
+import { StaleMessages } from './stale-messages.ts';
 import { OpenCases } from './open-cases.ts';
 import { pruneOvertakenEnd } from './overtaken-log.ts';
 
@@ -32,11 +32,11 @@ async function overtakenNode(settings = {}, knowsErasures = true) {
   const poll = async () => ({ prunedFrom: 256, votesOn: () => [vote, vote] });
   const rules = new RetentionRules([]);
   const erasures = { has: () => knowsErasures, onDue: () => {} };
-  const leftovers = new Leftovers({ store: log, rules, erasures, checks, clock, setAside: async () => true });
-  const parts = { store: log, archive, checks, leftovers, members: { newStatusPoll: () => ({ poll }) } };
+  const staleMessages = new StaleMessages({ store: log, rules, erasures, checks, clock, setAside: async () => true });
+  const parts = { store: log, archive, checks, staleMessages, members: { newStatusPoll: () => ({ poll }) } };
   const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);
   const prune = () => pruneOvertakenEnd(parts, gap, new OpenCases(), new AbortController().signal);
-  return { ...node, archive, texts, prune, leftovers };
+  return { ...node, archive, texts, prune, staleMessages };
 }
 
 test('what a node has stored before it knew that it was overtaken leaves the archive, even after an outage', async () => {
@@ -86,7 +86,7 @@ test('messages whose bodies are only in the archive hold up the log while the ar
 
 for (const moment of ['before', 'after']) {
   test(`bodies are not lost whose removal from the disk ends just ${moment} the end of their block is pruned`, async (t) => {
-    const { log, own, prune, leftovers } = await overtakenNode({}, false);
+    const { log, own, prune, staleMessages } = await overtakenNode({}, false);
     const segment = segmentAt(log.flushed, own.id, 256);
     const seqs = removableBodies(segment, noWork);
     const removal = removalOf(segment, seqs, segment, treeOf(log.flushed, own.id), nodeTreeHash);
@@ -97,7 +97,7 @@ for (const moment of ['before', 'after']) {
         await maintain((batch) => applyRemovals(batch, [removal]));
       return result;
     });
-    const saving = t.mock.method(leftovers, 'saveAll').mock;
+    const saving = t.mock.method(staleMessages, 'saveAll').mock;
     await prune();
     const saved = saving.calls.flatMap((call) => call.arguments[0]).length;
     if (moment === 'before')

@@ -24,14 +24,14 @@ import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-gaps.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { asVoteOnGap, verdictOnMessage } from '../members/verdicts.ts';
-import type { Leftover, Leftovers } from './leftovers.ts';
+import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 import type { OpenCases } from './open-cases.ts';
 
 export interface OvertakenParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly checks: LogChecks;
   readonly archive: Pick<Archive, 'get'> | undefined;
-  readonly leftovers: Leftovers;
+  readonly staleMessages: StaleMessages;
   readonly members: { newStatusPoll(): Pick<StatusPoll, 'poll'> };
 }
 
@@ -44,7 +44,7 @@ const stepBytes = 128 * 1024;
  * are set aside. Throws `UNAVAILABLE` if the gap is of another branch.
  */
 export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCases: OpenCases, stop: AbortSignal) {
-  const { store, checks, leftovers, members } = parts;
+  const { store, checks, staleMessages, members } = parts;
   const { origin } = gap;
   const size = sizeOf(store.flushed, origin);
   const poll = await members.newStatusPoll().poll(origin, size);
@@ -69,18 +69,18 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
 
     // 1. Messages need a majority, unless this node would erase them anyway.
     const left = segments.map(leftIn);
-    const kept = left.flatMap((one) => leftovers.keptAmong(one));
-    const lasting = kept.filter(({ entry }) => !leftovers.endsKey(entry)).length;
+    const kept = left.flatMap((one) => staleMessages.keptAmong(one));
+    const lasting = kept.filter(({ entry }) => !staleMessages.endsKey(entry)).length;
     if (lasting > 0 && !isOutvoted) return openCases.addMessages(votes, lasting);
 
     // 2. They must be saved. If the log has forked inside the gap, this node may have the only copies.
     const archived = archivedNamedBy(store.flushed, step, gap);
     const lacksBodies = await mayBeInArchive(parts, gap, segments);
-    const isSaved = !lacksBodies && (await leftovers.saveAll(kept.filter(isComplete)));
+    const isSaved = !lacksBodies && (await staleMessages.saveAll(kept.filter(isComplete)));
     if (!isSaved) return openCases.addDisputed(votes, Math.max(1, kept.length));
 
     // 3. They are erased, and their segments are pruned.
-    await leftovers.erase(left, kept);
+    await staleMessages.erase(left, kept);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, step);
       if (erased.length === 0 || !erased.every(isAllErased)) return;
@@ -108,11 +108,11 @@ function corruptionHidesBodies(reader: KeyValueReader, gap: Gap, seq: number): b
  * Whether the archive may have bodies inside the gap that this node keeps only there. It checks the whole blocks of
  * `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
  */
-async function mayBeInArchive({ archive, store, leftovers }: OvertakenParts, gap: Gap, segments: readonly Segment[]) {
+async function mayBeInArchive({ archive, store, staleMessages }: OvertakenParts, gap: Gap, segments: readonly Segment[]) {
   const starts = new Set(segments.map(({ firstSeq }) => blockStart(firstSeq)));
   for (const object of [...starts].flatMap((start) => objectsOf(store.flushed, gap.origin, start) ?? [])) {
     const archived = object.segments.filter((one) => one.firstSeq >= gap.firstSeq && hasKind(one, 'archived'));
-    const kept = archived.flatMap((segment) => leftovers.keptAmong(leftIn(segment)));
+    const kept = archived.flatMap((segment) => staleMessages.keptAmong(leftIn(segment)));
     if (archive === undefined && kept.length > 0) return true;
     if (kept.length === 0 && !object.isIncomplete) continue;
     const found = await archive?.get(object.name).catch(() => ({ bytes: new Uint8Array(0) }));
@@ -122,7 +122,7 @@ async function mayBeInArchive({ archive, store, leftovers }: OvertakenParts, gap
   return false;
 }
 
-function leftIn(segment: Segment): Leftover {
+function leftIn(segment: Segment): StaleMessage {
   return { origin: segment.origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) };
 }
 

@@ -5,15 +5,15 @@
 const maxHoldMs = 10_000;
 
 /**
- * Holds back reads with a consistency token while this node may have leftovers. Once it has copied the gap in which an
- * erasure was, it covers the token of that erasure, but still has the message.
+ * Holds back reads with a consistency token while this node may have stale messages. Once it has copied the gap in
+ * which an erasure was, it covers the token of that erasure, but still has the message.
  */
 export class ReadHold {
   readonly #onOverdue: () => void;
   #state: 'open' | 'holding' | 'overdue' = 'open';
   #endMs = 0;
 
-  /** `onOverdue` is called when a hold ends although this node may still have leftovers. */
+  /** `onOverdue` is called when a hold ends although this node may still have stale messages. */
   constructor(onOverdue: () => void) {
     this.#onOverdue = onOverdue;
   }
@@ -22,8 +22,8 @@ export class ReadHold {
     return this.#state === 'holding';
   }
 
-  note(mayHaveLeftovers: boolean, nowMs: number): void {
-    if (!mayHaveLeftovers) {
+  note(mayHaveStaleMessages: boolean, nowMs: number): void {
+    if (!mayHaveStaleMessages) {
       this.#state = 'open';
     } else if (this.#state === 'open') {
       this.#state = 'holding';

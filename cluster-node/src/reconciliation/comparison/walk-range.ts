@@ -41,7 +41,7 @@ export async function walkRange(
   let rest: EntryRange | undefined;
   for (let firstSeq = range.firstSeq; firstSeq < range.endSeq; await pause()) {
     stop.throwIfAborted();
-    // Corrupted entries are skipped, because their repair may be waiting for the removal of a later leftover. The
+    // Corrupted entries are skipped, because their repair may be waiting for the removal of a later stale message. The
     // repair then causes another comparison.
     const corrupted = quarantinedAt(store.flushed, origin, firstSeq);
     const segments = corrupted === undefined ? nextSegments(store.flushed, origin, firstSeq) : [];

@@ -34,7 +34,7 @@ function isMajorityOfAll(votes: readonly Vote[], counts: (vote: Vote) => boolean
 }
 
 function countsForGivingUp(vote: Vote): boolean {
-  // At a member that has yet to compare, a leftover may have displaced the message under a rule by size or key.
+  // At a member that has yet to compare, a stale message may have displaced the message under a rule by size or key.
   const hasCompared = vote.comparison !== 'due';
   return hasConfirmedHole(vote) && isOfUnforkedLog(vote) && hasCompared && vote.isCurrent;
 }

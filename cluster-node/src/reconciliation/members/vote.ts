@@ -38,13 +38,13 @@ export type MemberBranch =
   | 'same-with-fork-here'
   | 'unproven';
 
-/** How far the member is with the search for its own leftovers, which are messages whose erasure it has missed. */
+/** How far the member is with the search for its own stale messages, which are messages whose erasure it has missed. */
 export type ComparisonState =
   /** It may have missed erasures, and has not gone through its logs yet. */
   | 'due'
   /** It has gone through its logs, but some of its messages are still undecided. */
   | 'awaiting-votes'
-  /** It has no leftovers. */
+  /** It has no stale messages. */
   | 'done';
 
 export function keepsMessage({ copy }: Vote): boolean {

@@ -27,7 +27,7 @@ export function withReadersInMemory<Opened>(
     const { dev, ino } = statSync(dirname(dataFile), { bigint: true });
     const prefix = `grapevine-${dev}-${ino}-`;
     folder = made.adopt(mkdtempSync(join(memory, prefix)), (path) => rmSync(path, { recursive: true }));
-    removeLeftovers(folder, prefix);
+    removeStaleMessages(folder, prefix);
     // If there is no room, this write fails, whereas LMDB's write to the mapped file would end the process.
     writeFileSync(join(folder, 'lock.mdb'), new Uint8Array(tableBytes));
     symlinkSync(resolve(dataFile), join(folder, 'data.mdb'));
@@ -38,7 +38,7 @@ export function withReadersInMemory<Opened>(
 }
 
 /** A corrupted database can crash the process while it is being opened, and a supervisor repeats that for ever. */
-function removeLeftovers(current: string, prefix: string): void {
+function removeStaleMessages(current: string, prefix: string): void {
   const memory = dirname(current);
   for (const name of readdirSync(memory).filter((name) => name.startsWith(prefix))) {
     const path = join(memory, name);

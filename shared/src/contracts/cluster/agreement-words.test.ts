@@ -15,7 +15,7 @@ function node(name, findings = {}, heldUpBy = undefined) {
 
 const warnings = (...nodes) => [...agreementWarnings(nodes).map(({ sentence }) => sentence), ...spaceWarnings(nodes)];
 const clock = (node, aheadSeconds) => ({ wrongClocks: [{ node, aheadSeconds }] });
-const leftovers = (more) => ({ leftovers: { messages: 0, erasedAt: [], waitsFor: [], needsDecision: false, ...more } });
+const staleMessages = (more) => ({ leftovers: { messages: 0, erasedAt: [], waitsFor: [], needsDecision: false, ...more } });
 const holes = (more) => ({ holes: { messages: 0, pruned: 0, keptAt: [], waitsFor: [], ...more } });
 
 test('a wrong clock is named once, from the reports of the others, instead of a missing response', () => {
@@ -58,18 +58,18 @@ test('other rules name the minority if there is one, with and without pruning', 
   assert.deepEqual(warnings(...heldUp), [`${minority} (meanwhile, pruning is held up)`]);
 });
 
-test('a node with leftovers may show erased messages, instead of lacking messages', () => {
+test('a node with stale messages may show erased messages, instead of lacking messages', () => {
   const held = { a: 'behind' };
-  assert.deepEqual(warnings(node('a', leftovers(), held), node('b', {}, held)), [
+  assert.deepEqual(warnings(node('a', staleMessages(), held), node('b', {}, held)), [
     'a may show erased messages; it is comparing its messages with the other nodes (meanwhile, pruning is held up)',
   ]);
-  assert.deepEqual(warnings(node('a', leftovers({ messages: 3, erasedAt: ['b'], waitsFor: ['c'] }))), [
+  assert.deepEqual(warnings(node('a', staleMessages({ messages: 3, erasedAt: ['b'], waitsFor: ['c'] }))), [
     'a may show erased messages, such as 3 that b has erased; it waits for c',
   ]);
 });
 
 test('a dispute is one sentence with both sides and both remedies', () => {
-  const keeps = (name, messages) => node(name, leftovers({ messages, erasedAt: ['c'], needsDecision: true }));
+  const keeps = (name, messages) => node(name, staleMessages({ messages, erasedAt: ['c'], needsDecision: true }));
   assert.deepEqual(warnings(keeps('a', 50), keeps('b', 40), node('c', holes({ messages: 50, keptAt: ['a', 'b'] }))), [
     'a and b keep up to 50 messages that c has erased, and no majority can decide: if a and b were restored or away for long, stop them, then start them with empty folders; if c had a wrong rule or clock, do that with c instead; keep the old folders',
   ]);
@@ -77,7 +77,7 @@ test('a dispute is one sentence with both sides and both remedies', () => {
 });
 
 test('a node that keeps messages against more nodes may be unable to save them', () => {
-  const [warning] = warnings(node('a', leftovers({ messages: 2, erasedAt: ['b', 'c'], needsDecision: true })));
+  const [warning] = warnings(node('a', staleMessages({ messages: 2, erasedAt: ['b', 'c'], needsDecision: true })));
   assert.match(warning, /^a keeps 2 messages that b and c have erased, and either saving to set-aside is not possible/);
 });
 
@@ -95,8 +95,8 @@ test('a node with holes says what it lacks, and what it waits for or needs', () 
 });
 
 test('only what is known to differ counts as a difference', () => {
-  assert.equal(knownDifferences([node('a'), node('b', null), node('c', { ...holes(), ...leftovers() })]), undefined);
-  for (const found of [holes({ messages: 1, keptAt: ['b'] }), leftovers({ messages: 1, erasedAt: ['b'] })]) {
+  assert.equal(knownDifferences([node('a'), node('b', null), node('c', { ...holes(), ...staleMessages() })]), undefined);
+  for (const found of [holes({ messages: 1, keptAt: ['b'] }), staleMessages({ messages: 1, erasedAt: ['b'] })]) {
     assert.equal(
       knownDifferences([node('a', { ...clock('b', 99), otherRules: ['b'], ...found })]),
       'the nodes differ in clocks, rules and readable messages',

@@ -1,5 +1,5 @@
 /** The words in which the command line and the console say how members differ despite equal roots. */
-import type { Agreement, HolesReport, LeftoversReport } from './agreement.ts';
+import type { Agreement, HolesReport, StaleMessagesReport } from './agreement.ts';
 
 interface HoldUp {
   readonly node: string;
@@ -56,7 +56,7 @@ function problemsOf(nodes: readonly NodeFindings[]): Disagreement[] {
     ...Array.from(wrongClocks(nodes), ([name, aheadSeconds]) => clockProblem(name, aheadSeconds)),
     ...rulesProblem(nodes),
     ...disputes(nodes),
-    ...nodes.flatMap(leftoversProblem),
+    ...nodes.flatMap(staleMessagesProblem),
     ...nodes.flatMap((node) => holesProblem(node, nodes)),
   ];
 }
@@ -115,7 +115,7 @@ function disputes(nodes: readonly NodeFindings[]): Disagreement[] {
 }
 
 /** `reports` come from the nodes that keep what the same other nodes have erased. */
-function dispute(reports: readonly (LeftoversReport & { readonly name: string })[]): Disagreement {
+function dispute(reports: readonly (StaleMessagesReport & { readonly name: string })[]): Disagreement {
   const keptAt = reports.map(({ name }) => name);
   const erasedAt = [...new Set(reports.flatMap((report) => report.erasedAt))];
   const counts = new Set(reports.map(({ messages }) => messages));
@@ -136,7 +136,7 @@ function dispute(reports: readonly (LeftoversReport & { readonly name: string })
   };
 }
 
-function leftoversProblem({ name, agreement }: NodeFindings): Disagreement[] {
+function staleMessagesProblem({ name, agreement }: NodeFindings): Disagreement[] {
   if (!agreement?.leftovers || agreement.leftovers.needsDecision) return [];
   const { messages, erasedAt, waitsFor } = agreement.leftovers;
   const found = messages === 0 ? '' : `, such as ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
@@ -170,8 +170,8 @@ function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFin
 /** Whether the holes of a node are only the other side of a dispute. */
 function isDisputed(name: string, { keptAt }: HolesReport, nodes: readonly NodeFindings[]): boolean {
   return keptAt.every((keeper) => {
-    const leftovers = nodes.find((node) => node.name === keeper)?.agreement?.leftovers;
-    return leftovers?.needsDecision === true && leftovers.erasedAt.includes(name);
+    const staleMessages = nodes.find((node) => node.name === keeper)?.agreement?.leftovers;
+    return staleMessages?.needsDecision === true && staleMessages.erasedAt.includes(name);
   });
 }
 

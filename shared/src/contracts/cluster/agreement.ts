@@ -16,7 +16,7 @@ const memberDifferencesSchema = z.object({
 export type MemberDifferences = z.infer<typeof memberDifferencesSchema>;
 
 /** The node may show erased messages, because it has missed entries that are gone everywhere. */
-const leftoversSchema = z.object({
+const staleMessagesSchema = z.object({
   /** The messages that it has found to be erased at some members, but not at a majority. */
   messages: countSchema,
   /** The members at which these messages are erased. */
@@ -26,7 +26,7 @@ const leftoversSchema = z.object({
   /** Whether an operator has to act, because no majority is possible or the messages cannot be set aside. */
   needsDecision: z.boolean(),
 });
-export type LeftoversReport = z.infer<typeof leftoversSchema>;
+export type StaleMessagesReport = z.infer<typeof staleMessagesSchema>;
 
 /**
  * The node may be missing messages of which it has only the hashes, because it or its source has erased them too early.
@@ -44,7 +44,7 @@ const holesSchema = z.object({
 export type HolesReport = z.infer<typeof holesSchema>;
 
 export const agreementSchema = memberDifferencesSchema.extend({
-  leftovers: leftoversSchema.nullable(),
+  leftovers: staleMessagesSchema.nullable(),
   holes: holesSchema.nullable(),
 });
 export type Agreement = z.infer<typeof agreementSchema>;

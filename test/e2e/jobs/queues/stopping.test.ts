@@ -66,10 +66,10 @@ test('a worker abandons only the named request, in its group, and never that of 
 
 test('a request that outlives its worker, for example in a proxy, ends without jobs', async () => {
   const stop = new AbortController();
-  const leftovers = [];
+  const staleMessages = [];
   const proxy = async (url, init) => {
     if (!url.endsWith('/Lease')) return await fetch(url, init);
-    leftovers.push(fetch(url, { ...init, signal: undefined }).then((response) => response.json()));
+    staleMessages.push(fetch(url, { ...init, signal: undefined }).then((response) => response.json()));
     stop.abort();
     await once(init.signal, 'abort');
     throw init.signal.reason;
@@ -77,7 +77,7 @@ test('a request that outlives its worker, for example in a proxy, ends without j
   const queue = clientWith({ fetch: proxy }).queue('cards');
   await queue.work(assert.fail, { signal: stop.signal });
   await queue.add('card');
-  assert.deepEqual([await Promise.all(leftovers), await attemptsIn('cards')], [[{ jobs: [] }], [1]]);
+  assert.deepEqual([await Promise.all(staleMessages), await attemptsIn('cards')], [[{ jobs: [] }], [1]]);
 });
 
 test('a request that arrives after it was abandoned gets no jobs', async () => {

@@ -16,14 +16,14 @@ import { entriesLeftIn } from '../../store/stored-log.ts';
 import type { Members } from '../members/members.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
-import type { Leftover, Leftovers } from './leftovers.ts';
+import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 import type { OpenCases } from './open-cases.ts';
 import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-range.ts';
 
-export interface LeftoverSearchParts extends WalkParts {
+export interface StaleMessageSearchParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newStatusPoll'>;
-  readonly leftovers: Leftovers;
+  readonly staleMessages: StaleMessages;
 }
 
 /** Segments that one transaction rewrites. Each can have 64 KiB, and commits wait meanwhile. */
@@ -36,14 +36,14 @@ const segmentsPerStep = 16;
  *
  * The first round compares all logs, and each further one what was undecided.
  */
-export class LeftoverSearch {
-  readonly #parts: LeftoverSearchParts;
+export class StaleMessageSearch {
+  readonly #parts: StaleMessageSearchParts;
   #statusPoll: StatusPoll;
   /** What is left to compare. Undefined before the first round. */
   #rest: readonly EntryRange[] | undefined;
   #hasEndedRound = false;
 
-  constructor(parts: LeftoverSearchParts) {
+  constructor(parts: StaleMessageSearchParts) {
     this.#parts = parts;
     this.#statusPoll = parts.members.newStatusPoll();
   }
@@ -96,13 +96,13 @@ export class LeftoverSearch {
   }
 
   async #decide(part: PolledPart, openCases: OpenCases): Promise<number[]> {
-    const { leftovers } = this.#parts;
+    const { staleMessages } = this.#parts;
     const undecided: number[] = [];
-    const found: Leftover[] = [];
+    const found: StaleMessage[] = [];
     for (const segment of part.segments) {
       const seqs: number[] = [];
       for (const entry of entriesLeftIn(segment)) {
-        if (!contains(part, entry.seq) || isInternalTopic(entry.topic) || leftovers.isPassing(entry, segment)) continue;
+        if (!contains(part, entry.seq) || isInternalTopic(entry.topic) || staleMessages.isPassing(entry, segment)) continue;
         const votes = part.poll.votesOn(entry.seq);
         const verdict = verdictOnMessage(votes);
         if (verdict === 'give-up') seqs.push(entry.seq);
@@ -113,7 +113,7 @@ export class LeftoverSearch {
       }
       if (seqs.length > 0) found.push({ origin: part.origin, seqs });
     }
-    for (let i = 0; i < found.length; i += segmentsPerStep) await leftovers.remove(found.slice(i, i + segmentsPerStep));
+    for (let i = 0; i < found.length; i += segmentsPerStep) await staleMessages.remove(found.slice(i, i + segmentsPerStep));
     return undecided;
   }
 }

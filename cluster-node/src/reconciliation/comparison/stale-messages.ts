@@ -18,18 +18,18 @@ import { eraseEntries } from '../../views/erasure/erasure.ts';
 import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../../views/stored-entry.ts';
 
-export interface LeftoverParts {
+export interface StaleMessageParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly erasures: Pick<RequestedErasures, 'has' | 'onDue'>;
   readonly rules: RetentionRules;
   readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
   /** Saves messages outside the store if there is room. Resolves with whether they are on disk. */
-  readonly setAside: (messages: readonly CompleteEntry[], kind: LeftoverKind) => Promise<boolean>;
+  readonly setAside: (messages: readonly CompleteEntry[], kind: StaleMessageKind) => Promise<boolean>;
 }
 
-/** Leftovers are set aside before they are erased. Their kind says what happens if there is no room for that. */
-export type LeftoverKind =
+/** Stale messages are set aside before they are erased. Their kind says what happens if there is no room for that. */
+export type StaleMessageKind =
   /** A rule by size or key may have removed it. It gets less room than the others, and is erased even if unsaved. */
   | 'routine'
   /** No rule explains why the majority has erased it. It is erased even if unsaved. */
@@ -38,7 +38,7 @@ export type LeftoverKind =
   | 'only-copy';
 
 /** Entries of one segment. */
-export interface Leftover {
+export interface StaleMessage {
   readonly origin: string;
   readonly seqs: readonly number[];
 }
@@ -47,15 +47,15 @@ export interface Leftover {
 const passingTopics = new Set([queuesTopic, newQueuesTopic, plansTopic, resultsTopic, erasuresTopic]);
 
 /**
- * Removes *leftovers*: entries that this node still has, although a majority has erased them. This node can no longer
- * learn why, for example because the record of the erasure is pruned. Leftovers are first saved outside the store, in
- * case the majority is wrong. That includes those which a rule by size or key may have removed: the majority may have
- * another branch of a fork, and its gaps no longer show that.
+ * Removes *stale messages*: entries that this node still has, although a majority has erased them. This node can no
+ * longer learn why, for example because the record of the erasure is pruned. Stale messages are first saved outside the
+ * store, in case the majority is wrong. That includes those which a rule by size or key may have removed: the majority
+ * may have another branch of a fork, and its gaps no longer show that.
  */
-export class Leftovers {
-  readonly #parts: LeftoverParts;
+export class StaleMessages {
+  readonly #parts: StaleMessageParts;
 
-  constructor(parts: LeftoverParts) {
+  constructor(parts: StaleMessageParts) {
     this.#parts = parts;
   }
 
@@ -70,7 +70,7 @@ export class Leftovers {
   }
 
   /** Those of the entries that have not run out, and whose erasure is not requested. Throws `DataCorruption`. */
-  keptAmong({ origin, seqs }: Leftover): StoredEntry[] {
+  keptAmong({ origin, seqs }: StaleMessage): StoredEntry[] {
     const { store, erasures } = this.#parts;
     const segment = segmentOf(store.flushed, { origin, seqs });
     if (segment === undefined) return [];
@@ -90,24 +90,24 @@ export class Leftovers {
   /**
    * Erases entries that the majority has had too, after saving those for which there is room. Throws `DataCorruption`.
    */
-  async remove(leftovers: readonly Leftover[]): Promise<void> {
+  async remove(staleMessages: readonly StaleMessage[]): Promise<void> {
     const { rules, setAside } = this.#parts;
-    const kept = leftovers.flatMap((leftover) => this.keptAmong(leftover));
-    const kindOf = ({ entry: { topic } }: StoredEntry): LeftoverKind =>
+    const kept = staleMessages.flatMap((staleMessage) => this.keptAmong(staleMessage));
+    const kindOf = ({ entry: { topic } }: StoredEntry): StaleMessageKind =>
       rules.of(topic)?.maxBytes !== undefined || rules.replacedAgeOf(topic) !== undefined ? 'routine' : 'unexplained';
     // Only entries with bodies are set aside. If a body was in the archive, the other members have removed it there.
     for (const [kind, messages] of Map.groupBy(kept.filter(isComplete), kindOf)) await setAside(messages, kind);
-    await this.erase(leftovers, kept);
+    await this.erase(staleMessages, kept);
   }
 
   /** Erases the entries, and has the `kept` ones among them wiped from the files. Throws `DataCorruption`. */
-  async erase(leftovers: readonly Leftover[], kept: readonly StoredEntry[]): Promise<void> {
+  async erase(staleMessages: readonly StaleMessage[], kept: readonly StoredEntry[]): Promise<void> {
     const { store, checks, erasures } = this.#parts;
     await store.maintain((batch, indexes) => {
-      for (const leftover of leftovers) {
-        const segment = segmentOf(batch, leftover);
+      for (const staleMessage of staleMessages) {
+        const segment = segmentOf(batch, staleMessage);
         if (segment !== undefined && !isAllErased(segment))
-          eraseEntries(batch, indexes, checks.hash, segment, leftover.seqs);
+          eraseEntries(batch, indexes, checks.hash, segment, staleMessage.seqs);
       }
       for (const { entry } of kept) noteOwnRemains(batch, entry.origin, entry.seq);
     });
@@ -120,6 +120,6 @@ export class Leftovers {
   }
 }
 
-function segmentOf(reader: KeyValueReader, { origin, seqs: [first] }: Leftover): Segment | undefined {
+function segmentOf(reader: KeyValueReader, { origin, seqs: [first] }: StaleMessage): Segment | undefined {
   return first === undefined ? undefined : segmentAt(reader, origin, first);
 }

@@ -3,31 +3,31 @@ import { messageLine, setAsideFolder } from '../../integrity/forks/set-aside.ts'
 import type { DataFolder } from '../../store/data-folder/data-folder.ts';
 import type { DiskReserve } from '../../store/disk/disk-reserve.ts';
 import type { CompleteEntry } from '../../views/stored-entry.ts';
-import type { LeftoverKind } from './leftovers.ts';
+import type { StaleMessageKind } from './stale-messages.ts';
 
-export interface LeftoverFileParts {
+export interface StaleMessageFileParts {
   readonly folder: DataFolder;
   readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
   readonly logger: Logger;
 }
 
 /**
- * The file in which a node saves leftovers before it erases them. It takes at most as much space as it leaves for new
- * messages, because the node must be able to catch up.
+ * The file in which a node saves stale messages before it erases them. It takes at most as much space as it leaves for
+ * new messages, because the node must be able to catch up.
  */
-export class LeftoverFile {
-  readonly #parts: LeftoverFileParts;
+export class StaleMessageFile {
+  readonly #parts: StaleMessageFileParts;
   readonly #name: string;
   #bytes = 0;
 
   /** Each start has a file of its own, because a crash can leave a line unfinished. */
-  constructor(parts: LeftoverFileParts, startedMs: number) {
+  constructor(parts: StaleMessageFileParts, startedMs: number) {
     this.#parts = parts;
     this.#name = `erased-elsewhere-${startedMs}.jsonl`;
   }
 
   /** Returns false, and saves nothing, if there is no room. Throws `DISK_FULL` or `DISK_FAILED`. */
-  async append(messages: readonly CompleteEntry[], kind: LeftoverKind): Promise<boolean> {
+  async append(messages: readonly CompleteEntry[], kind: StaleMessageKind): Promise<boolean> {
     const { folder, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
     const bytes = Buffer.byteLength(lines);

@@ -7,13 +7,13 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { diskFolder } from '../../store/data-folder/disk-folder.ts';
 import { DiskReserve } from '../../store/disk/disk-reserve.ts';
-import { LeftoverFile } from './leftover-file.ts';
+import { StaleMessageFile } from './stale-message-file.ts';
 
 test('the file takes at most half of the room for new messages, and routine messages a quarter', async () => {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
   const path = join(folder.path, 'set-aside/erased-elsewhere-1.jsonl');
   const reserve = { fileRoomBytes: 100_000 };
-  const file = new LeftoverFile(
+  const file = new StaleMessageFile(
     { folder: diskFolder(folder.path), reserve, logger: createLogger({ name: 't', level: 'silent' }) },
     1,
   );
@@ -35,7 +35,7 @@ test('free pages of the database are no room for the file', async () => {
   const reserve = new DiskReserve({ measure, written: { writtenBytes: 0, appliedBytes: 0 }, logger }, undefined);
   await reserve.measure();
   const [entry] = new OriginLog('a').segment([{ body: 'x' }]).entries;
-  await new LeftoverFile({ folder: diskFolder(folder.path), reserve, logger }, 1).append([
+  await new StaleMessageFile({ folder: diskFolder(folder.path), reserve, logger }, 1).append([
     { id: '0'.repeat(64), entry },
   ]);
   assert.deepEqual(readdirSync(folder.path), []);
