@@ -8,7 +8,7 @@ const factsWith = (changes) => ({
   datesAheadMs: -61_000,
   ...changes,
   members: { ...members, ...changes },
-  comparison: { hasDoubtedHoles: false, hasUncomparedData: false, ...changes },
+  comparison: { hasUnverifiedEntries: false, hasUncomparedData: false, ...changes },
 });
 
 const cases = [
@@ -21,7 +21,7 @@ const cases = [
   [{ erasingPause: 'This node erases nothing by rule.' }, 'other-rules', true, true],
   [{ otherVoters: ['b'] }, 'other-voters', true, false],
   [{ ahead: ['b'] }, 'behind', true, false],
-  [{ hasDoubtedHoles: true }, 'unchecked-holes', true, false],
+  [{ hasUnverifiedEntries: true }, 'unchecked-holes', true, false],
   [{ hasUncomparedData: true }, 'old-data', true, false],
   [{ diskTrouble: 'It is full.' }, 'disk-trouble', false, true],
   [{ isAtReserve: true }, 'disk-reserve', true, true],

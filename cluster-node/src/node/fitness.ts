@@ -22,7 +22,7 @@ export interface MemberFacts {
 
 /** What a node has yet to compare with the other members. */
 export interface ComparisonFacts {
-  readonly hasDoubtedHoles: boolean;
+  readonly hasUnverifiedEntries: boolean;
   /** Whether it may keep messages whose erasure it has missed. */
   readonly hasUncomparedData: boolean;
 }
@@ -102,7 +102,7 @@ function settingsFault(facts: MemberFacts | undefined): Unfitness | undefined {
 
 function dataFault(facts: ComparisonFacts | undefined): Unfitness | undefined {
   const remedy = `wait until it has compared its messages with those of the others; ${ifAbsent}`;
-  if (facts?.hasDoubtedHoles) return unfit('unchecked-holes', 'This node may lack messages that others keep.', remedy);
+  if (facts?.hasUnverifiedEntries) return unfit('unchecked-holes', 'This node may lack messages that others keep.', remedy);
   return facts?.hasUncomparedData ? unfit('old-data', 'This node may keep erased messages.', remedy) : undefined;
 }
 

@@ -17,7 +17,7 @@ import type { Batch } from '../store/batch.ts';
 import { readStored, unlessCorrupted } from '../store/corruption.ts';
 import { encodeNote } from '../store/erasure-notes/pruning-notes.ts';
 import { sharedRules } from '../store/erasure-notes/shared-rules.ts';
-import { doubtedHoles, uncheckAllHoles, uncheckedHoles } from '../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, markAllUnverified, unconfirmedEntries } from '../store/erasure-notes/unconfirmed-entries.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
 import type { TopicPlace } from '../views/postings.ts';
@@ -40,8 +40,8 @@ export function resumeProgress(batch: Batch, rules: Uint8Array, nowMs: number): 
   const stored = batch.get('retention', rulesKey);
   if (stored !== undefined) {
     if (!hadOtherRules(batch, rules)) return;
-    uncheckedHoles.addAll(batch);
-    if (toHex(stored.subarray(0, rules.length)) !== sharedRules(batch)) doubtedHoles.addAll(batch);
+    unconfirmedEntries.addAll(batch);
+    if (toHex(stored.subarray(0, rules.length)) !== sharedRules(batch)) unverifiedEntries.addAll(batch);
   }
   for (const [key] of [...batch.range('retention', everything)]) batch.delete('retention', key);
   batch.put('retention', rulesKey, Uint8Array.of(...rules, ...encodeNote(nowMs)));
@@ -65,7 +65,7 @@ export function writeAgeCursor(batch: Batch, maxAgeSeconds: number, origin: stri
 /** Makes retention check the log of `origin` again from entry `seq` on, because those entries are replaced. */
 export function rewindProgress(batch: Batch, origin: string, seq: number): void {
   // They may have displaced messages of any log. Those have to be fetched again, and no cut must erase them then.
-  uncheckAllHoles(batch);
+  markAllUnverified(batch);
   batch.deleteRange('retention', { from: cutPrefix, to: afterPrefix(cutPrefix) });
   const ofOrigin = fromHex(origin);
   for (const [key, value] of [...batch.range('retention', everything)]) {

@@ -1,5 +1,5 @@
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import { uncheckedHoles } from '../store/erasure-notes/unchecked-holes.ts';
+import { unconfirmedEntries } from '../store/erasure-notes/unconfirmed-entries.ts';
 import { entryIn } from '../store/stored-log.ts';
 import { type TopicPlace, walkForward } from '../views/postings.ts';
 import { DueEntries } from './due-entries.ts';
@@ -34,9 +34,9 @@ function eraseResults(
       const job = slice.stateOf(id);
       const isPruned = job === 'unknown' && !slice.hasQuarantine && missing?.isPruned(id, result, nowMs) === true;
       // The job may have been erased by mistake. Its result goes anyway, because waiting for the check could fill the
-      // disk, but is noted as unchecked, so that it can be fetched again with the job.
-      if (job === 'unchecked') uncheckedHoles.add(slice.batch, segment);
-      if (job === 'erased' || job === 'unchecked' || isPruned) due.add(result);
+      // disk, but is marked as unconfirmed, so that it can be fetched again with the job.
+      if (job === 'unconfirmed') unconfirmedEntries.add(slice.batch, segment);
+      if (job === 'erased' || job === 'unconfirmed' || isPruned) due.add(result);
     });
     if (!slice.isFull) continue;
     next = result;

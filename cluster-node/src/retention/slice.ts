@@ -3,7 +3,7 @@ import type { LocalEntry } from '../log/archived-record.ts';
 import type { Segment } from '../log/segment.ts';
 import { Batch } from '../store/batch.ts';
 import { DataCorruption, unlessCorrupted } from '../store/corruption.ts';
-import { uncheckedHoles } from '../store/erasure-notes/unchecked-holes.ts';
+import { unconfirmedEntries } from '../store/erasure-notes/unconfirmed-entries.ts';
 import type { Indexes } from '../store/indexes/indexes.ts';
 import { hasQuarantine } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
@@ -93,14 +93,14 @@ export class Slice {
 
   /**
    * What this node has of the message `id`. One that is pruned or has not arrived is unknown. One that is erased, but
-   * perhaps by mistake, is unchecked. Throws `DataCorruption`.
+   * perhaps by mistake, is unconfirmed. Throws `DataCorruption`.
    */
-  stateOf(id: string): 'stored' | 'erased' | 'unchecked' | 'unknown' {
+  stateOf(id: string): 'stored' | 'erased' | 'unconfirmed' | 'unknown' {
     this.spend(minBytes);
     const place = locate(this.batch, this.#indexes, id);
     if (place === undefined) return 'unknown';
     if (this.entryAt(place) !== undefined) return 'stored';
-    return uncheckedHoles.has(this.batch, place.origin, place.seq) ? 'unchecked' : 'erased';
+    return unconfirmedEntries.has(this.batch, place.origin, place.seq) ? 'unconfirmed' : 'erased';
   }
 
   /** Returns undefined if the entry is erased. Throws `DataCorruption`. */

@@ -4,17 +4,17 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { running } from '../background/scheduler.fixture.ts';
-import { askingToVouch, fillingHoles } from './create-comparison.ts';
+import { askingToVerify, fillingHoles } from './create-comparison.ts';
 
-for (const search of [askingToVouch, fillingHoles]) {
-  test(`${search.name} slows down, and is back within a second when a status poll makes holes doubted`, async () => {
+for (const search of [askingToVerify, fillingHoles]) {
+  test(`${search.name} slows down, and is back within a second when a status poll makes holes unverified`, async () => {
     const clock = new ManualClock();
     const times = [];
     const round = async () => {
       times.push(clock.monotonicMs());
       return false;
     };
-    const comparison = { hasDoubtedHoles: false, vouch: round, fillHoles: round };
+    const comparison = { hasUnverifiedEntries: false, verify: round, fillHoles: round };
     const node = { driver: { events: new EventEmitter() }, fitness: { events: new EventEmitter(), comparison } };
     const pass = async (ms) => {
       for (let passed = 0; passed < ms; passed += 100) await turn(clock.advance(100));
@@ -26,7 +26,7 @@ for (const search of [askingToVouch, fillingHoles]) {
     assert.equal(times.at(-1) - times.at(-2), 5_000);
 
     // As after the agreed time has gone back: no member has changed, and nothing has arrived.
-    comparison.hasDoubtedHoles = true;
+    comparison.hasUnverifiedEntries = true;
     node.fitness.events.emit('compared');
     times.length = 0;
     await pass(1_000);

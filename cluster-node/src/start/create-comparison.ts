@@ -59,9 +59,9 @@ export function fillingHoles(comparison: Comparison, node: ClusterNode): Task {
   return inRounds('fetching messages that were erased too early', node, (stop) => comparison.fillHoles(stop));
 }
 
-/** A node with doubted holes pauses its slots. So this task starts at once whenever there may be such holes. */
-export function askingToVouch(comparison: Comparison, node: ClusterNode): Task {
-  return inRounds('asking other members to vouch for holes', node, (stop) => comparison.vouch(stop), 0);
+/** A node with unverified holes pauses its slots. So this task starts at once whenever there may be such holes. */
+export function askingToVerify(comparison: Comparison, node: ClusterNode): Task {
+  return inRounds('asking other members to verify holes', node, (stop) => comparison.verify(stop), 0);
 }
 
 /**
@@ -95,8 +95,8 @@ function inRounds(
       };
       node.driver.events.on('membersChanged', wake);
       node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && wake());
-      // A status poll can make holes doubted too, for example when the agreed time has gone back.
-      node.fitness.events.on('compared', () => pace.isCalm && node.fitness.comparison?.hasDoubtedHoles && wake());
+      // A status poll can make holes unverified too, for example when the agreed time has gone back.
+      node.fitness.events.on('compared', () => pace.isCalm && node.fitness.comparison?.hasUnverifiedEntries && wake());
     },
   };
 }

@@ -8,7 +8,7 @@ import { lateCopyEraser } from '../retention/late-copy-eraser.ts';
 import { Packer } from '../retention/packer.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { versionEraser } from '../retention/version-eraser.ts';
-import { askingToVouch, fillingHoles } from './create-comparison.ts';
+import { askingToVerify, fillingHoles } from './create-comparison.ts';
 import { askingMembers } from './create-members.ts';
 import { measuringRoom } from './create-reserve.ts';
 import { erasingByRule } from './erasing-by-rule.ts';
@@ -34,7 +34,7 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
     node.integrity.forks,
     fillingHoles(comparison, node),
     // In insecure mode, no member can be asked, so every round would read the same holes in vain.
-    ...(config.node.gossip.insecure ? [] : [askingToVouch(comparison, node)]),
+    ...(config.node.gossip.insecure ? [] : [askingToVerify(comparison, node)]),
 
     new Eraser({ ...erasing(kept), erasures: store.erasures, wipe: store.wipe }),
     versionEraser(node, store.erasedVersions),

@@ -70,13 +70,13 @@ export const badMemberMutants: readonly Mutant[] = [
     scenarios,
   ),
   mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
-    'uncheckedHoles.addAll(batch);',
+    'unconfirmedEntries.addAll(batch);',
     '{}',
   ]),
   mutant(
-    'prunes unchecked holes',
+    'prunes unconfirmed holes',
     'reconciliation/pruning/pruning.ts',
-    ['unchecked === undefined || ', 'true || '],
+    ['unconfirmed === undefined || ', 'true || '],
     scenarios,
   ),
   mutant(

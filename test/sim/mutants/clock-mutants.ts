@@ -29,13 +29,13 @@ export const clockMutants: readonly Mutant[] = [
     'if (false) listenForTimes',
   ),
   mutant(
-    'doubts its holes when the clock of its only peer goes back',
+    'marks its holes as unverified when the clock of its only peer goes back',
     [['wrongClock', 'pausedHost']],
     'reconciliation/members/early-expiry.ts',
     'const goesBack =',
     `if (nowMs < this.#latestMs - maxDifferenceMs) {
       this.#latestMs = nowMs;
-      await store.maintain(uncheckAllHoles);
+      await store.maintain(markAllUnverified);
     }
     const goesBack =`,
   ),

@@ -33,8 +33,8 @@ export const fitnessMutants: readonly Mutant[] = [
   ),
   { name: 'keeps its slots while it erases nothing', patches: [ownsWhilePaused], caughtBy: scenarios },
   {
-    name: 'decides with other rules or unchecked holes',
-    patches: [ownsWhilePaused, fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasDoubtedHoles', 'false')],
+    name: 'decides with other rules or unconfirmed holes',
+    patches: [ownsWhilePaused, fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasUnverifiedEntries', 'false')],
     caughtBy: scenarios,
   },
   mutant(

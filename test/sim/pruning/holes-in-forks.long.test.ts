@@ -90,7 +90,7 @@ test('holes on another branch do not let a body leave the archive, until the for
   assert.deepEqual(await mayLeaveArchive(), new Set([1]));
 });
 
-test('a lag behind a busy log is not taken for a fork, so one member is enough to vouch for holes', async () => {
+test('a lag behind a busy log is not taken for a fork, so one member is enough to verify holes', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await scenario.publish(a, topics.kept);
@@ -106,13 +106,13 @@ test('a lag behind a busy log is not taken for a fork, so one member is enough t
   for (let i = 0; i < 200; i++) {
     await scenario.publish(a, topics.kept);
     await scenario.run(20);
-    doubts.push(b.node.comparison.hasDoubtedHoles);
+    doubts.push(b.node.comparison.hasUnverifiedEntries);
   }
   assert.ok(doubts.includes(true));
   assert.equal(doubts.at(-1), false);
 });
 
-test('one member vouches for the holes before a gap in which the log of a node ends', async () => {
+test('one member verifies the holes before a gap in which the log of a node ends', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await scenario.publish(a, topics.kept);
@@ -125,7 +125,7 @@ test('one member vouches for the holes before a gap in which the log of a node e
   await scenario.restart(b);
   for (let ms = 0; ms < 5_000 && !shows(b, last); ms++) await scenario.run(1);
   assert.ok(shows(b, last));
-  assert.ok(b.node.comparison.hasDoubtedHoles);
+  assert.ok(b.node.comparison.hasUnverifiedEntries);
   const restore = b.copyFolder();
   await scenario.erase(a, last);
   await scenario.publishExpiring(a, 2);
@@ -135,5 +135,5 @@ test('one member vouches for the holes before a gap in which the log of a node e
   await scenario.restart(b, restore);
   await scenario.run(20_000);
   assert.equal(b.node.replica.overtaken.size, 1);
-  assert.equal(b.node.comparison.hasDoubtedHoles, false);
+  assert.equal(b.node.comparison.hasUnverifiedEntries, false);
 });

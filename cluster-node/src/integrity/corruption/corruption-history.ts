@@ -1,6 +1,6 @@
 /**
- * All corruption that was ever found in this data, in `meta` as `"damage" → version u8 · records u48 · lastFoundMs u48`.
- * It outlasts restarts, because corruption that returns shows a failing disk.
+ * All corruption that was ever found in this data. It outlasts restarts, because corruption that returns shows a
+ * failing disk. The record in `meta` is `"damage" → version u8 · records u48 · lastFoundMs u48`.
  */
 import type { DamageHistory } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';

@@ -16,7 +16,7 @@ import { corrupted, readStored, unlessCorrupted } from '../../store/corruption.t
 import { noteErasure } from '../../store/erasure-notes/erased-blocks.ts';
 import { hasEverPruned } from '../../store/erasure-notes/kept-since.ts';
 import { noteMissed, noteRepaired } from '../../store/erasure-notes/missed-entries.ts';
-import { noteHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { markUnverified } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { readHead } from '../../store/head-record.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -78,7 +78,7 @@ export function repairSegment(
   postpone(batch, { origin, firstSeq, untilMs: 0 });
   if (found.entries.includes(undefined)) {
     forgetErased(batch, indexes, found.segment);
-    noteHoles(batch, found.segment);
+    markUnverified(batch, found.segment);
   }
   return true;
 }

@@ -7,7 +7,7 @@ import { resumeProgress } from '../../retention/progress.ts';
 import { RetentionRules } from '../../retention/rules.ts';
 import { advanceKeptSince } from '../../store/erasure-notes/kept-since.ts';
 import { beginComparison } from '../../store/erasure-notes/missed-entries.ts';
-import { doubtedHoles, uncheckAllHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, markAllUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { noteUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Comparison } from './comparison.ts';
@@ -24,18 +24,18 @@ test('a node with changed rules reports that it may lack messages even before it
   assert.deepEqual(holesWith(corrected), { messages: 0, pruned: 0, keptAt: [], waitsFor: [] });
 });
 
-test('a node reports at once that all its holes have become unchecked, also after a restart', async () => {
+test('a node reports at once that all its holes have become unconfirmed, also after a restart', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const members = { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined, differences: () => ({}) };
   const start = () =>
     new Comparison({ rules: new RetentionRules([]), store: log, members, replica: { overtaken: new Map() } });
   const running = start();
-  await log.maintain((batch) => uncheckedHoles.take(batch));
+  await log.maintain((batch) => unconfirmedEntries.take(batch));
   await running.fillHoles(new AbortController().signal);
   await log.commit([new OriginLog('a').segment([{}])]);
   const warnings = () => [running, start()].map((comparison) => comparison.report().holes !== null);
   assert.deepEqual(warnings(), [false, false]);
-  await log.maintain(uncheckAllHoles);
+  await log.maintain(markAllUnverified);
   assert.deepEqual(warnings(), [true, true]);
 });
 
@@ -58,16 +58,16 @@ test('an interrupted comparison suspends the rules by size and by key only if it
   assert.deepEqual(stateAfterRestart(undefined), { continues: true, suspends: true });
 });
 
-test('a node does not vouch for what it may have erased by other rules or an unconfirmed clock', async () => {
+test('a node does not verify what it may have erased by other rules or an unconfirmed clock', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [earlier, later] = [1, 1_000].map((maxAgeSeconds) => new RetentionRules([{ topics: '*', maxAgeSeconds }]));
   const members = { clock: new ManualClock(), newStatusPoll: () => undefined };
   const written = new OriginLog('a').segment([{}]);
   const { origin } = written.segment;
-  const doubtedWith = (rules) => new Comparison({ rules, store: log, members }).holdings(origin, 0).doubted;
-  await log.maintain((batch) => [doubtedHoles.take(batch), resumeProgress(batch, earlier.digest(), 1)]);
+  const unverifiedWith = (rules) => new Comparison({ rules, store: log, members }).holdings(origin, 0).doubted;
+  await log.maintain((batch) => [unverifiedEntries.take(batch), resumeProgress(batch, earlier.digest(), 1)]);
   await log.commit([written]);
-  assert.deepEqual([earlier, later].map(doubtedWith), [null, { firstSeq: 0, endSeq: 1 }]);
+  assert.deepEqual([earlier, later].map(unverifiedWith), [null, { firstSeq: 0, endSeq: 1 }]);
   await log.maintain(noteUnconfirmedClock);
-  assert.deepEqual(doubtedWith(earlier), { firstSeq: 0, endSeq: 1 });
+  assert.deepEqual(unverifiedWith(earlier), { firstSeq: 0, endSeq: 1 });
 });

@@ -7,7 +7,7 @@ import type { Replica } from '../../replication/core/replica.ts';
 import { endOtherRules, hadOtherRules } from '../../retention/progress.ts';
 import { hasEverPruned, keptSinceMs } from '../../store/erasure-notes/kept-since.ts';
 import { hasMissed } from '../../store/erasure-notes/missed-entries.ts';
-import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { hasUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
 import { readHeads, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -22,7 +22,7 @@ import { type StaleMessageParts, StaleMessages } from './stale-messages.ts';
 import { OpenCases } from './open-cases.ts';
 import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
 import { ReadHold } from './read-hold.ts';
-import { askToVouch } from './vouching.ts';
+import { askToVerify } from './verification.ts';
 
 export interface ComparisonParts
   extends Omit<StaleMessageParts, 'clock'>,
@@ -49,7 +49,7 @@ const disputeMs = 10_000;
 /**
  * Equal roots mean equal hashes, but not that nodes have erased the same messages. This class brings a node in line
  * with the other members in both directions: it erases *stale messages*, which a majority has erased, and fills
- * *holes*, whose messages it lacks. It has no timers: its user calls `removeStaleMessages`, `fillHoles` and `vouch`
+ * *holes*, whose messages it lacks. It has no timers: its user calls `removeStaleMessages`, `fillHoles` and `verify`
  * repeatedly.
  */
 export class Comparison {
@@ -100,16 +100,16 @@ export class Comparison {
   }
 
   /** Whether this node may lack messages by mistake, and no other member has confirmed yet that they are gone. */
-  get hasDoubtedHoles(): boolean {
+  get hasUnverifiedEntries(): boolean {
     const { store, members } = this.#parts;
-    const isAboutToDoubt = hadOtherRules(store.flushed, this.#rules) || members.isAboutToDoubt;
-    return (isAboutToDoubt || !doubtedHoles.isEmpty(store.flushed)) && !members.isAlone;
+    const isAboutToMarkUnverified = hadOtherRules(store.flushed, this.#rules) || members.isAboutToMarkUnverified;
+    return (isAboutToMarkUnverified || !unverifiedEntries.isEmpty(store.flushed)) && !members.isAlone;
   }
 
   /** The range of a log in which this node may lack messages by mistake; undefined if there is none. */
-  uncheckedIn(origin: string): EntryRange | undefined {
+  unconfirmedIn(origin: string): EntryRange | undefined {
     const { flushed } = this.#parts.store;
-    if (!hadOtherRules(flushed, this.#rules)) return uncheckedHoles.rangeIn(flushed, origin);
+    if (!hadOtherRules(flushed, this.#rules)) return unconfirmedEntries.rangeIn(flushed, origin);
     return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
   }
 
@@ -141,12 +141,12 @@ export class Comparison {
   /** Tells another member which entries of a log this node has not erased, from `from` on. Throws `DataCorruption`. */
   holdings(origin: string, from: number): Holdings {
     const holdings = holdingsFrom(this.#parts.store.flushed, origin, from);
-    const [unchecked, doubted] = [this.uncheckedIn(origin), this.#doubtedIn(origin)].map(
+    const [unconfirmed, unverified] = [this.unconfirmedIn(origin), this.#unverifiedIn(origin)].map(
       (range) => range && { firstSeq: range.firstSeq, endSeq: range.endSeq },
     );
     const forks = openForks(this.#parts.store.flushed);
     const fork = forks.some((one) => one.origin === origin) ? 'this-log' : forks[0] && 'other-log';
-    return { ...holdings, ...(unchecked && { unchecked }), doubted: doubted ?? null, fork };
+    return { ...holdings, ...(unconfirmed && { unchecked: unconfirmed }), doubted: unverified ?? null, fork };
   }
 
   report(): Agreement {
@@ -183,27 +183,27 @@ export class Comparison {
     const { store } = this.#parts;
     await this.#endOtherRules();
     const openCases = new OpenCases();
-    if (!uncheckedHoles.isEmpty(store.flushed)) await this.#holeSearch.round(openCases, stop);
+    if (!unconfirmedEntries.isEmpty(store.flushed)) await this.#holeSearch.round(openCases, stop);
     this.#holes = openCases;
-    this.#isNew &&= !uncheckedHoles.isListed(store.flushed);
+    this.#isNew &&= !unconfirmedEntries.isListed(store.flushed);
     return !openCases.isEmpty;
   }
 
-  /** Asks the other members to confirm doubted holes. Returns whether their votes have left something undecided. */
-  async vouch(stop: AbortSignal): Promise<boolean> {
+  /** Asks the other members to confirm unverified holes. Returns whether their votes have left something undecided. */
+  async verify(stop: AbortSignal): Promise<boolean> {
     const { store, replica } = this.#parts;
     await this.#endOtherRules();
     const openCases = new OpenCases();
     // Before it has joined, a node may not know that it has peers.
-    if (replica.hasJoined && !doubtedHoles.isEmpty(store.flushed)) await askToVouch(this.#parts, openCases, stop);
+    if (replica.hasJoined && !unverifiedEntries.isEmpty(store.flushed)) await askToVerify(this.#parts, openCases, stop);
     return !openCases.isEmpty;
   }
 
   /** The range of a log in which this node's holes confirm nothing to other members; undefined if there is none. */
-  #doubtedIn(origin: string): EntryRange | undefined {
+  #unverifiedIn(origin: string): EntryRange | undefined {
     const { flushed } = this.#parts.store;
     const mayHaveErred = hadOtherRules(flushed, this.#rules) || hasUnconfirmedClock(flushed);
-    if (!mayHaveErred) return doubtedHoles.rangeIn(flushed, origin);
+    if (!mayHaveErred) return unverifiedEntries.rangeIn(flushed, origin);
     return { origin, firstSeq: 0, endSeq: sizeOf(flushed, origin) };
   }
 
@@ -242,9 +242,9 @@ export class Comparison {
 
   #holesReport(): HolesReport | null {
     const { flushed } = this.#parts.store;
-    const mustCheckAllLogs = !this.#isNew && !uncheckedHoles.isListed(flushed);
+    const mustCheckAllLogs = !this.#isNew && !unconfirmedEntries.isListed(flushed);
     const mayHaveErred = hadOtherRules(flushed, this.#rules) || mustCheckAllLogs;
-    const hasOpenChecks = uncheckedHoles.hasRanges(flushed) || !this.#holes.isEmpty;
+    const hasOpenChecks = unconfirmedEntries.hasRanges(flushed) || !this.#holes.isEmpty;
     if (!mayHaveErred && !hasOpenChecks) return null;
     const { messages, pruned, differing, awaited } = this.#holes;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };

@@ -1,7 +1,7 @@
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeReceived, type Segment } from '../../log/segment.ts';
-import { uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { Members } from '../members/members.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
@@ -40,7 +40,7 @@ export class HoleSearch {
     this.#statusPoll = parts.members.newStatusPoll();
   }
 
-  /** Call it again after a pause until no hole is unchecked, even if it throws. */
+  /** Call it again after a pause until no hole is unconfirmed, even if it throws. */
   async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     const statuses = await this.#statusPoll.take();
@@ -49,8 +49,8 @@ export class HoleSearch {
       for (const { name } of absent) openCases.awaited.add(name);
       return;
     }
-    if (uncheckedHoles.hasNew(store.flushed)) {
-      await store.maintain((batch) => uncheckedHoles.take(batch));
+    if (unconfirmedEntries.hasNew(store.flushed)) {
+      await store.maintain((batch) => unconfirmedEntries.take(batch));
       // The new holes may have arrived together with erasures. A new status poll accepts only authoritative members
       // that have those.
       this.#statusPoll = members.newStatusPoll();
@@ -61,9 +61,9 @@ export class HoleSearch {
       isRelevant: hasHoles,
       decide: (part) => this.#decide(part, openCases),
     };
-    for (const range of uncheckedHoles.taken(store.flushed)) {
+    for (const range of unconfirmedEntries.taken(store.flushed)) {
       const rest = await walkRange(this.#parts, search, range, stop);
-      await store.maintain((batch) => uncheckedHoles.endCheck(batch, range.origin, rest));
+      await store.maintain((batch) => unconfirmedEntries.endCheck(batch, range.origin, rest));
     }
   }
 

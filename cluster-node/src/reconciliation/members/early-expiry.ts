@@ -1,5 +1,5 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { uncheckAllHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { markAllUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import {
   endUnconfirmedClock,
   hasUnconfirmedClock,
@@ -17,14 +17,15 @@ export interface EarlyExpiryParts {
 
 /**
  * Notes when messages may have expired too early on this node. When the agreed time goes back, its holes are checked
- * in the background. They are doubted, which stops its decisions, only if it has erased by a time that no majority had.
+ * in the background. They are unverified, which stops its decisions, only if it has erased by a time that no majority
+ * had.
  */
 export class EarlyExpiry {
   /** Retention must not rest for ever on a node that hears no member after its start. */
   followsOwnClock = false;
   readonly #store: EarlyExpiryParts['store'];
   readonly #stopWaitingMs: number;
-  /** The latest agreed time since the holes were last made unchecked. */
+  /** The latest agreed time since the holes were last made unconfirmed. */
   #latestMs = 0;
   /** The agreed time when most members last showed it. */
   #confirmedMs = 0;
@@ -49,21 +50,21 @@ export class EarlyExpiry {
     this.#reachedMs = agreedMs;
   }
 
-  /** Whether the next `review` will doubt the holes. A member with another time could not vouch for them. */
-  isAboutToDoubt(clock: AgreedClock): boolean {
+  /** Whether the next `review` will mark the holes as unverified. A member with another time could not verify them. */
+  isAboutToMarkUnverified(clock: AgreedClock): boolean {
     return this.#hasRunAhead || (clock.agreesWithAny && hasUnconfirmedClock(this.#store.flushed));
   }
 
   /** Call this about once a second. */
   async review(clock: AgreedClock, own: OwnClock): Promise<void> {
     const store = this.#store;
-    if (this.isAboutToDoubt(clock)) await store.maintain(this.#hasRunAhead ? uncheckAllHoles : endUnconfirmedClock);
+    if (this.isAboutToMarkUnverified(clock)) await store.maintain(this.#hasRunAhead ? markAllUnverified : endUnconfirmedClock);
     this.#hasRunAhead = false;
     const nowMs = clock.wallMs();
     if (nowMs > 0) {
       // Of two nodes, the agreed time also follows a wrong clock back.
       const goesBack = (own.isConfirmed ? own.rightMs : nowMs) < this.#latestMs - maxDifferenceMs;
-      if (goesBack) await store.maintain((batch) => uncheckedHoles.addAll(batch));
+      if (goesBack) await store.maintain((batch) => unconfirmedEntries.addAll(batch));
       this.#latestMs = goesBack ? nowMs : Math.max(this.#latestMs, nowMs);
       this.#reachedMs = Math.max(this.#reachedMs, nowMs);
     } else if (clock.monotonicMs() >= this.#stopWaitingMs) {

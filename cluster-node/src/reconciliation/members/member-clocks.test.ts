@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
-import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { noteUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { MemberClocks } from './member-clocks.ts';
@@ -11,7 +11,7 @@ import { MemberClocks } from './member-clocks.ts';
 async function cluster(names, voters = names) {
   const nodes = await Array.fromAsync(names, async (name) => {
     const { log } = await MemoryLogStore.open(nodeTreeHash);
-    await log.maintain((batch) => [uncheckedHoles.take(batch), doubtedHoles.take(batch)]);
+    await log.maintain((batch) => [unconfirmedEntries.take(batch), unverifiedEntries.take(batch)]);
     const clock = new ManualClock();
     const clocks = new MemberClocks({
       self: name,
@@ -50,7 +50,7 @@ async function wrongAmong(nodes) {
   return nodes.filter(({ clocks }) => clocks.own.wrongByMs !== undefined).map(({ name }) => name);
 }
 
-const doubts = ({ log }) => !doubtedHoles.isEmpty(log.flushed);
+const hasUnverified = ({ log }) => !unverifiedEntries.isEmpty(log.flushed);
 
 test('one datagram reveals a pause, whatever a status poll from before it says', async () => {
   const [a, b, c] = await cluster(['a', 'b', 'c']);
@@ -93,27 +93,27 @@ test('of two clocks that drift apart, that of the voter counts, or else the one 
   }
 });
 
-test('the clock of one other member makes no node doubt its holes', async () => {
+test('the clock of one other member makes no holes unverified', async () => {
   const [a, b] = await cluster(['a', 'b'], ['a']);
   await run([a, b], { isCutOff: true });
-  await a.log.maintain((batch) => [noteUnconfirmedClock(batch), uncheckedHoles.take(batch)]);
+  await a.log.maintain((batch) => [noteUnconfirmedClock(batch), unconfirmedEntries.take(batch)]);
   b.clock.jumpWall(-120_000);
   assert.deepEqual(await wrongAmong([a, b]), ['b']);
-  assert.deepEqual([uncheckedHoles.hasNew(a.log.flushed), doubts(a)], [false, false]);
+  assert.deepEqual([unconfirmedEntries.hasNew(a.log.flushed), hasUnverified(a)], [false, false]);
 });
 
-test('when all clocks go back, holes are checked but not doubted', async () => {
+test('when all clocks go back, holes have to be confirmed, but stay verified', async () => {
   const nodes = await cluster(['a', 'b', 'c']);
   for (const { clock } of nodes) clock.jumpWall(-3_600_000);
   assert.deepEqual(await wrongAmong(nodes), []);
-  for (const node of nodes) assert.deepEqual([uncheckedHoles.hasNew(node.log.flushed), doubts(node)], [true, false]);
+  for (const node of nodes) assert.deepEqual([unconfirmedEntries.hasNew(node.log.flushed), hasUnverified(node)], [true, false]);
 });
 
-test('a node whose clocks ran fast while it was cut off doubts its holes', async () => {
+test('a node whose clocks ran fast while it was cut off marks its holes as unverified', async () => {
   const nodes = await cluster(['a', 'b', 'c']);
   await run([nodes[2]], { isCutOff: true });
   assert.deepEqual(await wrongAmong(nodes), ['c']);
-  assert.deepEqual(nodes.map(doubts), [false, false, true]);
+  assert.deepEqual(nodes.map(hasUnverified), [false, false, true]);
 });
 
 test('hints cause one status poll every two seconds, and stop nothing', async () => {

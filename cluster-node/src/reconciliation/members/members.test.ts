@@ -5,13 +5,13 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { sharedRules } from '../../store/erasure-notes/shared-rules.ts';
-import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';
 
 test('holes are checked when the time goes back, even if a member is listed before it tells its time', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  await log.maintain((batch) => uncheckedHoles.take(batch));
+  await log.maintain((batch) => unconfirmedEntries.take(batch));
   const clock = new ManualClock();
   const [self, other] = ['self', 'other'].map((name) => ({ name, origin: new OriginLog(name).id }));
   const others = [];
@@ -29,10 +29,10 @@ test('holes are checked when the time goes back, even if a member is listed befo
   await members.watch();
   others.push(other);
   await members.watch();
-  assert.deepEqual([members.clock.wallMs(), uncheckedHoles.hasNew(log.flushed)], [0, false]);
+  assert.deepEqual([members.clock.wallMs(), unconfirmedEntries.hasNew(log.flushed)], [0, false]);
   peer = { statusPoll: async () => ({ wallMs: clock.wallMs() - 3_600_000, state: 'refused' }) };
   await members.watch();
-  assert.equal(uncheckedHoles.hasNew(log.flushed), true);
+  assert.equal(unconfirmedEntries.hasNew(log.flushed), true);
 });
 
 /** Starts a node whose roster has one other member. That gossips while `gossips` is set, and responds by `peer`. */
@@ -78,9 +78,9 @@ test('rules that no member has confirmed count as shared only until one contradi
   assert.equal(members.hasSharedRules, false);
 });
 
-test('what a node has erased by its own clock is doubted once a member is back, also after a restart', async () => {
+test('what a node has erased by its own clock is unverified once a member is back, also after a restart', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  const kinds = [uncheckedHoles, doubtedHoles];
+  const kinds = [unconfirmedEntries, unverifiedEntries];
   await log.maintain((batch) => kinds.map((notes) => notes.take(batch)));
   const areNoted = () => kinds.map((notes) => !notes.isEmpty(log.flushed));
   const cutOff = await startOneOfTwo(log);
@@ -91,7 +91,7 @@ test('what a node has erased by its own clock is doubted once a member is back, 
   respondWith(members.settings.rulesDigest);
   await members.watch();
   assert.deepEqual(areNoted(), [true, true]);
-  await log.maintain((batch) => doubtedHoles.take(batch));
+  await log.maintain((batch) => unverifiedEntries.take(batch));
   await members.watch();
   assert.deepEqual(areNoted(), [true, false]);
 });

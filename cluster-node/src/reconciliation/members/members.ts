@@ -84,9 +84,12 @@ export class Members {
     return this.settings.pause;
   }
 
-  /** Whether a member is back after this node has erased by its own clock, and `watch` has yet to doubt the holes. */
-  get isAboutToDoubt(): boolean {
-    return this.clocks.earlyExpiry.isAboutToDoubt(this.clock);
+  /**
+   * Whether a member is back after this node has erased by its own clock, and `watch` has yet to mark the holes as
+   * unverified.
+   */
+  get isAboutToMarkUnverified(): boolean {
+    return this.clocks.earlyExpiry.isAboutToMarkUnverified(this.clock);
   }
 
   /** The members whose lists of voters conflict with this node's; see `otherVotersAmong`. */

@@ -48,11 +48,11 @@ export class Poll {
 
 function absenceOf(seq: number, holdings: Holdings | undefined, hasSameRules: boolean): MemberCopy {
   if (holdings === undefined) return 'no-response';
-  const { endSeq, unchecked, doubted } = holdings;
+  const { endSeq, unchecked: unconfirmed, doubted: unverified } = holdings;
   if (seq >= endSeq) return 'not-received';
-  if (!hasSameRules) return 'doubted-hole';
-  if (unchecked === undefined || !contains(unchecked, seq)) return 'confirmed-hole';
-  return doubted !== null && contains(doubted, seq) ? 'doubted-hole' : 'unchecked-hole';
+  if (!hasSameRules) return 'unverified-hole';
+  if (unconfirmed === undefined || !contains(unconfirmed, seq)) return 'confirmed-hole';
+  return unverified !== null && contains(unverified, seq) ? 'unverified-hole' : 'unconfirmed-hole';
 }
 
 function sameBranchWith(fork: Holdings['fork']): MemberBranch {

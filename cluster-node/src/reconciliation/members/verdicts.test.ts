@@ -8,13 +8,13 @@ import {
   asVoteOnGap,
   isErasedEverywhere,
   isRightlyErased,
-  isVouchedFor,
+  isVerified,
   verdictOnHole,
   verdictOnMessage,
 } from './verdicts.ts';
 
 const values = {
-  copy: ['kept', 'confirmed-hole', 'unchecked-hole', 'doubted-hole', 'not-received', 'no-response'],
+  copy: ['kept', 'confirmed-hole', 'unconfirmed-hole', 'unverified-hole', 'not-received', 'no-response'],
   branch: ['same', 'same-with-fork-elsewhere', 'same-with-fork-here', 'unproven'],
   comparison: ['due', 'awaiting-votes', 'done'],
   hasSameRules: [true, false],
@@ -49,7 +49,7 @@ const sentByNobody = () => false;
 
 test('the order of the votes changes no verdict', () => {
   const verdicts = [verdictOnMessage, verdictOnHole, isRightlyErased, isErasedEverywhere];
-  for (const verdict of [...verdicts, (votes) => isVouchedFor(votes, (name) => name === 'b')]) {
+  for (const verdict of [...verdicts, (votes) => isVerified(votes, (name) => name === 'b')]) {
     forAllPairs(([b, c]) => verdict([b, c]) === verdict([c, b]));
   }
 });
@@ -116,16 +116,16 @@ test('otherwise, an erasure is confirmed by a peer that has confirmed it, or if 
 });
 
 test('a node decides for the cluster again once a peer supports its erasure, or no peer can have the message', () => {
-  const supports = (vote) => hasProvenBranch(vote) && (hasConfirmed(vote) || vote.copy === 'unchecked-hole');
+  const supports = (vote) => hasProvenBranch(vote) && (hasConfirmed(vote) || vote.copy === 'unconfirmed-hole');
   forAllPairs((votes) => {
     const isNowhere = !votes.some((vote) => keeps(vote) || isSilent(vote));
-    return isVouchedFor(votes, sentByNobody) === (isNowhere || votes.some(supports));
+    return isVerified(votes, sentByNobody) === (isNowhere || votes.some(supports));
   });
 });
 
 test('the silence of the peer that has sent an entry without its body holds nobody up', () => {
   const sentByB = (name) => name === 'b';
-  forAllPairs(([b, c]) => isVouchedFor([b, c], sentByB) === isVouchedFor(isSilent(b) ? [c] : [b, c], sentByNobody));
+  forAllPairs(([b, c]) => isVerified([b, c], sentByB) === isVerified(isSilent(b) ? [c] : [b, c], sentByNobody));
 });
 
 test('a job is settled only by an erasure that is confirmed for the very same entry', () => {

@@ -65,7 +65,7 @@ export function asVoteOnGap(vote: Vote): Vote {
   return { ...vote, comparison, branch: 'same', isCurrent: true };
 }
 
-/** Decides on an unchecked hole of this node. A confirmed hole may be pruned, and counts in the polls of others. */
+/** Decides on an unconfirmed hole of this node. A confirmed hole may be pruned, and counts in the polls of others. */
 export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'confirm' | 'undecided' {
   const keepers = votes.filter(keepsMessage);
   if (keepers.some(isAuthoritative)) return 'fetch';
@@ -84,16 +84,16 @@ export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'confirm' | 'un
 }
 
 /**
- * Whether this node may stop doubting a hole, and so decide for the cluster again. The hole stays unchecked. The member
- * that has sent the hole need not respond, or it could pause all others by failing just afterwards.
+ * Whether this node may treat a hole as verified, and so decide for the cluster again. The hole stays unconfirmed. The
+ * member that has sent the hole need not respond, or it could pause all others by failing just afterwards.
  */
-export function isVouchedFor(votes: readonly Vote[], hasSentHole: (name: string) => boolean): boolean {
+export function isVerified(votes: readonly Vote[], hasSentHole: (name: string) => boolean): boolean {
   const mayKeep = (vote: Vote): boolean => keepsMessage(vote) || (isSilent(vote) && !hasSentHole(vote.name));
-  return !votes.some(mayKeep) || votes.some(vouches);
+  return !votes.some(mayKeep) || votes.some(verifies);
 }
 
-function vouches({ copy, branch }: Vote): boolean {
-  return branch !== 'unproven' && (copy === 'confirmed-hole' || copy === 'unchecked-hole');
+function verifies({ copy, branch }: Vote): boolean {
+  return branch !== 'unproven' && (copy === 'confirmed-hole' || copy === 'unconfirmed-hole');
 }
 
 /** Whether a member with this node's rules has erased the very same entry. If that was a job, it is settled. */

@@ -20,10 +20,10 @@ export type MemberCopy =
   | 'kept'
   /** It has this node's rules, and no reason to think that it lacks the message by mistake. */
   | 'confirmed-hole'
-  /** It has this node's rules and does not doubt the hole, but has yet to check it with all members. */
-  | 'unchecked-hole'
-  /** It doubts the hole itself, or has other rules than this node. */
-  | 'doubted-hole'
+  /** It has this node's rules and the hole is verified, but it has yet to confirm the hole with all members. */
+  | 'unconfirmed-hole'
+  /** Its own hole is unverified, or it has other rules than this node. */
+  | 'unverified-hole'
   /** Its copy of the log ends before the entry. */
   | 'not-received'
   | 'no-response';
@@ -52,7 +52,7 @@ export function keepsMessage({ copy }: Vote): boolean {
 }
 
 export function hasHole({ copy }: Vote): boolean {
-  return copy === 'confirmed-hole' || copy === 'unchecked-hole' || copy === 'doubted-hole';
+  return copy === 'confirmed-hole' || copy === 'unconfirmed-hole' || copy === 'unverified-hole';
 }
 
 export function hasConfirmedHole({ copy }: Vote): boolean {

@@ -16,7 +16,7 @@ export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'on
   /** Undefined if this node does not prune. It still accepts the gaps of others. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Pick<Members, 'clock' | 'newStatusPoll' | 'isAlone' | 'responds'>;
-  readonly comparison: Pick<Comparison, 'isReconciled' | 'uncheckedIn'>;
+  readonly comparison: Pick<Comparison, 'isReconciled' | 'unconfirmedIn'>;
   readonly views: Pick<Views, 'vector' | 'expand'>;
   readonly replica: Pick<Replica, 'membership' | 'mayWrite'>;
 }
@@ -60,8 +60,8 @@ export class Pruning implements CommonHistory {
     // told other members that it keeps those.
     if (members.clock.wallMs() - this.#afterMs > this.#keptSinceMs) return false;
     if (this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) !== true) return false;
-    const unchecked = comparison.uncheckedIn(origin);
-    return unchecked === undefined || !contains(unchecked, seq) || members.isAlone;
+    const unconfirmed = comparison.unconfirmedIn(origin);
+    return unconfirmed === undefined || !contains(unconfirmed, seq) || members.isAlone;
   }
 
   /** Returns the state of pruning for operators; undefined if this node does not prune. */

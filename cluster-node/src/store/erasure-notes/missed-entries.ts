@@ -14,7 +14,7 @@ import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { hasEverPruned } from './kept-since.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
-import { noteHoles } from './unchecked-holes.ts';
+import { markUnverified } from './unconfirmed-entries.ts';
 
 const missedKey = noteKey('missed');
 const comparingKey = noteKey('comparing');
@@ -22,7 +22,7 @@ const comparingKey = noteKey('comparing');
 /** Notes a received segment with erased entries. They may be missed erasures, or messages erased by mistake. */
 export function noteMissed(batch: Batch, segment: Segment): void {
   noteMissedAt(batch, isGap(segment) ? 0 : hlcMs(segmentFirstHlc(segment)));
-  noteHoles(batch, segment);
+  markUnverified(batch, segment);
 }
 
 /** A comparison passes over corrupted entries, so their repair calls for another one. */

@@ -5,13 +5,13 @@
  * "pruning unconfirmed clock"     no member has shown the same time since
  * ```
  *
- * Its holes are doubted only once a member is back. Until then, no node could vouch for them, and the only voter of two
+ * Its holes are unverified only once a member is back. Until then, no node could verify them, and the only voter of two
  * nodes would decide nothing for as long as the other one is lost.
  */
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { noteKey } from './pruning-notes.ts';
-import { doubtedHoles, uncheckedHoles } from './unchecked-holes.ts';
+import { unverifiedEntries, unconfirmedEntries } from './unconfirmed-entries.ts';
 
 const key = noteKey('unconfirmed clock');
 
@@ -20,12 +20,12 @@ export function hasUnconfirmedClock(reader: KeyValueReader): boolean {
 }
 
 export function noteUnconfirmedClock(batch: Batch): void {
-  uncheckedHoles.addAll(batch);
+  unconfirmedEntries.addAll(batch);
   batch.put('meta', key, new Uint8Array(0));
 }
 
 /** Call this when a member has shown the same time. */
 export function endUnconfirmedClock(batch: Batch): void {
-  doubtedHoles.addAll(batch);
+  unverifiedEntries.addAll(batch);
   batch.delete('meta', key);
 }

@@ -20,7 +20,7 @@ test('a node without room for copies waits for no entries of voters, and keeps a
   for (const [copy, branch, kept] of [
     ['kept', 'same', ['jobs']],
     ['no-response', 'unproven', ['jobs']],
-    ['doubted-hole', 'same', ['jobs']],
+    ['unverified-hole', 'same', ['jobs']],
     ['confirmed-hole', 'unproven', ['jobs']],
     ['confirmed-hole', 'same', []],
   ]) {

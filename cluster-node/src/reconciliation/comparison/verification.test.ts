@@ -5,12 +5,12 @@ import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { resumeProgress } from '../../retention/progress.ts';
 import { RetentionRules } from '../../retention/rules.ts';
 import { noteSharedRules } from '../../store/erasure-notes/shared-rules.ts';
-import { doubtedHoles, noteHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, markUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { eraseEntries } from '../../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Poll } from '../members/poll.ts';
 import { OpenCases } from './open-cases.ts';
-import { askToVouch } from './vouching.ts';
+import { askToVerify } from './verification.ts';
 
 const [mistyped, old, next] = [1, 100, 200].map((maxAgeSeconds) =>
   new RetentionRules([{ topics: '*', maxAgeSeconds }]).digest(),
@@ -19,7 +19,7 @@ const [mistyped, old, next] = [1, 100, 200].map((maxAgeSeconds) =>
 /** A store with one hole, which needs no check. */
 async function storeWithHole() {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
-  await log.maintain((batch) => [uncheckedHoles, doubtedHoles].map((notes) => notes.take(batch)));
+  await log.maintain((batch) => [unconfirmedEntries, unverifiedEntries].map((notes) => notes.take(batch)));
   const checked = new OriginLog('a').segment([{}]);
   await log.commit([checked]);
   await log.maintain((batch, indexes) => eraseEntries(batch, indexes, nodeTreeHash, checked.segment, [0]));
@@ -32,7 +32,7 @@ const responses = {
   erased: { hasSameRules: true, holdings: lacking },
   doubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: unchecked } },
   undoubted: { hasSameRules: true, holdings: { ...lacking, unchecked, doubted: null } },
-  undoubtedByOtherRules: { hasSameRules: false, holdings: { ...lacking, unchecked, doubted: null } },
+  verifiedByOtherRules: { hasSameRules: false, holdings: { ...lacking, unchecked, doubted: null } },
   otherRules: { hasSameRules: false, holdings: lacking },
   otherBranch: { hasSameRules: true, isOfOwnBranch: false, holdings: lacking },
   knowsOfFork: { hasSameRules: true, holdings: { ...lacking, fork: 'this-log' } },
@@ -42,16 +42,16 @@ const responses = {
   senderKeeps: { hasSameRules: true, holdings: { ...lacking, held: [0] } },
 };
 
-async function isDoubtedAfter(store, others) {
+async function isUnverifiedAfter(store, others) {
   const votes = others.map((name) => ({ name, isOfOwnBranch: true, ...responses[name] }));
   const members = { isAlone: others.length === 0, newStatusPoll: () => ({ poll: async () => new Poll(0, votes) }) };
   const replica = { hasSentHole: (name) => name.startsWith('sender') };
-  await askToVouch({ store, members, replica, pause: async () => {} }, new OpenCases(), new AbortController().signal);
-  return !doubtedHoles.isEmpty(store.flushed);
+  await askToVerify({ store, members, replica, pause: async () => {} }, new OpenCases(), new AbortController().signal);
+  return !unverifiedEntries.isEmpty(store.flushed);
 }
 
-test('a copied hole is doubted until a sound member has it too, or no member keeps its message', async () => {
-  for (const [others, isDoubted] of [
+test('a copied hole is unverified until a sound member has it too, or no member keeps its message', async () => {
+  for (const [others, isUnverified] of [
     [['keeps', 'doubted'], true],
     [['keeps', 'otherRules'], true],
     [['keeps', 'otherBranch'], true],
@@ -62,21 +62,21 @@ test('a copied hole is doubted until a sound member has it too, or no member kee
     [['senderDown', 'keeps'], true],
     [['senderDown', 'down'], true],
     [['senderKeeps', 'doubted'], true],
-    [['down', 'undoubtedByOtherRules'], true],
+    [['down', 'verifiedByOtherRules'], true],
     [['down', 'undoubted'], false],
     [['down', 'erased'], false],
     [['otherRules', 'doubted'], false],
     [[], false],
   ]) {
     const { log, segment } = await storeWithHole();
-    await log.maintain((batch) => noteHoles(batch, segment));
-    assert.equal(await isDoubtedAfter(log, others), isDoubted, String(others));
-    assert.equal(uncheckedHoles.isEmpty(log.flushed), false);
+    await log.maintain((batch) => markUnverified(batch, segment));
+    assert.equal(await isUnverifiedAfter(log, others), isUnverified, String(others));
+    assert.equal(unconfirmedEntries.isEmpty(log.flushed), false);
   }
 });
 
-test('holes from earlier rules are doubted unless most members had those rules', async () => {
-  for (const [earlier, isDoubted] of [
+test('holes from earlier rules are unverified unless most members had those rules', async () => {
+  for (const [earlier, isUnverified] of [
     [mistyped, true],
     [old, false],
   ]) {
@@ -85,17 +85,17 @@ test('holes from earlier rules are doubted unless most members had those rules',
       noteSharedRules(batch, old);
       for (const rules of [earlier, next]) resumeProgress(batch, rules, 1);
     });
-    assert.equal(await isDoubtedAfter(log, ['keeps', 'keeps']), isDoubted);
+    assert.equal(await isUnverifiedAfter(log, ['keeps', 'keeps']), isUnverified);
   }
 });
 
-test('in data of release 0.5.0, only the unchecked holes are doubted', async () => {
+test('in data of release 0.5.0, only the unconfirmed holes are unverified', async () => {
   const { log, segment } = await storeWithHole();
-  await log.maintain((batch) => doubtedHoles.addAll(batch));
-  assert.equal(await isDoubtedAfter(log, ['down', 'down']), false);
+  await log.maintain((batch) => unverifiedEntries.addAll(batch));
+  assert.equal(await isUnverifiedAfter(log, ['down', 'down']), false);
   await log.maintain((batch) => {
-    doubtedHoles.addAll(batch);
-    uncheckedHoles.add(batch, segment);
+    unverifiedEntries.addAll(batch);
+    unconfirmedEntries.add(batch, segment);
   });
-  assert.equal(await isDoubtedAfter(log, ['down', 'down']), true);
+  assert.equal(await isUnverifiedAfter(log, ['down', 'down']), true);
 });

@@ -1,44 +1,44 @@
 import type { Replica } from '../../replication/core/replica.ts';
-import { doubtedHoles, uncheckedHoles } from '../../store/erasure-notes/unchecked-holes.ts';
+import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
 import type { Members } from '../members/members.ts';
-import { isVouchedFor } from '../members/verdicts.ts';
+import { isVerified } from '../members/verdicts.ts';
 import { hasHoles, holesIn } from './holes-in.ts';
 import type { OpenCases } from './open-cases.ts';
 import { type Search, type WalkParts, walkRange } from './walk-range.ts';
 
-export interface VouchingParts extends WalkParts {
+export interface VerificationParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newStatusPoll' | 'isAlone'>;
   readonly replica: Pick<Replica, 'hasSentHole'>;
 }
 
 /**
- * Asks the other members to *vouch* for this node's doubted holes: to confirm that those messages are rightly gone. It
- * fetches nothing, so a hole whose message they keep stays doubted until `HoleSearch` has filled it. Call it again
- * after a pause while holes are doubted.
+ * Asks the other members to *verify* this node's unverified holes: to confirm that those messages are rightly gone. It
+ * fetches nothing, so a hole whose message they keep stays unverified until `HoleSearch` has filled it. Call it again
+ * after a pause while holes are unverified.
  */
-export async function askToVouch(parts: VouchingParts, openCases: OpenCases, stop: AbortSignal): Promise<void> {
+export async function askToVerify(parts: VerificationParts, openCases: OpenCases, stop: AbortSignal): Promise<void> {
   const { store, members, replica } = parts;
-  if (doubtedHoles.hasNew(store.flushed)) await store.maintain((batch) => doubtedHoles.take(batch));
+  if (unverifiedEntries.hasNew(store.flushed)) await store.maintain((batch) => unverifiedEntries.take(batch));
   const search: Search = {
     statusPoll: members.newStatusPoll(),
     isRelevant: hasHoles,
     async decide(part) {
       const open = holesIn(part).filter(
-        (seq) => !isVouchedFor(part.poll.votesOn(seq), (name) => replica.hasSentHole(name, part.origin, seq)),
+        (seq) => !isVerified(part.poll.votesOn(seq), (name) => replica.hasSentHole(name, part.origin, seq)),
       );
       for (const seq of open) openCases.addHole(part.poll.votesOn(seq));
       return open;
     },
   };
-  for (const doubted of doubtedHoles.taken(store.flushed)) {
+  for (const unverified of unverifiedEntries.taken(store.flushed)) {
     const open = members.isAlone
       ? undefined
-      : overlap(doubted, uncheckedHoles.rangeIn(store.flushed, doubted.origin));
+      : overlap(unverified, unconfirmedEntries.rangeIn(store.flushed, unverified.origin));
     const rest = open && (await walkRange(parts, search, open, stop));
-    await store.maintain((batch) => doubtedHoles.endCheck(batch, doubted.origin, rest));
+    await store.maintain((batch) => unverifiedEntries.endCheck(batch, unverified.origin, rest));
   }
 }
 
