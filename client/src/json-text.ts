@@ -25,7 +25,8 @@ function isChanged(value: unknown, holder: object): boolean {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return false;
   if (typeof value === 'number') return !Number.isFinite(value);
   if (typeof value === 'object') return losesContent(value);
-  // An object leaves out `undefined`, functions and symbols. An array has `null` for them, and for its holes.
+  // An object leaves out `undefined`, functions and symbols. An array has `null` for them, and for its hash-only
+  // entries.
   return typeof value === 'bigint' || Array.isArray(holder);
 }
 

@@ -40,7 +40,7 @@ export function privateMegabytes(pid: number): number {
   return (kilobytes * 1024) / bytesPerMb;
 }
 
-/** Returns the space that the files in `folder` take on the disk, without their holes. */
+/** Returns the space that the files in `folder` take on the disk, without their hash-only entries. */
 export function diskBytes(folder: string): number {
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
   const blocks = names.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0);

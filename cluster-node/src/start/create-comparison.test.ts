@@ -4,17 +4,17 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { running } from '../background/scheduler.fixture.ts';
-import { askingToVerify, fillingHoles } from './create-comparison.ts';
+import { askingToVerify, refetchingBodies } from './create-comparison.ts';
 
-for (const search of [askingToVerify, fillingHoles]) {
-  test(`${search.name} slows down, and is back within a second when a status poll makes holes unverified`, async () => {
+for (const search of [askingToVerify, refetchingBodies]) {
+  test(`${search.name} slows down, and is back within a second when a status poll makes hash-only entries unverified`, async () => {
     const clock = new ManualClock();
     const times = [];
     const round = async () => {
       times.push(clock.monotonicMs());
       return false;
     };
-    const comparison = { hasUnverifiedEntries: false, verify: round, fillHoles: round };
+    const comparison = { hasUnverifiedEntries: false, verify: round, refetchBodies: round };
     const node = { driver: { events: new EventEmitter() }, fitness: { events: new EventEmitter(), comparison } };
     const pass = async (ms) => {
       for (let passed = 0; passed < ms; passed += 100) await turn(clock.advance(100));

@@ -6,7 +6,7 @@ import type { ClusterNode } from '../node/cluster-node.ts';
 import type { ReplicaDriver } from '../node/replica-driver.ts';
 import { Comparison } from '../reconciliation/comparison/comparison.ts';
 import { observeComparison } from '../reconciliation/comparison/comparison-metrics.ts';
-import { hasHoles } from '../reconciliation/comparison/holes-in.ts';
+import { hasHashOnlyEntries } from '../reconciliation/comparison/hash-only-entries.ts';
 import { StaleMessageFile } from '../reconciliation/comparison/stale-message-file.ts';
 import { RoundPace, usualPauseMs } from '../reconciliation/comparison/round-pace.ts';
 import type { Members } from '../reconciliation/members/members.ts';
@@ -55,18 +55,21 @@ export function removingStaleMessages(comparison: Comparison, node: ClusterNode)
   return inRounds('catching up with pruned logs', node, (stop) => comparison.removeStaleMessages(stop));
 }
 
-export function fillingHoles(comparison: Comparison, node: ClusterNode): Task {
-  return inRounds('fetching messages that were erased too early', node, (stop) => comparison.fillHoles(stop));
+export function refetchingBodies(comparison: Comparison, node: ClusterNode): Task {
+  return inRounds('fetching messages that were erased too early', node, (stop) => comparison.refetchBodies(stop));
 }
 
-/** A node with unverified holes pauses its slots. So this task starts at once whenever there may be such holes. */
+/**
+ * A node with unverified hash-only entries pauses its slots. So this task starts at once whenever there may be such
+ * hash-only entries.
+ */
 export function askingToVerify(comparison: Comparison, node: ClusterNode): Task {
-  return inRounds('asking other members to verify holes', node, (stop) => comparison.verify(stop), 0);
+  return inRounds('asking other members to verify hash-only entries', node, (stop) => comparison.verify(stop), 0);
 }
 
 /**
  * `round` resolves with whether it has left something undecided. One begins `soonMs` after the start, after a change of
- * the members, and after the arrival of holes.
+ * the members, and after the arrival of hash-only entries.
  */
 function inRounds(
   name: string,
@@ -94,8 +97,8 @@ function inRounds(
         hurry(soonMs);
       };
       node.driver.events.on('membersChanged', wake);
-      node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHoles(segment)) && wake());
-      // A status poll can make holes unverified too, for example when the agreed time has gone back.
+      node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHashOnlyEntries(segment)) && wake());
+      // A status poll can make hash-only entries unverified too, for example when the agreed time has gone back.
       node.fitness.events.on('compared', () => pace.isCalm && node.fitness.comparison?.hasUnverifiedEntries && wake());
     },
   };

@@ -8,7 +8,7 @@ import { lateCopyEraser } from '../retention/late-copy-eraser.ts';
 import { Packer } from '../retention/packer.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { versionEraser } from '../retention/version-eraser.ts';
-import { askingToVerify, fillingHoles } from './create-comparison.ts';
+import { askingToVerify, refetchingBodies } from './create-comparison.ts';
 import { askingMembers } from './create-members.ts';
 import { measuringRoom } from './create-reserve.ts';
 import { erasingByRule } from './erasing-by-rule.ts';
@@ -32,8 +32,8 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
 
     node.integrity.scrubber,
     node.integrity.forks,
-    fillingHoles(comparison, node),
-    // In insecure mode, no member can be asked, so every round would read the same holes in vain.
+    refetchingBodies(comparison, node),
+    // In insecure mode, no member can be asked, so every round would read the same hash-only entries in vain.
     ...(config.node.gossip.insecure ? [] : [askingToVerify(comparison, node)]),
 
     new Eraser({ ...erasing(kept), erasures: store.erasures, wipe: store.wipe }),

@@ -27,7 +27,7 @@ export type PruningName =
   | '' // Only a prefix: a rebuild uses it to copy all of these notes.
   | 'confirmed settings' // erasure-notes/confirmed-settings.ts
   | 'dead' // erasure-notes/dead-records.ts
-  | `${'holes' | 'doubts'} ${'listed' | 'new ' | 'taken '}` // erasure-notes/hole-notes.ts
+  | `${'holes' | 'doubts'} ${'listed' | 'new ' | 'taken '}` // erasure-notes/pending-checks.ts
   | 'kept since' // erasure-notes/kept-since.ts
   | `member ${string}` // reconciliation/members/roster.ts
   | ('missed' | 'comparing') // erasure-notes/missed-entries.ts

@@ -29,7 +29,7 @@ export async function runWithBadMember({ settings, acts, endMs }: Plan): Promise
     failure = failureOf(error);
   }
   process.off('unhandledRejection', onCrash).off('uncaughtException', onCrash);
-  if (world.hasFetched) situations.reached('hole filled');
+  if (world.hasFetched) situations.reached('body refetched');
   return {
     failure,
     situations: situations.counts(),

@@ -101,7 +101,7 @@ test('a new node waits for an absent member, which has the last copy', async () 
   assert.deepEqual(reportOf(a).otherRules, [c.name]);
 });
 
-test('an emptied node reports that it may lack messages from the moment in which it copies a hole', async () => {
+test('an emptied node reports that it may lack messages from the moment in which it copies a hash-only entry', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await eraseByMistake(scenario);
@@ -112,7 +112,7 @@ test('an emptied node reports that it may lack messages from the moment in which
   assert.notEqual(reportOf(a).holes, null);
 });
 
-test('a new node without holes reports none, whether it has been alone or joins later', async () => {
+test('a new node without hash-only entries reports none, whether it has been alone or joins later', async () => {
   const scenario = await Scenario.start();
   const [a, b] = scenario.nodes;
   for (const node of scenario.nodes) node.kill();
@@ -126,13 +126,13 @@ test('a new node without holes reports none, whether it has been alone or joins 
   assert.equal(a.node.fitness.members.isAlone, false);
 });
 
-test('a node prunes no hole while it cannot fetch the message', async () => {
+test('a node prunes no hash-only entry while it cannot fetch the message', async () => {
   const scenario = await Scenario.start();
   const [, , c] = scenario.nodes;
   const id = await eraseByMistake(scenario);
   await setRules(scenario, c, {});
   await scenario.run(100);
-  c.node.comparison.fillHoles = async () => {};
+  c.node.comparison.refetchBodies = async () => {};
   await scenario.run();
   assert.equal(shapeOf(c, c.origin), 'erased');
   await scenario.restart(c);

@@ -54,7 +54,7 @@ const badMemberSituations = {
   'sound member replaced': 'a sound member started with an empty disk',
   'absent member forgotten': 'the other nodes were told to forget a member, which returned later',
   'erased too early': 'the bad member lacked a message that it had shown, and that the correct rules keep',
-  'hole filled': 'a node fetched a message of which it had only the hash',
+  'body refetched': 'a node fetched a message of which it had only the hash',
   'pair needs an operator': 'a run with two nodes ended with a decision for the operator',
   'cluster needs an operator': 'the same with more nodes, because one had copied from a node with old data',
   'erased message restored': 'a backup brought back a message that was erased on request',

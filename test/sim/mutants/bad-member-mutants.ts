@@ -60,40 +60,40 @@ export const badMemberMutants: readonly Mutant[] = [
     'new Set(erased)',
   ]),
   mutant('leaves expired bodies in the archive', 'reconciliation/members/verdicts.ts', [
-    "votes.every((vote) => hasHole(vote) && vote.branch !== 'unproven')",
+    "votes.every((vote) => hasOnlyHash(vote) && vote.branch !== 'unproven')",
     'false',
   ]),
   mutant(
-    'keeps the holes that it has copied',
+    'keeps the hash-only entries that it has copied',
     'store/erasure-notes/missed-entries.ts',
-    ['  noteHoles(batch, segment);', ''],
+    ['  markUnverified(batch, segment);', ''],
     scenarios,
   ),
-  mutant('keeps the holes that its earlier rules have made', 'retention/progress.ts', [
+  mutant('keeps the hash-only entries that its earlier rules have made', 'retention/progress.ts', [
     'unconfirmedEntries.addAll(batch);',
     '{}',
   ]),
   mutant(
-    'prunes unconfirmed holes',
+    'prunes unconfirmed hash-only entries',
     'reconciliation/pruning/pruning.ts',
     ['unconfirmed === undefined || ', 'true || '],
     scenarios,
   ),
   mutant(
     'fetches from a member that has missed an erasure',
-    'reconciliation/comparison/hole-search.ts',
+    'reconciliation/comparison/hash-only-search.ts',
     ['.filter(isWitness)', ''],
     scenarios,
   ),
   mutant(
     'fetches other bytes than its tree has',
-    'reconciliation/comparison/fill-holes.ts',
+    'reconciliation/comparison/refetch-bodies.ts',
     ['!equalBytes(id, treeOf(batch, origin).node(0, seq))', 'false'],
     scenarios,
   ),
   mutant(
     'fetches what was erased on request',
-    'reconciliation/comparison/fill-holes.ts',
+    'reconciliation/comparison/refetch-bodies.ts',
     ['isErased || !isKept(parts, entry, id, copy)', 'false'],
     scenarios,
   ),

@@ -29,7 +29,7 @@ export const clockMutants: readonly Mutant[] = [
     'if (false) listenForTimes',
   ),
   mutant(
-    'marks its holes as unverified when the clock of its only peer goes back',
+    'marks its hash-only entries as unverified when the clock of its only peer goes back',
     [['wrongClock', 'pausedHost']],
     'reconciliation/members/early-expiry.ts',
     'const goesBack =',

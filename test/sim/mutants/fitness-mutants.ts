@@ -33,7 +33,7 @@ export const fitnessMutants: readonly Mutant[] = [
   ),
   { name: 'keeps its slots while it erases nothing', patches: [ownsWhilePaused], caughtBy: scenarios },
   {
-    name: 'decides with other rules or unconfirmed holes',
+    name: 'decides with other rules or unconfirmed hash-only entries',
     patches: [ownsWhilePaused, fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasUnverifiedEntries', 'false')],
     caughtBy: scenarios,
   },

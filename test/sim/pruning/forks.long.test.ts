@@ -79,7 +79,7 @@ test('a replaced value returns although the node that keeps it is slow to compar
   assert.deepEqual(shownAt(scenario, id), everywhere);
 });
 
-test('the holes of one branch do not outvote the messages at the same places of the other', async () => {
+test('the hash-only entries of one branch do not outvote the messages at the same places of the other', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const id = await fork(scenario, async () => {

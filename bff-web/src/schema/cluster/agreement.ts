@@ -1,4 +1,4 @@
-import type { Agreement, HolesReport, StaleMessagesReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Agreement, HashOnlyReport, StaleMessagesReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { builder } from '../builder.ts';
 
 const waitsFor = {
@@ -28,7 +28,7 @@ const StaleMessagesType = builder.objectRef<StaleMessagesReport>('Leftovers').im
   }),
 });
 
-const HolesType = builder.objectRef<HolesReport>('Holes').implement({
+const HashOnlyType = builder.objectRef<HashOnlyReport>('Holes').implement({
   description: 'A node may lack messages of which it has the hashes, because it or its source erased them too early.',
   fields: (t) => ({
     messages: t.expose('messages', {
@@ -52,6 +52,6 @@ export const AgreementType = builder.objectRef<Agreement>('Agreement').implement
       description: 'The members whose `retention` or `pruneAfterSeconds` differs from this node’s.',
     }),
     leftovers: t.expose('leftovers', { type: StaleMessagesType, nullable: true }),
-    holes: t.expose('holes', { type: HolesType, nullable: true }),
+    holes: t.expose('holes', { type: HashOnlyType, nullable: true }),
   }),
 });

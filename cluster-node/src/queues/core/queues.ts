@@ -302,8 +302,8 @@ export class Queues {
   }
 
   /**
-   * An unfit node must read no backlog, because a settlement also covers the holes before its job. Backlogs are read
-   * only for waiting workers. Afterwards, holes may have been filled.
+   * An unfit node must read no backlog, because a settlement also covers the hash-only entries before its job. Backlogs
+   * are read only for waiting workers. Afterwards, hash-only entries may have been filled.
    */
   #useFitness(mayDecide: boolean, now: Now): void {
     this.#ownership.mayDecide = mayDecide;

@@ -10,7 +10,7 @@ import type { Logger } from 'pino';
 import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { MemberDigest } from '../../network/wire/messages.ts';
-import { hasHoles } from '../../reconciliation/comparison/holes-in.ts';
+import { hasHashOnlyEntries } from '../../reconciliation/comparison/hash-only-entries.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
 import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
 import type { Now } from '../../replication/core/ports.ts';
@@ -330,8 +330,9 @@ export class QueueDriver {
       this.#loading.known.plans.apply(plans);
       return;
     }
-    // Holes can make this node unfit. The queues must learn that at once, or they would take them for absent messages.
-    if (segments.some(({ segment }) => hasHoles(segment))) this.#reviewFitness();
+    // Hash-only entries can make this node unfit. The queues must learn that at once, or they would take them for
+    // absent messages.
+    if (segments.some(({ segment }) => hasHashOnlyEntries(segment))) this.#reviewFitness();
     this.#parts.recent.add(segments);
     const sizes = segments
       .map(({ segment: { origin, head } }) => ({ origin, size: head.size }))

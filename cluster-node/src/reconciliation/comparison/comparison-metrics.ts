@@ -2,7 +2,7 @@ import { scrapedMetrics } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from '@prometheus-io/client';
 import type { Comparison } from './comparison.ts';
 
-/** `fetched` returns the number of holes that were filled since the start. */
+/** `fetched` returns the number of hash-only entries that were filled since the start. */
 export function observeComparison(registry: Registry, comparison: Pick<Comparison, 'report'>, fetched: () => number) {
   const { counter, gauge } = scrapedMetrics(registry);
   gauge(

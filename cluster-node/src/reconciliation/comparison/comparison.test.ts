@@ -16,22 +16,22 @@ test('a node with changed rules reports that it may lack messages even before it
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [mistyped, corrected] = [1, 1_000].map((maxAgeSeconds) => new RetentionRules([{ topics: '*', maxAgeSeconds }]));
   const members = { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined, differences: () => ({}) };
-  const holesWith = (rules) =>
+  const hashOnlyEntriesWith = (rules) =>
     new Comparison({ rules, store: log, members, replica: { overtaken: new Map() } }).report().holes;
-  assert.equal(holesWith(mistyped), null);
+  assert.equal(hashOnlyEntriesWith(mistyped), null);
   await log.maintain((batch) => resumeProgress(batch, mistyped.digest(), 1));
-  assert.equal(holesWith(mistyped), null);
-  assert.deepEqual(holesWith(corrected), { messages: 0, pruned: 0, keptAt: [], waitsFor: [] });
+  assert.equal(hashOnlyEntriesWith(mistyped), null);
+  assert.deepEqual(hashOnlyEntriesWith(corrected), { messages: 0, pruned: 0, keptAt: [], waitsFor: [] });
 });
 
-test('a node reports at once that all its holes have become unconfirmed, also after a restart', async () => {
+test('a node reports at once that all its hash-only entries have become unconfirmed, also after a restart', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const members = { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined, differences: () => ({}) };
   const start = () =>
     new Comparison({ rules: new RetentionRules([]), store: log, members, replica: { overtaken: new Map() } });
   const running = start();
   await log.maintain((batch) => unconfirmedEntries.take(batch));
-  await running.fillHoles(new AbortController().signal);
+  await running.refetchBodies(new AbortController().signal);
   await log.commit([new OriginLog('a').segment([{}])]);
   const warnings = () => [running, start()].map((comparison) => comparison.report().holes !== null);
   assert.deepEqual(warnings(), [false, false]);

@@ -1,4 +1,4 @@
-import type { Agreement, HolesReport, StaleMessagesReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
+import type { Agreement, HashOnlyReport, StaleMessagesReport } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { type Holdings, newForms, type PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { openForks } from '../../integrity/forks/fork-log.ts';
@@ -16,7 +16,7 @@ import type { RequestedErasures } from '../../views/erasure/requested-erasures.t
 import type { Views } from '../../views/views.ts';
 import type { Members } from '../members/members.ts';
 import { holdingsFrom } from './holdings.ts';
-import { HoleSearch, type HoleSearchParts } from './hole-search.ts';
+import { HashOnlySearch, type HashOnlySearchParts } from './hash-only-search.ts';
 import { StaleMessageSearch } from './stale-message-search.ts';
 import { type StaleMessageParts, StaleMessages } from './stale-messages.ts';
 import { OpenCases } from './open-cases.ts';
@@ -27,13 +27,13 @@ import { askToVerify } from './verification.ts';
 export interface ComparisonParts
   extends Omit<StaleMessageParts, 'clock'>,
     Pick<OvertakenParts, 'archive'>,
-    Pick<HoleSearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
+    Pick<HashOnlySearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Members;
   readonly erasures: Pick<RequestedErasures, 'has' | 'isRequested' | 'keys' | 'onDue'>;
   readonly views: Pick<Views, 'vector'>;
-  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined' | 'hasSentHole'>;
+  readonly replica: Pick<Replica, 'membership' | 'overtaken' | 'mayWrite' | 'hasJoined' | 'hasSentOnlyHash'>;
   /** Makes the node stop writing to its log, and take a new origin. */
   readonly retire: (reason: string) => void;
   /** Called when reads are no longer held back, although this node may still have stale messages. */
@@ -48,21 +48,24 @@ const disputeMs = 10_000;
 
 /**
  * Equal roots mean equal hashes, but not that nodes have erased the same messages. This class brings a node in line
- * with the other members in both directions: it erases *stale messages*, which a majority has erased, and fills
- * *holes*, whose messages it lacks. It has no timers: its user calls `removeStaleMessages`, `fillHoles` and `verify`
- * repeatedly.
+ * with the other members in both directions: it erases *stale messages*, which a majority has erased, and refetches the
+ * bodies of *hash-only entries*, whose messages it lacks. It has no timers: its user calls `removeStaleMessages`,
+ * `refetchBodies` and `verify` repeatedly.
  */
 export class Comparison {
   readonly #parts: ComparisonParts & { readonly staleMessages: StaleMessages };
   readonly #rules: Uint8Array;
   readonly #staleMessageSearch: StaleMessageSearch;
-  readonly #holeSearch: HoleSearch;
+  readonly #hashOnlySearch: HashOnlySearch;
   readonly #readHold: ReadHold;
   /** What the last rounds have left undecided. */
   #staleMessages = new OpenCases();
-  #holes = new OpenCases();
+  #hashOnlyEntries = new OpenCases();
   #disputedSinceMs: number | undefined;
-  /** Whether this node has started without logs, and has not checked holes yet. It cannot have erased by mistake. */
+  /**
+   * Whether this node has started without logs, and has not checked hash-only entries yet. It cannot have erased by
+   * mistake.
+   */
   #isNew: boolean;
 
   constructor(parts: ComparisonParts) {
@@ -71,7 +74,7 @@ export class Comparison {
     this.#rules = parts.rules.digest();
     this.#isNew = readHeads(parts.store.flushed).length === 0;
     this.#staleMessageSearch = new StaleMessageSearch(this.#parts);
-    this.#holeSearch = new HoleSearch(timed);
+    this.#hashOnlySearch = new HashOnlySearch(timed);
     this.#readHold = new ReadHold(parts.onOverdue);
   }
 
@@ -152,7 +155,7 @@ export class Comparison {
   report(): Agreement {
     const { members } = this.#parts;
     const staleMessages = members.isAlone || this.isReconciled ? null : this.#staleMessagesReport();
-    return { ...members.differences(), leftovers: staleMessages, holes: members.isAlone ? null : this.#holesReport() };
+    return { ...members.differences(), leftovers: staleMessages, holes: members.isAlone ? null : this.#hashOnlyReport() };
   }
 
   /**
@@ -179,17 +182,20 @@ export class Comparison {
   }
 
   /** Fetches the messages that this node lacks by mistake. Returns whether the votes have left something undecided. */
-  async fillHoles(stop: AbortSignal): Promise<boolean> {
+  async refetchBodies(stop: AbortSignal): Promise<boolean> {
     const { store } = this.#parts;
     await this.#endOtherRules();
     const openCases = new OpenCases();
-    if (!unconfirmedEntries.isEmpty(store.flushed)) await this.#holeSearch.round(openCases, stop);
-    this.#holes = openCases;
+    if (!unconfirmedEntries.isEmpty(store.flushed)) await this.#hashOnlySearch.round(openCases, stop);
+    this.#hashOnlyEntries = openCases;
     this.#isNew &&= !unconfirmedEntries.isListed(store.flushed);
     return !openCases.isEmpty;
   }
 
-  /** Asks the other members to confirm unverified holes. Returns whether their votes have left something undecided. */
+  /**
+   * Asks the other members to confirm unverified hash-only entries. Returns whether their votes have left something
+   * undecided.
+   */
   async verify(stop: AbortSignal): Promise<boolean> {
     const { store, replica } = this.#parts;
     await this.#endOtherRules();
@@ -199,7 +205,10 @@ export class Comparison {
     return !openCases.isEmpty;
   }
 
-  /** The range of a log in which this node's holes confirm nothing to other members; undefined if there is none. */
+  /**
+   * The range of a log in which this node's hash-only entries confirm nothing to other members; undefined if there is
+   * none.
+   */
   #unverifiedIn(origin: string): EntryRange | undefined {
     const { flushed } = this.#parts.store;
     const mayHaveErred = hadOtherRules(flushed, this.#rules) || hasUnconfirmedClock(flushed);
@@ -240,13 +249,13 @@ export class Comparison {
     return { messages, erasedAt: [...differing], waitsFor: [...awaited], needsDecision };
   }
 
-  #holesReport(): HolesReport | null {
+  #hashOnlyReport(): HashOnlyReport | null {
     const { flushed } = this.#parts.store;
     const mustCheckAllLogs = !this.#isNew && !unconfirmedEntries.isListed(flushed);
     const mayHaveErred = hadOtherRules(flushed, this.#rules) || mustCheckAllLogs;
-    const hasOpenChecks = unconfirmedEntries.hasRanges(flushed) || !this.#holes.isEmpty;
+    const hasOpenChecks = unconfirmedEntries.hasRanges(flushed) || !this.#hashOnlyEntries.isEmpty;
     if (!mayHaveErred && !hasOpenChecks) return null;
-    const { messages, pruned, differing, awaited } = this.#holes;
+    const { messages, pruned, differing, awaited } = this.#hashOnlyEntries;
     return { messages, pruned, keptAt: [...differing], waitsFor: [...awaited] };
   }
 }

@@ -1,7 +1,9 @@
 import { verdictOnMessage } from '../members/verdicts.ts';
-import { hasHole, isSilent, isAuthoritativeOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
+import { hasOnlyHash, isSilent, isAuthoritativeOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
 
-/** What one round of a search for stale messages or holes has left undecided, for the report to operators. */
+/**
+ * What one round of a search for stale messages or hash-only entries has left undecided, for the report to operators.
+ */
 export class OpenCases {
   messages = 0;
   /** Messages that only an operator can decide on. */
@@ -20,17 +22,17 @@ export class OpenCases {
   /** Adds `count` messages that this node keeps, and on which the members have voted alike. */
   addMessages(votes: readonly Vote[], count: number): void {
     if (verdictOnMessage(votes) === 'disputed') this.addDisputed(votes, count);
-    else this.#add(votes, votes.filter(hasHole), count);
+    else this.#add(votes, votes.filter(hasOnlyHash), count);
   }
 
   /** Adds `count` messages that need an operator, whatever the votes say. */
   addDisputed(votes: readonly Vote[], count: number): void {
-    this.#add(votes, votes.filter(hasHole), count);
+    this.#add(votes, votes.filter(hasOnlyHash), count);
     this.disputed += count;
   }
 
   /** Adds an entry of which this node has only the hash. */
-  addHole(votes: readonly Vote[]): void {
+  addHashOnlyEntry(votes: readonly Vote[]): void {
     this.#add(votes, votes.filter(keepsMessage), 1);
   }
 

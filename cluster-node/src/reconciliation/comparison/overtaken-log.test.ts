@@ -28,7 +28,7 @@ async function overtakenNode(settings = {}, knowsErasures = true) {
   const texts = () => ['kept', 'gone', 'large'].filter((text) => archive.has(text));
   assert.deepEqual(texts(), ['kept', 'gone', 'large']);
 
-  const vote = { copy: 'confirmed-hole', hasSameRules: true };
+  const vote = { copy: 'confirmed-hash-only', hasSameRules: true };
   const poll = async () => ({ prunedFrom: 256, votesOn: () => [vote, vote] });
   const rules = new RetentionRules([]);
   const erasures = { has: () => knowsErasures, onDue: () => {} };

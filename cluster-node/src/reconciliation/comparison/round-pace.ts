@@ -11,7 +11,7 @@ const stuck = { fromRounds: 2, pauseFactor: 9, maxPauseMs: 60_000 };
 /** After so many rounds that have left nothing undecided, a search slows down, to save an idle node's CPU time. */
 const calm = { afterRounds: 10, pauseMs: 5_000 };
 
-/** Says how long a search for stale messages or holes pauses between its rounds. */
+/** Says how long a search for stale messages or hash-only entries pauses between its rounds. */
 export class RoundPace {
   /** Both count rounds in a row. */
   #undecidedRounds = 0;

@@ -16,8 +16,8 @@ const [mistyped, old, next] = [1, 100, 200].map((maxAgeSeconds) =>
   new RetentionRules([{ topics: '*', maxAgeSeconds }]).digest(),
 );
 
-/** A store with one hole, which needs no check. */
-async function storeWithHole() {
+/** A store with one hash-only entry, which needs no check. */
+async function storeWithHashOnlyEntry() {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   await log.maintain((batch) => [unconfirmedEntries, unverifiedEntries].map((notes) => notes.take(batch)));
   const checked = new OriginLog('a').segment([{}]);
@@ -45,12 +45,12 @@ const responses = {
 async function isUnverifiedAfter(store, others) {
   const votes = others.map((name) => ({ name, isOfOwnBranch: true, ...responses[name] }));
   const members = { isAlone: others.length === 0, newStatusPoll: () => ({ poll: async () => new Poll(0, votes) }) };
-  const replica = { hasSentHole: (name) => name.startsWith('sender') };
+  const replica = { hasSentOnlyHash: (name) => name.startsWith('sender') };
   await askToVerify({ store, members, replica, pause: async () => {} }, new OpenCases(), new AbortController().signal);
   return !unverifiedEntries.isEmpty(store.flushed);
 }
 
-test('a copied hole is unverified until a sound member has it too, or no member keeps its message', async () => {
+test('a copied hash-only entry is unverified until a sound member has it too, or no member keeps its message', async () => {
   for (const [others, isUnverified] of [
     [['keeps', 'doubted'], true],
     [['keeps', 'otherRules'], true],
@@ -68,19 +68,19 @@ test('a copied hole is unverified until a sound member has it too, or no member 
     [['otherRules', 'doubted'], false],
     [[], false],
   ]) {
-    const { log, segment } = await storeWithHole();
+    const { log, segment } = await storeWithHashOnlyEntry();
     await log.maintain((batch) => markUnverified(batch, segment));
     assert.equal(await isUnverifiedAfter(log, others), isUnverified, String(others));
     assert.equal(unconfirmedEntries.isEmpty(log.flushed), false);
   }
 });
 
-test('holes from earlier rules are unverified unless most members had those rules', async () => {
+test('hash-only entries from earlier rules are unverified unless most members had those rules', async () => {
   for (const [earlier, isUnverified] of [
     [mistyped, true],
     [old, false],
   ]) {
-    const { log } = await storeWithHole();
+    const { log } = await storeWithHashOnlyEntry();
     await log.maintain((batch) => {
       noteSharedRules(batch, old);
       for (const rules of [earlier, next]) resumeProgress(batch, rules, 1);
@@ -89,8 +89,8 @@ test('holes from earlier rules are unverified unless most members had those rule
   }
 });
 
-test('in data of release 0.5.0, only the unconfirmed holes are unverified', async () => {
-  const { log, segment } = await storeWithHole();
+test('in data of release 0.5.0, only the unconfirmed hash-only entries are unverified', async () => {
+  const { log, segment } = await storeWithHashOnlyEntry();
   await log.maintain((batch) => unverifiedEntries.addAll(batch));
   assert.equal(await isUnverifiedAfter(log, ['down', 'down']), false);
   await log.maintain((batch) => {

@@ -4,32 +4,32 @@ import type { LogStore } from '../../store/log-store.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
 import type { Members } from '../members/members.ts';
 import { isVerified } from '../members/verdicts.ts';
-import { hasHoles, holesIn } from './holes-in.ts';
+import { hasHashOnlyEntries, hashOnlyEntriesIn } from './hash-only-entries.ts';
 import type { OpenCases } from './open-cases.ts';
 import { type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface VerificationParts extends WalkParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newStatusPoll' | 'isAlone'>;
-  readonly replica: Pick<Replica, 'hasSentHole'>;
+  readonly replica: Pick<Replica, 'hasSentOnlyHash'>;
 }
 
 /**
- * Asks the other members to *verify* this node's unverified holes: to confirm that those messages are rightly gone. It
- * fetches nothing, so a hole whose message they keep stays unverified until `HoleSearch` has filled it. Call it again
- * after a pause while holes are unverified.
+ * Asks the other members to *verify* this node's unverified hash-only entries: to confirm that those messages are
+ * rightly gone. It fetches nothing, so a hash-only entry whose message they keep stays unverified until
+ * `HashOnlySearch` has filled it. Call it again after a pause while hash-only entries are unverified.
  */
 export async function askToVerify(parts: VerificationParts, openCases: OpenCases, stop: AbortSignal): Promise<void> {
   const { store, members, replica } = parts;
   if (unverifiedEntries.hasNew(store.flushed)) await store.maintain((batch) => unverifiedEntries.take(batch));
   const search: Search = {
     statusPoll: members.newStatusPoll(),
-    isRelevant: hasHoles,
+    isRelevant: hasHashOnlyEntries,
     async decide(part) {
-      const open = holesIn(part).filter(
-        (seq) => !isVerified(part.poll.votesOn(seq), (name) => replica.hasSentHole(name, part.origin, seq)),
+      const open = hashOnlyEntriesIn(part).filter(
+        (seq) => !isVerified(part.poll.votesOn(seq), (name) => replica.hasSentOnlyHash(name, part.origin, seq)),
       );
-      for (const seq of open) openCases.addHole(part.poll.votesOn(seq));
+      for (const seq of open) openCases.addHashOnlyEntry(part.poll.votesOn(seq));
       return open;
     },
   };

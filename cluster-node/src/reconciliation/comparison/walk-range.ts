@@ -1,5 +1,5 @@
 import type { Segment } from '../../log/segment.ts';
-import { spanning } from '../../store/erasure-notes/hole-notes.ts';
+import { spanning } from '../../store/erasure-notes/pending-checks.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
 import type { Poll } from '../members/poll.ts';

@@ -16,16 +16,16 @@ export interface EarlyExpiryParts {
 }
 
 /**
- * Notes when messages may have expired too early on this node. When the agreed time goes back, its holes are checked
- * in the background. They are unverified, which stops its decisions, only if it has erased by a time that no majority
- * had.
+ * Notes when messages may have expired too early on this node. When the agreed time goes back, its hash-only entries
+ * are checked in the background. They are unverified, which stops its decisions, only if it has erased by a time that
+ * no majority had.
  */
 export class EarlyExpiry {
   /** Retention must not rest for ever on a node that hears no member after its start. */
   followsOwnClock = false;
   readonly #store: EarlyExpiryParts['store'];
   readonly #stopWaitingMs: number;
-  /** The latest agreed time since the holes were last made unconfirmed. */
+  /** The latest agreed time since the hash-only entries were last made unconfirmed. */
   #latestMs = 0;
   /** The agreed time when most members last showed it. */
   #confirmedMs = 0;
@@ -50,7 +50,10 @@ export class EarlyExpiry {
     this.#reachedMs = agreedMs;
   }
 
-  /** Whether the next `review` will mark the holes as unverified. A member with another time could not verify them. */
+  /**
+   * Whether the next `review` will mark the hash-only entries as unverified. A member with another time could not
+   * verify them.
+   */
   isAboutToMarkUnverified(clock: AgreedClock): boolean {
     return this.#hasRunAhead || (clock.agreesWithAny && hasUnconfirmedClock(this.#store.flushed));
   }

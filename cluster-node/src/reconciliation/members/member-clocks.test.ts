@@ -93,7 +93,7 @@ test('of two clocks that drift apart, that of the voter counts, or else the one 
   }
 });
 
-test('the clock of one other member makes no holes unverified', async () => {
+test('the clock of one other member makes no hash-only entries unverified', async () => {
   const [a, b] = await cluster(['a', 'b'], ['a']);
   await run([a, b], { isCutOff: true });
   await a.log.maintain((batch) => [noteUnconfirmedClock(batch), unconfirmedEntries.take(batch)]);
@@ -102,14 +102,14 @@ test('the clock of one other member makes no holes unverified', async () => {
   assert.deepEqual([unconfirmedEntries.hasNew(a.log.flushed), hasUnverified(a)], [false, false]);
 });
 
-test('when all clocks go back, holes have to be confirmed, but stay verified', async () => {
+test('when all clocks go back, hash-only entries have to be confirmed, but stay verified', async () => {
   const nodes = await cluster(['a', 'b', 'c']);
   for (const { clock } of nodes) clock.jumpWall(-3_600_000);
   assert.deepEqual(await wrongAmong(nodes), []);
   for (const node of nodes) assert.deepEqual([unconfirmedEntries.hasNew(node.log.flushed), hasUnverified(node)], [true, false]);
 });
 
-test('a node whose clocks ran fast while it was cut off marks its holes as unverified', async () => {
+test('a node whose clocks ran fast while it was cut off marks its hash-only entries as unverified', async () => {
   const nodes = await cluster(['a', 'b', 'c']);
   await run([nodes[2]], { isCutOff: true });
   assert.deepEqual(await wrongAmong(nodes), ['c']);

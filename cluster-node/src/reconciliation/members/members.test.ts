@@ -9,7 +9,7 @@ import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';
 
-test('holes are checked when the time goes back, even if a member is listed before it tells its time', async () => {
+test('hash-only entries are checked when the time goes back, even if a member is listed before it tells its time', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   await log.maintain((batch) => unconfirmedEntries.take(batch));
   const clock = new ManualClock();

@@ -85,8 +85,8 @@ export class Members {
   }
 
   /**
-   * Whether a member is back after this node has erased by its own clock, and `watch` has yet to mark the holes as
-   * unverified.
+   * Whether a member is back after this node has erased by its own clock, and `watch` has yet to mark the hash-only
+   * entries as unverified.
    */
   get isAboutToMarkUnverified(): boolean {
     return this.clocks.earlyExpiry.isAboutToMarkUnverified(this.clock);

@@ -1,7 +1,8 @@
 /**
- * After a fork, a member can have a hole at the place where this node has a message of the other branch. That hole says
- * nothing about the message. Gossip can take some rounds to find a fork, and never finds one that a gap hides. So each
- * poll needs a proof: if two copies of a log have the same Merkle root at some size, they are equal up to there.
+ * After a fork, a member can have a hash-only entry at the place where this node has a message of the other branch.
+ * That hash-only entry says nothing about the message. Gossip can take some rounds to find a fork, and never finds one
+ * that a gap hides. So each poll needs a proof: if two copies of a log have the same Merkle root at some size, they are
+ * equal up to there.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';

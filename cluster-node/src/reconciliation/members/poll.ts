@@ -50,9 +50,9 @@ function absenceOf(seq: number, holdings: Holdings | undefined, hasSameRules: bo
   if (holdings === undefined) return 'no-response';
   const { endSeq, unchecked: unconfirmed, doubted: unverified } = holdings;
   if (seq >= endSeq) return 'not-received';
-  if (!hasSameRules) return 'unverified-hole';
-  if (unconfirmed === undefined || !contains(unconfirmed, seq)) return 'confirmed-hole';
-  return unverified !== null && contains(unverified, seq) ? 'unverified-hole' : 'unconfirmed-hole';
+  if (!hasSameRules) return 'unverified-hash-only';
+  if (unconfirmed === undefined || !contains(unconfirmed, seq)) return 'confirmed-hash-only';
+  return unverified !== null && contains(unverified, seq) ? 'unverified-hash-only' : 'unconfirmed-hash-only';
 }
 
 function sameBranchWith(fork: Holdings['fork']): MemberBranch {

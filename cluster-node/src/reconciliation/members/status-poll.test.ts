@@ -12,8 +12,8 @@ for (const [what, change, isProven] of [
   ['the log has grown', { endSeq: 3, held: [2] }, true],
   ['the member has gained a message', { held: [1] }, false],
   ['the member describes fewer entries', { endSeq: 1 }, false],
-  ['the member has unconfirmed holes', { unchecked: range }, false],
-  ['the member has unverified holes', { doubted: range }, false],
+  ['the member has unconfirmed hash-only entries', { unchecked: range }, false],
+  ['the member has unverified hash-only entries', { doubted: range }, false],
 ]) {
   test(`a requested root proves ${isProven ? 'the' : 'no'} branch if meanwhile ${what}`, async () => {
     const { log } = await MemoryLogStore.open(nodeTreeHash);

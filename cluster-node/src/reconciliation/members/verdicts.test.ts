@@ -9,12 +9,12 @@ import {
   isErasedEverywhere,
   isRightlyErased,
   isVerified,
-  verdictOnHole,
+  verdictOnHashOnlyEntry,
   verdictOnMessage,
 } from './verdicts.ts';
 
 const values = {
-  copy: ['kept', 'confirmed-hole', 'unconfirmed-hole', 'unverified-hole', 'not-received', 'no-response'],
+  copy: ['kept', 'confirmed-hash-only', 'unconfirmed-hash-only', 'unverified-hash-only', 'not-received', 'no-response'],
   branch: ['same', 'same-with-fork-elsewhere', 'same-with-fork-here', 'unproven'],
   comparison: ['due', 'awaiting-votes', 'done'],
   hasSameRules: [true, false],
@@ -39,16 +39,16 @@ function forAllPairs(holds) {
 
 const keeps = ({ copy }) => copy === 'kept';
 const isSilent = ({ copy }) => copy === 'no-response';
-const lacksBody = ({ copy }) => copy.endsWith('-hole');
+const lacksBody = ({ copy }) => copy.endsWith('-hash-only');
 const hasProvenBranch = ({ branch }) => branch !== 'unproven';
 const hasNoForkHere = ({ branch }) => branch === 'same' || branch === 'same-with-fork-elsewhere';
-const hasConfirmed = ({ copy }) => copy === 'confirmed-hole';
+const hasConfirmed = ({ copy }) => copy === 'confirmed-hash-only';
 const keepsRightly = (vote) => keeps(vote) && vote.hasSameRules && vote.comparison === 'done';
 const isAuthoritative = (vote) => keepsRightly(vote) && vote.isCurrent;
 const sentByNobody = () => false;
 
 test('the order of the votes changes no verdict', () => {
-  const verdicts = [verdictOnMessage, verdictOnHole, isRightlyErased, isErasedEverywhere];
+  const verdicts = [verdictOnMessage, verdictOnHashOnlyEntry, isRightlyErased, isErasedEverywhere];
   for (const verdict of [...verdicts, (votes) => isVerified(votes, (name) => name === 'b')]) {
     forAllPairs(([b, c]) => verdict([b, c]) === verdict([c, b]));
   }
@@ -95,12 +95,12 @@ test('at the end of an overtaken log, two confirmations are enough, and nothing 
 });
 
 test('a missing body is fetched exactly if an authoritative member keeps it', () => {
-  forAllPairs((votes) => (verdictOnHole(votes) === 'fetch') === votes.some(isAuthoritative));
+  forAllPairs((votes) => (verdictOnHashOnlyEntry(votes) === 'fetch') === votes.some(isAuthoritative));
 });
 
 test('an erasure is not confirmed while a peer is silent, or may keep the message rightly', () => {
   forAllPairs(
-    (votes) => verdictOnHole(votes) !== 'confirm' || !votes.some((one) => isSilent(one) || keepsRightly(one)),
+    (votes) => verdictOnHashOnlyEntry(votes) !== 'confirm' || !votes.some((one) => isSilent(one) || keepsRightly(one)),
   );
 });
 
@@ -111,12 +111,12 @@ test('otherwise, an erasure is confirmed by a peer that has confirmed it, or if 
     const isTrusted = (vote) => (keeperHasToCompare ? vote.branch === 'same' : hasNoForkHere(vote));
     const isGoneEverywhere = votes.every((vote) => !keeps(vote) && vote.hasSameRules);
     const isConfirmed = votes.some((vote) => hasConfirmed(vote) && isTrusted(vote)) || isGoneEverywhere;
-    return verdictOnHole(votes) === (isConfirmed ? 'confirm' : 'undecided');
+    return verdictOnHashOnlyEntry(votes) === (isConfirmed ? 'confirm' : 'undecided');
   });
 });
 
 test('a node decides for the cluster again once a peer supports its erasure, or no peer can have the message', () => {
-  const supports = (vote) => hasProvenBranch(vote) && (hasConfirmed(vote) || vote.copy === 'unconfirmed-hole');
+  const supports = (vote) => hasProvenBranch(vote) && (hasConfirmed(vote) || vote.copy === 'unconfirmed-hash-only');
   forAllPairs((votes) => {
     const isNowhere = !votes.some((vote) => keeps(vote) || isSilent(vote));
     return isVerified(votes, sentByNobody) === (isNowhere || votes.some(supports));

@@ -6,8 +6,8 @@
 
 import { isMajority } from '../../replication/core/members/majority.ts';
 import {
-  hasConfirmedHole,
-  hasHole,
+  hasConfirmedErasure,
+  hasOnlyHash,
   isSilent,
   isAuthoritative,
   isAuthoritativeOnceCurrent,
@@ -36,7 +36,7 @@ function isMajorityOfAll(votes: readonly Vote[], counts: (vote: Vote) => boolean
 function countsForGivingUp(vote: Vote): boolean {
   // At a member that has yet to compare, a stale message may have displaced the message under a rule by size or key.
   const hasCompared = vote.comparison !== 'due';
-  return hasConfirmedHole(vote) && isOfUnforkedLog(vote) && hasCompared && vote.isCurrent;
+  return hasConfirmedErasure(vote) && isOfUnforkedLog(vote) && hasCompared && vote.isCurrent;
 }
 
 function isOfUnforkedLog({ branch }: Vote): boolean {
@@ -44,36 +44,39 @@ function isOfUnforkedLog({ branch }: Vote): boolean {
 }
 
 function knowsReasonToErase(vote: Vote): boolean {
-  return hasConfirmedHole(vote) || (hasHole(vote) && vote.isFinal);
+  return hasConfirmedErasure(vote) || (hasOnlyHash(vote) && vote.isFinal);
 }
 
 function maySettleLater(votes: readonly Vote[]): boolean {
-  // One confirmed hole lets the other members confirm theirs.
-  const mayGetMajority = votes.some(hasConfirmedHole) && isMajorityOfAll(votes, hasHole);
+  // One confirmed hash-only entry lets the other members confirm theirs.
+  const mayGetMajority = votes.some(hasConfirmedErasure) && isMajorityOfAll(votes, hasOnlyHash);
   const mayGetAuthoritativeVote = votes.filter(keepsMessage).some(({ comparison }) => comparison === 'done');
   const mayChangeRules = votes.some(({ hasSameRules }) => !hasSameRules);
   return mayGetMajority || mayGetAuthoritativeVote || mayChangeRules;
 }
 
 /**
- * Lets a confirmed hole count for giving up without the other conditions. That is only for a log of this node that ends
- * inside the member's gap. A gap has no roots that could prove a branch, and the member may be unable to compare until
- * this node has caught up. In return, the caller must set aside what it gives up.
+ * Lets a confirmed hash-only entry count for giving up without the other conditions. That is only for a log of this
+ * node that ends inside the member's gap. A gap has no roots that could prove a branch, and the member may be unable to
+ * compare until this node has caught up. In return, the caller must set aside what it gives up.
  */
 export function asVoteOnGap(vote: Vote): Vote {
   const comparison = vote.comparison === 'due' ? 'awaiting-votes' : vote.comparison;
   return { ...vote, comparison, branch: 'same', isCurrent: true };
 }
 
-/** Decides on an unconfirmed hole of this node. A confirmed hole may be pruned, and counts in the polls of others. */
-export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'confirm' | 'undecided' {
+/**
+ * Decides on an unconfirmed hash-only entry of this node. A confirmed hash-only entry may be pruned, and counts in the
+ * polls of others.
+ */
+export function verdictOnHashOnlyEntry(votes: readonly Vote[]): 'fetch' | 'confirm' | 'undecided' {
   const keepers = votes.filter(keepsMessage);
   if (keepers.some(isAuthoritative)) return 'fetch';
   if (keepers.some(isAuthoritativeOnceCurrent) || votes.some(isSilent)) return 'undecided';
 
   // The remaining keepers have other rules, or may have missed the erasure. This node must not wait for the latter,
   // because they wait for its vote.
-  const confirming = votes.filter(hasConfirmedHole);
+  const confirming = votes.filter(hasConfirmedErasure);
   if (confirming.some(({ branch }) => branch === 'same')) return 'confirm';
   // The word of a member with a fork is not enough against a keeper that may become authoritative by comparing.
   if (keepers.some(({ comparison }) => comparison === 'due')) return 'undecided';
@@ -84,24 +87,28 @@ export function verdictOnHole(votes: readonly Vote[]): 'fetch' | 'confirm' | 'un
 }
 
 /**
- * Whether this node may treat a hole as verified, and so decide for the cluster again. The hole stays unconfirmed. The
- * member that has sent the hole need not respond, or it could pause all others by failing just afterwards.
+ * Whether this node may treat a hash-only entry as verified, and so decide for the cluster again. The hash-only entry
+ * stays unconfirmed. The member that has sent the hash-only entry need not respond, or it could pause all others by
+ * failing just afterwards.
  */
-export function isVerified(votes: readonly Vote[], hasSentHole: (name: string) => boolean): boolean {
-  const mayKeep = (vote: Vote): boolean => keepsMessage(vote) || (isSilent(vote) && !hasSentHole(vote.name));
+export function isVerified(votes: readonly Vote[], hasSentOnlyHash: (name: string) => boolean): boolean {
+  const mayKeep = (vote: Vote): boolean => keepsMessage(vote) || (isSilent(vote) && !hasSentOnlyHash(vote.name));
   return !votes.some(mayKeep) || votes.some(verifies);
 }
 
 function verifies({ copy, branch }: Vote): boolean {
-  return branch !== 'unproven' && (copy === 'confirmed-hole' || copy === 'unconfirmed-hole');
+  return branch !== 'unproven' && (copy === 'confirmed-hash-only' || copy === 'unconfirmed-hash-only');
 }
 
 /** Whether a member with this node's rules has erased the very same entry. If that was a job, it is settled. */
 export function isRightlyErased(votes: readonly Vote[]): boolean {
-  return votes.some((vote) => hasConfirmedHole(vote) && vote.branch !== 'unproven');
+  return votes.some((vote) => hasConfirmedErasure(vote) && vote.branch !== 'unproven');
 }
 
-/** Whether no other member can need the archive's copy of a message. A hole in another branch does not show that. */
+/**
+ * Whether no other member can need the archive's copy of a message. A hash-only entry in another branch does not show
+ * that.
+ */
 export function isErasedEverywhere(votes: readonly Vote[]): boolean {
-  return votes.every((vote) => hasHole(vote) && vote.branch !== 'unproven');
+  return votes.every((vote) => hasOnlyHash(vote) && vote.branch !== 'unproven');
 }

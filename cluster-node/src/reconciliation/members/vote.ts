@@ -15,15 +15,18 @@ export interface Vote {
   readonly isFinal: boolean;
 }
 
-/** What the member has of the entry. An entry in a gap counts as a hole. */
+/** What the member has of the entry. An entry in a gap counts as a hash-only entry. */
 export type MemberCopy =
   | 'kept'
   /** It has this node's rules, and no reason to think that it lacks the message by mistake. */
-  | 'confirmed-hole'
-  /** It has this node's rules and the hole is verified, but it has yet to confirm the hole with all members. */
-  | 'unconfirmed-hole'
-  /** Its own hole is unverified, or it has other rules than this node. */
-  | 'unverified-hole'
+  | 'confirmed-hash-only'
+  /**
+   * It has this node's rules and the hash-only entry is verified, but it has yet to confirm the hash-only entry with
+   * all members.
+   */
+  | 'unconfirmed-hash-only'
+  /** Its own hash-only entry is unverified, or it has other rules than this node. */
+  | 'unverified-hash-only'
   /** Its copy of the log ends before the entry. */
   | 'not-received'
   | 'no-response';
@@ -51,12 +54,12 @@ export function keepsMessage({ copy }: Vote): boolean {
   return copy === 'kept';
 }
 
-export function hasHole({ copy }: Vote): boolean {
-  return copy === 'confirmed-hole' || copy === 'unconfirmed-hole' || copy === 'unverified-hole';
+export function hasOnlyHash({ copy }: Vote): boolean {
+  return copy === 'confirmed-hash-only' || copy === 'unconfirmed-hash-only' || copy === 'unverified-hash-only';
 }
 
-export function hasConfirmedHole({ copy }: Vote): boolean {
-  return copy === 'confirmed-hole';
+export function hasConfirmedErasure({ copy }: Vote): boolean {
+  return copy === 'confirmed-hash-only';
 }
 
 export function isSilent({ copy }: Vote): boolean {

@@ -18,7 +18,7 @@ import { IncompatiblePeers } from './members/incompatible-peers.ts';
 import { isMajority } from './members/majority.ts';
 import type { Membership } from './members/membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
-import { SentHoles } from './sent-holes.ts';
+import { HashOnlySenders } from './hash-only-senders.ts';
 import { unlessClosed } from './unless-closed.ts';
 
 export interface ReplicaOptions extends GossipOptions {
@@ -78,7 +78,7 @@ export class Replica {
       isMajority(nodes, this.membership.recordsByOrigin().filter(({ state }) => state !== 'left').length),
     settledOrder: () => this.#gossip.settledOrder(),
   };
-  readonly #sentHoles = new SentHoles();
+  readonly #hashOnlySenders = new HashOnlySenders();
   readonly #gossip: Gossip;
   readonly #catchUp: CatchUpCoordinator;
   readonly #incompatible = new IncompatiblePeers();
@@ -185,8 +185,8 @@ export class Replica {
   }
 
   /** Whether the member with this name has lately sent an entry without its message. */
-  hasSentHole(name: string, origin: string, seq: number): boolean {
-    return this.members().some((member) => member.name === name && this.#sentHoles.has(member.origin, origin, seq));
+  hasSentOnlyHash(name: string, origin: string, seq: number): boolean {
+    return this.members().some((member) => member.name === name && this.#hashOnlySenders.has(member.origin, origin, seq));
   }
 
   /** The ticket of the oldest publish that is not on this node's disk yet; undefined if there is none. */
@@ -354,7 +354,7 @@ export class Replica {
     for (const reason of received.refused) this.#effects.push({ type: 'refused-segment', sender, reason });
     for (const { segment } of received.segments) {
       this.#updateClock(segment.head, now);
-      this.#sentHoles.note(sender, segment);
+      this.#hashOnlySenders.note(sender, segment);
     }
     this.#pipeline.stage(received.segments);
   }

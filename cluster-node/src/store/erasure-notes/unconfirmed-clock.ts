@@ -5,8 +5,8 @@
  * "pruning unconfirmed clock"     no member has shown the same time since
  * ```
  *
- * Its holes are unverified only once a member is back. Until then, no node could verify them, and the only voter of two
- * nodes would decide nothing for as long as the other one is lost.
+ * Its hash-only entries are unverified only once a member is back. Until then, no node could verify them, and the only
+ * voter of two nodes would decide nothing for as long as the other one is lost.
  */
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';

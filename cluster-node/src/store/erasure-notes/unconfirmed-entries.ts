@@ -1,23 +1,23 @@
-/** A *hole* is an entry of which this node has only the hash. */
+/** A *hash-only entry* is an entry of which this node has only the hash. */
 import type { Segment } from '../../log/segment.ts';
 import type { Batch } from '../batch.ts';
-import { HoleNotes } from './hole-notes.ts';
+import { PendingChecks } from './pending-checks.ts';
 
 /**
- * A hole is *unconfirmed* if it may come from a mistake, until the other members have confirmed that they do not keep
- * the message either. The node neither prunes such a hole, nor counts it as a vote.
+ * A hash-only entry is *unconfirmed* if it may come from a mistake, until the other members have confirmed that they do
+ * not keep the message either. The node neither prunes such a hash-only entry, nor counts it as a vote.
  */
-export const unconfirmedEntries = new HoleNotes('holes');
+export const unconfirmedEntries = new PendingChecks('holes');
 
 /**
- * An unconfirmed hole is also *unverified* until one other member has verified that its message is rightly gone.
- * Meanwhile, the node decides nothing for the cluster. Verification is quicker than the whole check, which waits for
- * absent members. Holes from earlier rules that most members had need no verification, or a rolling change would leave
- * no node to decide.
+ * An unconfirmed hash-only entry is also *unverified* until one other member has verified that its message is rightly
+ * gone. Meanwhile, the node decides nothing for the cluster. Verification is quicker than the whole check, which waits
+ * for absent members. Hash-only entries from earlier rules that most members had need no verification, or a rolling
+ * change would leave no node to decide.
  */
-export const unverifiedEntries = new HoleNotes('doubts');
+export const unverifiedEntries = new PendingChecks('doubts');
 
-/** Notes a segment whose holes may come from a mistake of the node that it was copied from. */
+/** Notes a segment whose hash-only entries may come from a mistake of the node that it was copied from. */
 export function markUnverified(batch: Batch, segment: Segment): void {
   unconfirmedEntries.add(batch, segment);
   unverifiedEntries.add(batch, segment);

@@ -1,5 +1,5 @@
 /** The words in which the command line and the console say how members differ despite equal roots. */
-import type { Agreement, HolesReport, StaleMessagesReport } from './agreement.ts';
+import type { Agreement, HashOnlyReport, StaleMessagesReport } from './agreement.ts';
 
 interface HoldUp {
   readonly node: string;
@@ -57,7 +57,7 @@ function problemsOf(nodes: readonly NodeFindings[]): Disagreement[] {
     ...rulesProblem(nodes),
     ...disputes(nodes),
     ...nodes.flatMap(staleMessagesProblem),
-    ...nodes.flatMap((node) => holesProblem(node, nodes)),
+    ...nodes.flatMap((node) => hashOnlyProblem(node, nodes)),
   ];
 }
 
@@ -150,7 +150,7 @@ function staleMessagesProblem({ name, agreement }: NodeFindings): Disagreement[]
   ];
 }
 
-function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFindings[]): Disagreement[] {
+function hashOnlyProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFindings[]): Disagreement[] {
   if (!agreement?.holes) return [];
   const { messages, pruned, keptAt, waitsFor } = agreement.holes;
   const next = outlook(waitsFor, agreement);
@@ -167,8 +167,8 @@ function holesProblem({ name, agreement }: NodeFindings, nodes: readonly NodeFin
   return [{ headline: `${name} lacks messages ${kept}`, sentence, difference: 'readable messages' }];
 }
 
-/** Whether the holes of a node are only the other side of a dispute. */
-function isDisputed(name: string, { keptAt }: HolesReport, nodes: readonly NodeFindings[]): boolean {
+/** Whether the hash-only entries of a node are only the other side of a dispute. */
+function isDisputed(name: string, { keptAt }: HashOnlyReport, nodes: readonly NodeFindings[]): boolean {
   return keptAt.every((keeper) => {
     const staleMessages = nodes.find((node) => node.name === keeper)?.agreement?.leftovers;
     return staleMessages?.needsDecision === true && staleMessages.erasedAt.includes(name);

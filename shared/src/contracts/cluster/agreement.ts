@@ -31,7 +31,7 @@ export type StaleMessagesReport = z.infer<typeof staleMessagesSchema>;
 /**
  * The node may be missing messages of which it has only the hashes, because it or its source has erased them too early.
  */
-const holesSchema = z.object({
+const hashOnlySchema = z.object({
   /** The messages that it has found at other members, and cannot fetch yet. */
   messages: countSchema,
   /** How many of these messages it can never fetch, because it has pruned them. */
@@ -41,11 +41,11 @@ const holesSchema = z.object({
   /** The members that do not respond, have other rules, or have to compare their own messages first. */
   waitsFor: namesSchema,
 });
-export type HolesReport = z.infer<typeof holesSchema>;
+export type HashOnlyReport = z.infer<typeof hashOnlySchema>;
 
 export const agreementSchema = memberDifferencesSchema.extend({
   leftovers: staleMessagesSchema.nullable(),
-  holes: holesSchema.nullable(),
+  holes: hashOnlySchema.nullable(),
 });
 export type Agreement = z.infer<typeof agreementSchema>;
 

@@ -59,7 +59,7 @@ export const holdingsSchema = z.object({
   held: z.array(seq),
   /** The range of unconfirmed hash-only entries: the node may have erased these entries by mistake. */
   unchecked: range.optional(),
-  /** Unchecked entries outside this range are not unverified; null if none is. */
+  /** The unconfirmed entries that are also unverified lie in this range; null if there are none. */
   doubted: range.nullable(),
   /** Where it has an open fork, if it has one. */
   fork: z.enum(['this-log', 'other-log']).optional(),

@@ -20,9 +20,9 @@ test('a node without room for copies waits for no entries of voters, and keeps a
   for (const [copy, branch, kept] of [
     ['kept', 'same', ['jobs']],
     ['no-response', 'unproven', ['jobs']],
-    ['unverified-hole', 'same', ['jobs']],
-    ['confirmed-hole', 'unproven', ['jobs']],
-    ['confirmed-hole', 'same', []],
+    ['unverified-hash-only', 'same', ['jobs']],
+    ['confirmed-hash-only', 'unproven', ['jobs']],
+    ['confirmed-hash-only', 'same', []],
   ]) {
     vote = { copy, branch };
     assert.equal(await work.expire([{ topic: 'jobs', origin: 'a', seq: 0 }]), kept.length === 0);

@@ -5,14 +5,14 @@ import { unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entrie
 import type { LogStore } from '../../store/log-store.ts';
 import type { Members } from '../members/members.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
-import { verdictOnHole } from '../members/verdicts.ts';
+import { verdictOnHashOnlyEntry } from '../members/verdicts.ts';
 import { isAuthoritative, keepsMessage } from '../members/vote.ts';
-import { type FillParts, fillHoles } from './fill-holes.ts';
-import { hasHoles, holesIn } from './holes-in.ts';
+import { type FillParts, refetchBodies } from './refetch-bodies.ts';
+import { hasHashOnlyEntries, hashOnlyEntriesIn } from './hash-only-entries.ts';
 import type { OpenCases } from './open-cases.ts';
 import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-range.ts';
 
-export interface HoleSearchParts extends WalkParts, FillParts {
+export interface HashOnlySearchParts extends WalkParts, FillParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newStatusPoll' | 'peerNamed'>;
   /** Throws `DISK_FULL` if the disk has no room for more messages. */
@@ -23,24 +23,24 @@ export interface HoleSearchParts extends WalkParts, FillParts {
 
 /**
  * Fetches the messages that this node lacks although its rules keep them: it has erased them by an earlier rule or a
- * wrong clock, or has copied the log of a node that did. Each round asks the other members about the holes (entries
- * with only a hash) that may come from such a mistake, and fetches their messages from an *authoritative member*: a
- * member that has the same rules and has missed no erasure.
+ * wrong clock, or has copied the log of a node that did. Each round asks the other members about the hash-only entries
+ * (entries with only a hash) that may come from such a mistake, and fetches their messages from an *authoritative
+ * member*: a member that has the same rules and has missed no erasure.
  */
-export class HoleSearch {
-  readonly #parts: HoleSearchParts;
+export class HashOnlySearch {
+  readonly #parts: HashOnlySearchParts;
   #statusPoll: StatusPoll;
   /**
    * Each round fetches from another authoritative member, so that one which cannot deliver does not hold up the search.
    */
   #rounds = 0;
 
-  constructor(parts: HoleSearchParts) {
+  constructor(parts: HashOnlySearchParts) {
     this.#parts = parts;
     this.#statusPoll = parts.members.newStatusPoll();
   }
 
-  /** Call it again after a pause until no hole is unconfirmed, even if it throws. */
+  /** Call it again after a pause until no hash-only entry is unconfirmed, even if it throws. */
   async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     const statuses = await this.#statusPoll.take();
@@ -51,14 +51,14 @@ export class HoleSearch {
     }
     if (unconfirmedEntries.hasNew(store.flushed)) {
       await store.maintain((batch) => unconfirmedEntries.take(batch));
-      // The new holes may have arrived together with erasures. A new status poll accepts only authoritative members
-      // that have those.
+      // The new hash-only entries may have arrived together with erasures. A new status poll accepts only authoritative
+      // members that have those.
       this.#statusPoll = members.newStatusPoll();
     }
     this.#rounds += 1;
     const search: Search = {
       statusPoll: this.#statusPoll,
-      isRelevant: hasHoles,
+      isRelevant: hasHashOnlyEntries,
       decide: (part) => this.#decide(part, openCases),
     };
     for (const range of unconfirmedEntries.taken(store.flushed)) {
@@ -69,7 +69,7 @@ export class HoleSearch {
 
   async #decide(part: PolledPart, openCases: OpenCases): Promise<number[]> {
     const { origin, poll } = part;
-    const open = new Set(holesIn(part).filter((seq) => verdictOnHole(poll.votesOn(seq)) !== 'confirm'));
+    const open = new Set(hashOnlyEntriesIn(part).filter((seq) => verdictOnHashOnlyEntry(poll.votesOn(seq)) !== 'confirm'));
     const bySource = Map.groupBy(open, (seq) => {
       const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isAuthoritative);
       return witnesses[this.#rounds % witnesses.length]?.name;
@@ -77,7 +77,7 @@ export class HoleSearch {
     for (const [name, seqs] of bySource) {
       if (name !== undefined) for (const seq of await this.#fetch(name, origin, seqs, openCases)) open.delete(seq);
     }
-    for (const seq of open) openCases.addHole(poll.votesOn(seq));
+    for (const seq of open) openCases.addHashOnlyEntry(poll.votesOn(seq));
     return [...open];
   }
 
@@ -91,7 +91,7 @@ export class HoleSearch {
       if (endSeq <= rest[0]) break;
       const wanted = new Set(rest);
       const { filled, unwanted, pruned } = await store.maintain((batch, indexes) =>
-        fillHoles(this.#parts, batch, indexes, copies, wanted),
+        refetchBodies(this.#parts, batch, indexes, copies, wanted),
       );
       if (filled.length > 0) onFetched(filled.length, name);
       done.push(...filled, ...unwanted);

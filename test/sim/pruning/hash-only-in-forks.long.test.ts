@@ -7,7 +7,7 @@ import { Scenario, shows } from '../scripted/scenario.ts';
  * Leaves the first node on a branch with an expired entry in the place of a message. The second has erased that message
  * by a wrong rule. The third has the only copy, but is not authoritative, because it runs from a backup.
  */
-async function forkAtHole(onStart) {
+async function forkAtHashOnlyEntry(onStart) {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await scenario.publish(a, topics.kept);
@@ -52,8 +52,8 @@ for (const [knows, onStart] of [
   ['knows', () => {}],
   ['does not know', voteAsIfNoFork],
 ]) {
-  test(`a member on another branch, which ${knows} of the fork, does not confirm a hole`, async () => {
-    const { scenario, id } = await forkAtHole(onStart);
+  test(`a member on another branch, which ${knows} of the fork, does not confirm a hash-only entry`, async () => {
+    const { scenario, id } = await forkAtHashOnlyEntry(onStart);
     const [a, b] = scenario.nodes;
     await scenario.until(a.node.repair({ adopt: b.name, dryRun: false }));
     await scenario.run(60_000);
@@ -64,7 +64,7 @@ for (const [knows, onStart] of [
   });
 }
 
-test('holes on another branch do not let a body leave the archive, until the fork is resolved', async () => {
+test('hash-only entries on another branch do not let a body leave the archive, until the fork is resolved', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 3_600 });
   const [a, b, c] = scenario.nodes;
   const { origin } = a;
@@ -90,7 +90,7 @@ test('holes on another branch do not let a body leave the archive, until the for
   assert.deepEqual(await mayLeaveArchive(), new Set([1]));
 });
 
-test('a lag behind a busy log is not taken for a fork, so one member is enough to verify holes', async () => {
+test('a lag behind a busy log is not taken for a fork, so one member is enough to verify hash-only entries', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await scenario.publish(a, topics.kept);
@@ -112,7 +112,7 @@ test('a lag behind a busy log is not taken for a fork, so one member is enough t
   assert.equal(doubts.at(-1), false);
 });
 
-test('one member verifies the holes before a gap in which the log of a node ends', async () => {
+test('one member verifies the hash-only entries before a gap in which the log of a node ends', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await scenario.publish(a, topics.kept);

@@ -1,13 +1,16 @@
 import type { Segment } from '../../log/segment.ts';
 
 /**
- * Only holes that no other peer has got in time matter, and those are the last ones that their sender has sent. This
- * many take about 2 MB.
+ * Only hash-only entries that no other peer has got in time matter, and those are the last ones that their sender has
+ * sent. This many take about 2 MB.
  */
-const maxHoles = 10_000;
+const maxHashOnlyEntries = 10_000;
 
-/** Remembers which peer has sent an entry as a hole. That peer lacks the message, even if it responds no more. */
-export class SentHoles {
+/**
+ * Remembers which peer has sent an entry as a hash-only entry. That peer lacks the message, even if it responds no
+ * more.
+ */
+export class HashOnlySenders {
   /** The oldest first. */
   readonly #keys = new Set<string>();
 
@@ -16,8 +19,8 @@ export class SentHoles {
     records.forEach(({ kind }, i) => {
       if (kind === 'erased') this.#keys.add(keyOf(sender, origin, firstSeq + i));
     });
-    if (this.#keys.size <= maxHoles) return;
-    for (const oldest of this.#keys.values().take(this.#keys.size - maxHoles)) this.#keys.delete(oldest);
+    if (this.#keys.size <= maxHashOnlyEntries) return;
+    for (const oldest of this.#keys.values().take(this.#keys.size - maxHashOnlyEntries)) this.#keys.delete(oldest);
   }
 
   has(sender: string, origin: string, seq: number): boolean {

@@ -2,22 +2,22 @@ import { isGap, type Segment } from '../../log/segment.ts';
 import { contains } from '../../store/quarantine.ts';
 import type { PolledPart } from './walk-range.ts';
 
-export function hasHoles(segment: Segment): boolean {
+export function hasHashOnlyEntries(segment: Segment): boolean {
   return isGap(segment) || segment.records.some(({ kind }) => kind === 'erased');
 }
 
 /**
- * The holes of a part, ascending. A gap can stand for billions of entries. So only its first and last entries are
- * returned, and those in between that some member keeps.
+ * The hash-only entries of a part, ascending. A gap can stand for billions of entries. So only its first and last
+ * entries are returned, and those in between that some member keeps.
  */
-export function holesIn(part: PolledPart): number[] {
+export function hashOnlyEntriesIn(part: PolledPart): number[] {
   const kept = part.poll.keptAnywhere();
-  const holes = part.segments.flatMap((segment) => {
+  const hashOnlyEntries = part.segments.flatMap((segment) => {
     const { firstSeq, head, records } = segment;
     if (!isGap(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
     const first = Math.max(firstSeq, part.firstSeq);
     const last = Math.min(head.size, part.endSeq) - 1;
     return first > last ? [] : [first, ...kept.filter((seq) => seq > first && seq < last), last];
   });
-  return holes.filter((seq) => contains(part, seq));
+  return hashOnlyEntries.filter((seq) => contains(part, seq));
 }

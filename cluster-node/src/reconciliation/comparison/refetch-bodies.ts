@@ -24,7 +24,7 @@ export interface FillParts {
 }
 
 /** What became of the wanted entries. Those in no list are missing from the copies, or have other bytes there. */
-export interface FilledHoles {
+export interface RefetchedBodies {
   readonly filled: number[];
   /** Entries that this node is right to lack, or has got meanwhile. */
   readonly unwanted: number[];
@@ -36,14 +36,14 @@ export interface FilledHoles {
  * Puts the entries `wanted` of a peer's segments back into this node's log and views. Each must have the hash that this
  * node's own tree has for it. Throws `DataCorruption`.
  */
-export function fillHoles(
+export function refetchBodies(
   parts: FillParts,
   batch: Batch,
   indexes: Indexes,
   copies: readonly Segment[],
   wanted: ReadonlySet<number>,
-): FilledHoles {
-  const outcome: FilledHoles = { filled: [], unwanted: [], pruned: [] };
+): RefetchedBodies {
+  const outcome: RefetchedBodies = { filled: [], unwanted: [], pruned: [] };
   for (const copy of copies) {
     const { origin, firstSeq } = copy;
     const offered = checkSegmentContent(copy)?.flatMap((entry) => (entry && wanted.has(entry.seq) ? entry : [])) ?? [];
@@ -71,7 +71,7 @@ interface Offer {
   readonly own: Segment;
 }
 
-function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): keyof FilledHoles | undefined {
+function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): keyof RefetchedBodies | undefined {
   const { origin, seq } = entry;
   const record = copy.records[seq - copy.firstSeq];
   // The peer sends no body if it cannot read it from the archive. A later round asks again, perhaps another

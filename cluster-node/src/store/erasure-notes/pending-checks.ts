@@ -1,10 +1,10 @@
 /**
- * Notes which holes still need one kind of check. Each log has one range with such holes:
+ * Notes which hash-only entries still need one kind of check. Each log has one range with such hash-only entries:
  *
  * ```
- * "pruning KIND listed"               the notes below are complete; without this mark, every hole needs the check
- * "pruning KIND new " · origin 16     →  firstSeq u48 · endSeq u48
- * "pruning KIND taken " · origin 16   →  the same, for a range whose check has begun
+ * "pruning KIND listed"               the notes below are complete; without this mark, every hash-only entry needs the
+ * check "pruning KIND new " · origin 16     →  firstSeq u48 · endSeq u48 "pruning KIND taken " · origin 16   →  the
+ * same, for a range whose check has begun
  * ```
  */
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -16,7 +16,7 @@ import { keysUnder } from '../keys.ts';
 import { contains, type EntryRange } from '../quarantine.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
-export class HoleNotes {
+export class PendingChecks {
   readonly #mark: Uint8Array;
   readonly #new: Uint8Array;
   readonly #taken: Uint8Array;
@@ -27,17 +27,17 @@ export class HoleNotes {
     this.#taken = noteKey(`${kind} taken `);
   }
 
-  /** Notes that the holes of a segment need the check. */
+  /** Notes that the hash-only entries of a segment need the check. */
   add(batch: Batch, { origin, firstSeq, head }: Segment): void {
     widen(batch, this.#new, { origin, firstSeq, endSeq: head.size });
   }
 
-  /** Notes that all holes need the check. */
+  /** Notes that all hash-only entries need the check. */
   addAll(batch: Batch): void {
     if (this.isListed(batch)) batch.delete('meta', this.#mark);
   }
 
-  /** The range of a log whose holes need the check; undefined if there is none. */
+  /** The range of a log whose hash-only entries need the check; undefined if there is none. */
   rangeIn(reader: KeyValueReader, origin: string): EntryRange | undefined {
     if (!this.isListed(reader)) return { origin, firstSeq: 0, endSeq: sizeOf(reader, origin) };
     const fresh = read(reader, this.#new, origin);
@@ -45,18 +45,18 @@ export class HoleNotes {
     return fresh === undefined ? taken : spanning(fresh, taken);
   }
 
-  /** Whether a hole at entry `seq` would need the check. */
+  /** Whether a hash-only entry at entry `seq` would need the check. */
   has(reader: KeyValueReader, origin: string, seq: number): boolean {
     const range = this.rangeIn(reader, origin);
     return range !== undefined && contains(range, seq);
   }
 
-  /** Whether no hole needs the check. */
+  /** Whether no hash-only entry needs the check. */
   isEmpty(reader: KeyValueReader): boolean {
     return this.isListed(reader) && !this.hasRanges(reader);
   }
 
-  /** Whether holes have been added since the last `take`. */
+  /** Whether hash-only entries have been added since the last `take`. */
   hasNew(reader: KeyValueReader): boolean {
     return !this.isListed(reader) || all(reader, this.#new).length > 0;
   }
@@ -71,7 +71,7 @@ export class HoleNotes {
     return reader.get('meta', this.#mark) !== undefined;
   }
 
-  /** Begins the check of new holes. Those that are added from now on need another one. */
+  /** Begins the check of new hash-only entries. Those that are added from now on need another one. */
   take(batch: Batch): void {
     const logs = this.isListed(batch) ? [] : readHeads(batch).map(({ head }) => head);
     const whole = logs.map(({ origin, size }) => ({ origin, firstSeq: 0, endSeq: size }));
