@@ -3,7 +3,7 @@
  *
  * ```
  * segment = version u8 = 1 · origin 16 · firstSeq u48 · count u16 (1 to 256) · head · record × count
- *         | version u8 = 1 · origin 16 · firstSeq u48 · count u16 = 0 · head · hash 32 × n       a gap, see gap.ts
+ *         | version u8 = 1 · origin 16 · firstSeq u48 · count u16 = 0 · head · hash 32 × n       a pruned range, see pruned-range.ts
  * head    = size u48 · root 32 · hlc u64 · publicKey 32 · signature 64
  * record  = 0 u8 · length u32 · entry bytes      an entry, see entry.ts
  *         | 1 u8 · leafHash 32                   an erased entry
@@ -34,25 +34,28 @@ export interface Segment {
   /** 32 hexadecimal digits. */
   readonly origin: string;
   readonly firstSeq: number;
-  /** `head.size` is `firstSeq` plus the number of records, except in a gap. */
+  /** `head.size` is `firstSeq` plus the number of records, except in a pruned range. */
   readonly head: SignedHead;
   readonly records: readonly SegmentRecord[];
-  /** Only in a gap, which has no records: the hashes of its `gapNodes`, concatenated. */
-  readonly gap?: Uint8Array;
+  /** Only in a pruned range, which has no records: the hashes of its `prunedRangeNodes`, concatenated. */
+  readonly prunedHashes?: Uint8Array;
   readonly bytes: Uint8Array;
 }
 
 /** What replaces neighbouring segments whose entries are all erased. It has the head of the last one. */
-export interface Gap extends Segment {
-  readonly gap: Uint8Array;
+export interface PrunedRange extends Segment {
+  readonly prunedHashes: Uint8Array;
 }
 
-export function isGap(segment: Segment | undefined): segment is Gap {
-  return segment?.gap !== undefined;
+export function isPrunedRange(segment: Segment | undefined): segment is PrunedRange {
+  return segment?.prunedHashes !== undefined;
 }
 
-/** The tree nodes that a gap contains: the subtrees that make up the log before it, then those that it replaces. */
-export function gapNodes(firstSeq: number, endSeq: number): NodeId[] {
+/**
+ * The tree nodes that a pruned range contains: the subtrees that make up the log before it, then those that it
+ * replaces.
+ */
+export function prunedRangeNodes(firstSeq: number, endSeq: number): NodeId[] {
   return [...peaks(firstSeq), ...subtreesBetween(firstSeq, endSeq)];
 }
 
@@ -81,18 +84,18 @@ const headerBytes = countAt + 2 + (6 + hashBytes + 8 + publicKeyBytes + signatur
 const entryHeaderBytes = 1 + 4;
 const wrongLength = 'A hash, key or signature of the segment has the wrong length.';
 
-/** Size of a gap with one hash. Records take more. */
+/** Size of a pruned range with one hash. Records take more. */
 export const minSegmentBytes = headerBytes + hashBytes;
 
-/** Encodes a gap. `hashes` are those of its `gapNodes`. */
-export function encodeGap(firstSeq: number, head: SignedHead, hashes: readonly Uint8Array[]): Gap {
+/** Encodes a pruned range. `hashes` are those of its `prunedRangeNodes`. */
+export function encodePrunedRange(firstSeq: number, head: SignedHead, hashes: readonly Uint8Array[]): PrunedRange {
   const length = headerBytes + hashes.length * hashBytes;
   const writer = new ByteWriter(length, length);
   const header = { origin: head.origin, firstSeq, head, records: [] };
   writeHeader(writer, header);
   for (const hash of hashes) writer.bytes(hash);
   const bytes = writer.take();
-  return { ...header, gap: bytes.subarray(headerBytes), bytes };
+  return { ...header, prunedHashes: bytes.subarray(headerBytes), bytes };
 }
 
 /** Encodes a segment. Throws `RangeError` if its parts exceed the limits, which is a defect of the caller. */
@@ -173,7 +176,7 @@ export function unsignedEntries(bytes: Uint8Array): Entry[] {
 
 /**
  * Decodes a segment. Its entries stay encoded, and all parts are views of `bytes`, which must not change afterwards.
- * Throws `DecodeError` for any bytes that neither `encodeSegment` nor `encodeGap` produces. Does not verify the
+ * Throws `DecodeError` for any bytes that neither `encodeSegment` nor `encodePrunedRange` produces. Does not verify the
  * segment.
  */
 export function decodeSegment(bytes: Uint8Array): Segment {
@@ -200,9 +203,9 @@ export function decodeReceived(bytes: Uint8Array): Segment {
     signature: reader.bytes(signatureBytes),
   };
   if (count === 0 && head.size > firstSeq) {
-    const gap = reader.bytes(gapNodes(firstSeq, head.size).length * hashBytes);
+    const prunedHashes = reader.bytes(prunedRangeNodes(firstSeq, head.size).length * hashBytes);
     reader.end();
-    return { origin, firstSeq, head, records: [], gap, bytes };
+    return { origin, firstSeq, head, records: [], prunedHashes, bytes };
   }
   const error = limitError(firstSeq, head.size, count, reader.remaining);
   if (error !== undefined) throw new DecodeError(error);
@@ -214,7 +217,7 @@ export function decodeReceived(bytes: Uint8Array): Segment {
 
 /**
  * Returns the bytes of one entry of what `encodeSegment` has produced, and skips the others. Undefined for an erased
- * entry, a gap or another version. Throws `DecodeError`.
+ * entry, a pruned range or another version. Throws `DecodeError`.
  */
 export function entryBytesAt(bytes: Uint8Array, position: number): Uint8Array | undefined {
   const reader = new ByteReader(bytes);
@@ -242,7 +245,7 @@ export function entryLength({ firstSeq, records }: Segment, seq: number): number
   return record?.kind === 'entry' ? record.bytes.length : 0;
 }
 
-/** Whether no entry of the segment is left. True for a gap. */
+/** Whether no entry of the segment is left. True for a pruned range. */
 export function isAllErased({ records }: Segment): boolean {
   return records.every(({ kind }) => kind === 'erased');
 }
@@ -260,8 +263,8 @@ export function leavesOf(hash: Pick<TreeHash, 'leaf'>, records: readonly Segment
 }
 
 /**
- * Clock value of a segment's first entry. A gap does not have it, and gets the latest possible one. So searches by time
- * can treat a gap like a long segment.
+ * Clock value of a segment's first entry. A pruned range does not have it, and gets the latest possible one. So
+ * searches by time can treat a pruned range like a long segment.
  */
 export function segmentFirstHlc({ firstSeq, head }: Segment): bigint {
   return head.hlc - BigInt(head.size - firstSeq - 1);

@@ -7,14 +7,14 @@
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { entryLength, type Gap, isGap, maxSharedRecordBytes, type Segment } from '../log/segment.ts';
+import { entryLength, type PrunedRange, isPrunedRange, maxSharedRecordBytes, type Segment } from '../log/segment.ts';
 import { lacksBodies } from './archived-segment.ts';
 import { unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { seqKey, seqOfKey } from './keys.ts';
 import type { EntryRange } from './quarantine.ts';
-import { decodeStoredSegment, gapAt, segmentAt, treeOf } from './stored-log.ts';
+import { decodeStoredSegment, prunedRangeAt, segmentAt, treeOf } from './stored-log.ts';
 
 export const blockEntries = 256;
 
@@ -45,16 +45,16 @@ export function objectsOf(reader: KeyValueReader, origin: string, start: number)
   );
   const tree = treeOf(reader, origin);
   const large = segments.filter(isLarge).map((segment) => largeObject(segment, tree));
-  const shared = segments.filter((segment) => !isLarge(segment) && !isGap(segment));
+  const shared = segments.filter((segment) => !isLarge(segment) && !isPrunedRange(segment));
   return shared.length === 0 || name === undefined
     ? large
     : [{ name, segments: shared, isIncomplete: isIncomplete(reader, start, segments), tree }, ...large];
 }
 
-/** The start of the block after the one at `start`, leaving out those that lie within a gap. */
+/** The start of the block after the one at `start`, leaving out those that lie within a pruned range. */
 export function nextBlock(reader: KeyValueReader, origin: string, start: number): number {
   const next = start + blockEntries;
-  return blockStart(gapAt(reader, origin, next)?.head.size ?? next);
+  return blockStart(prunedRangeAt(reader, origin, next)?.head.size ?? next);
 }
 
 /** The object with this name. Undefined if the log has no such object. Throws `DataCorruption`. */
@@ -75,7 +75,7 @@ export function objectNameOf(reader: KeyValueReader, segment: Segment): string |
 /** The name of the object of the block with entry `seq`. Undefined if there is none. Throws `DataCorruption`. */
 export function sharedNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
-  return segment === undefined || isGap(segment) ? undefined : blockName(reader, origin, blockStart(segment.firstSeq));
+  return segment === undefined || isPrunedRange(segment) ? undefined : blockName(reader, origin, blockStart(segment.firstSeq));
 }
 
 /** The name that entry `seq` would give its own object. Undefined if it shares its segment. Throws `DataCorruption`. */
@@ -91,15 +91,17 @@ export function largeNameAt(reader: KeyValueReader, origin: string, seq: number)
 export function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
   // Segments have at most as many entries as a block, so the one with its last entry starts in it.
   const last = segmentAt(reader, origin, start + blockEntries - 1);
-  return last === undefined || isGap(last) ? undefined : blockNameOf(last);
+  return last === undefined || isPrunedRange(last) ? undefined : blockNameOf(last);
 }
 
-/** The starts of the segments in a peer's gap whose archived bodies may not be found once `stretch` is pruned. */
-export function archivedNamedBy(reader: KeyValueReader, range: EntryRange, gap: Gap): number[] {
+/**
+ * The starts of the segments in a peer's pruned range whose archived bodies may not be found once `stretch` is pruned.
+ */
+export function archivedNamedBy(reader: KeyValueReader, range: EntryRange, prunedRange: PrunedRange): number[] {
   const { origin, firstSeq, endSeq } = range;
   const start = blockStart(firstSeq);
-  if (endSeq < start + blockEntries || gapAt(reader, origin, start + blockEntries - 1) !== undefined) return [];
-  const earlier = { from: seqKey(origin, Math.max(start, gap.firstSeq)), to: seqKey(origin, firstSeq) };
+  if (endSeq < start + blockEntries || prunedRangeAt(reader, origin, start + blockEntries - 1) !== undefined) return [];
+  const earlier = { from: seqKey(origin, Math.max(start, prunedRange.firstSeq)), to: seqKey(origin, firstSeq) };
   return [...reader.range('segments', earlier)].flatMap(([key, bytes]) => (lacksBodies(bytes) ? seqOfKey(key) : []));
 }
 

@@ -34,7 +34,7 @@ export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
  * - D1: reads only return flushed data, which a crash cannot undo.
  * - D2: a commit is atomic: all its segments with tree and views, or nothing.
  * - D3: the segments of an origin are contiguous: `commit` rejects a segment whose `firstSeq` is not the size of the
- *   log. Only a gap may start earlier, inside a gap with which the log ends.
+ *   log. Only a pruned range may start earlier, inside a pruned range with which the log ends.
  */
 export interface LogStore {
   /** The newest signed head of every origin, in no particular order. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { withoutBody } from '../log/archived-record.ts';
-import { gapOf } from '../log/gap.ts';
+import { prunedRangeOf } from '../log/pruned-range.ts';
 import { nodeTreeHash as hash } from '../network/crypto/node-tree-hash.ts';
 import { appendSegment } from '../views/append-segment.ts';
 import { eraseEntries } from '../views/erasure/erasure.ts';
@@ -35,7 +35,7 @@ async function openLog() {
     segments,
     records,
     stored,
-    gap: (from, to) => gapOf(hash, log.tree(origin.id), segments[from].firstSeq, segments[to].head),
+    prunedRange: (from, to) => prunedRangeOf(hash, log.tree(origin.id), segments[from].firstSeq, segments[to].head),
     apply: (transition) => log.maintain((batch) => replaceSegments(batch, transition)),
     /** Gives the first entry of the log another record. */
     rewrite(kind, record, before = stored()) {
@@ -90,20 +90,20 @@ test('erasing from an outdated copy brings no message back, and fails no other w
   assert.deepEqual([entryIn(stored(), 0), entryIn(stored(), 1)?.seq], [undefined, 1]);
 });
 
-test('a gap replaces only erased entries (D5)', async () => {
-  const { segments, gap, apply, refuses } = await openLog();
+test('a pruned range replaces only erased entries (D5)', async () => {
+  const { segments, prunedRange, apply, refuses } = await openLog();
   const prune = (places, after) => ({ kind: 'prune', before: places.map((i) => segments[i]), after });
-  await refuses(prune([1, 2], gap(1, 2)), /D5: some entries are not erased/);
-  await refuses(prune([1, 3], gap(1, 3)), /D5: the gap does not match/);
-  await refuses(prune([1], gap(0, 1)), /D5: the gap does not match/);
-  await refuses(prune([1], gap(1, 2)), /D5: the gap does not match/);
-  await apply(prune([1], gap(1, 1)));
+  await refuses(prune([1, 2], prunedRange(1, 2)), /D5: some entries are not erased/);
+  await refuses(prune([1, 3], prunedRange(1, 3)), /D5: the pruned range does not match/);
+  await refuses(prune([1], prunedRange(0, 1)), /D5: the pruned range does not match/);
+  await refuses(prune([1], prunedRange(1, 2)), /D5: the pruned range does not match/);
+  await apply(prune([1], prunedRange(1, 1)));
 });
 
-test('a segment or gap is appended only at the end of its log, also outside a commit (D3)', async () => {
-  const { log, origin, segments, gap, refuses } = await openLog();
+test('a segment or pruned range is appended only at the end of its log, also outside a commit (D3)', async () => {
+  const { log, origin, segments, prunedRange, refuses } = await openLog();
   await refuses({ kind: 'append', size: 8, after: segments[0] }, /D3: the log ends at 8/);
-  await refuses({ kind: 'append', size: 4, after: gap(3, 3) }, /D3: the log ends at 4/);
+  await refuses({ kind: 'append', size: 4, after: prunedRange(3, 3) }, /D3: the log ends at 4/);
   origin.segment([{}]);
   const early = origin.segment([{}]);
   await assert.rejects(
@@ -113,12 +113,12 @@ test('a segment or gap is appended only at the end of its log, also outside a co
 });
 
 test('a repair replaces whatever is stored', async () => {
-  const { log, origin, segments, stored, gap, apply } = await openLog();
+  const { log, origin, segments, stored, prunedRange, apply } = await openLog();
   const key = seqKey(origin.id, 0);
   await log.maintain((batch) => batch.add({ table: 'segments', key, value: Uint8Array.of(7) }));
   await apply({ kind: 'repair', after: segments[0] });
   assert.equal(entryIn(stored(), 0)?.seq, 0);
   await apply({ kind: 'quarantine', key });
-  await apply({ kind: 'repair', after: gap(1, 3) });
+  await apply({ kind: 'repair', after: prunedRange(1, 3) });
   assert.equal([...log.flushed.range('segments', everything)].length, 1);
 });

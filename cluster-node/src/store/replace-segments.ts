@@ -1,7 +1,7 @@
 /** Every change of the table `segments` passes through here. `reconciliation/README.md` says who may ask for which. */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { type Gap, isAllErased, isGap, type Segment, type SegmentRecord } from '../log/segment.ts';
+import { type PrunedRange, isAllErased, isPrunedRange, type Segment, type SegmentRecord } from '../log/segment.ts';
 import type { Batch } from './batch.ts';
 import { corrupted } from './corruption.ts';
 import { seqKey } from './keys.ts';
@@ -13,10 +13,10 @@ export interface Rewrite {
   readonly after: Segment;
 }
 
-/** Stores a segment or gap. `size` is that of the log before it. */
+/** Stores a segment or pruned range. `size` is that of the log before it. */
 type Arrival =
   | { readonly kind: 'append'; readonly size: number; readonly after: Segment }
-  | { readonly kind: 'prune'; readonly before: readonly Segment[]; readonly after: Gap }
+  | { readonly kind: 'prune'; readonly before: readonly Segment[]; readonly after: PrunedRange }
   | { readonly kind: 'repair'; readonly after: Segment };
 
 type Transition = Rewrite | Arrival | { readonly kind: 'quarantine' | 'cut'; readonly key: Uint8Array };
@@ -28,8 +28,8 @@ const recordChanges: Record<Rewrite['kind'], { from: readonly SegmentRecord['kin
 };
 
 /**
- * Stores or deletes a segment. A gap replaces all segments that it covers. If that would break an invariant, this
- * changes nothing and throws `DataCorruption`, because callers know how to pass over that. It never refuses to
+ * Stores or deletes a segment. A pruned range replaces all segments that it covers. If that would break an invariant,
+ * this changes nothing and throws `DataCorruption`, because callers know how to pass over that. It never refuses to
  * quarantine, repair or cut, and it hashes no entry: callers compare those with the tree.
  */
 export function replaceSegments(batch: Batch, transition: Transition): void {
@@ -44,7 +44,7 @@ export function replaceSegments(batch: Batch, transition: Transition): void {
     const message = `Refused to ${transition.kind} ${origin}/${firstSeq}. Invariant ${broken}.`;
     throw corrupted(message, { origin, seq: firstSeq });
   }
-  if (isGap(transition.after)) {
+  if (isPrunedRange(transition.after)) {
     const covered = batch.range('segments', { from: key, to: seqKey(origin, head.size) });
     const keys = Array.from(covered, ([key]) => Uint8Array.from(key));
     for (const key of keys) batch.add({ table: 'segments', key, value: undefined });
@@ -58,14 +58,14 @@ function brokenInvariant(batch: Batch, key: Uint8Array, transition: Rewrite | Ar
     case 'repair':
       return undefined;
     case 'append': {
-      // A gap may have been joined with the one that ends the log.
-      const continues = isGap(after) ? after.firstSeq <= transition.size : after.firstSeq === transition.size;
+      // A pruned range may have been joined with the one that ends the log.
+      const continues = isPrunedRange(after) ? after.firstSeq <= transition.size : after.firstSeq === transition.size;
       return continues ? undefined : `D3: the log ends at ${transition.size}`;
     }
     case 'prune': {
       const { before } = transition;
       const adjoin = before.every(({ firstSeq }, i) => firstSeq === (before[i - 1]?.head.size ?? after.firstSeq));
-      if (!adjoin || before.at(-1)?.head.size !== after.head.size) return 'D5: the gap does not match these segments';
+      if (!adjoin || before.at(-1)?.head.size !== after.head.size) return 'D5: the pruned range does not match these segments';
       return before.every(isAllErased) ? undefined : 'D5: some entries are not erased';
     }
     default:

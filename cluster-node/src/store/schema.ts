@@ -7,18 +7,18 @@ import { metaKey } from './keys.ts';
 
 /** The version of the layout that `keys.ts` describes. */
 const schemaVersion = 1;
-/** Data gets this version with its first gap. */
-const versionWithGaps = 2;
+/** Data gets this version with its first pruned range. */
+const versionWithPrunedRanges = 2;
 const schemaKey = metaKey('schema');
 
 /**
- * Written with the first gap. Releases before 0.4.0 would take gaps for corruption, and this makes them refuse the
- * data.
+ * Written with the first pruned range. Releases before 0.4.0 would take pruned ranges for corruption, and this makes
+ * them refuse the data.
  */
-export const gapsMark: Change = { table: 'meta', key: schemaKey, value: Uint8Array.of(0, versionWithGaps) };
+export const prunedRangesMark: Change = { table: 'meta', key: schemaKey, value: Uint8Array.of(0, versionWithPrunedRanges) };
 
-export function mayHaveGaps(data: KeyValueReader): boolean {
-  return data.get('meta', schemaKey)?.[1] === versionWithGaps;
+export function mayHavePrunedRanges(data: KeyValueReader): boolean {
+  return data.get('meta', schemaKey)?.[1] === versionWithPrunedRanges;
 }
 
 /** Version of the views that data of release 0.1.0 lacks. `migrations/build-states.ts` builds them. */
@@ -51,9 +51,9 @@ export function checkSchema(data: KeyValueReader): boolean {
     return false;
   }
   const found = readStored('Schema version', () => new ByteReader(mark).u16());
-  if (found === schemaVersion || found === versionWithGaps) return true;
+  if (found === schemaVersion || found === versionWithPrunedRanges) return true;
   throw new GrapevineError(
     'DATA_FORMAT_UNKNOWN',
-    `The data has layout ${found}, this program expects layout ${schemaVersion} or ${versionWithGaps}.`,
+    `The data has layout ${found}, this program expects layout ${schemaVersion} or ${versionWithPrunedRanges}.`,
   );
 }

@@ -10,8 +10,8 @@ import type { LogPosition } from '../log/log-position.ts';
 import {
   decodeRecord,
   decodeSegment,
-  type Gap,
-  isGap,
+  type PrunedRange,
+  isPrunedRange,
   leafOf,
   minSegmentBytes,
   type Segment,
@@ -28,7 +28,7 @@ import { sizeOf } from './head-record.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
 import type { EntryRange } from './quarantine.ts';
-import { mayHaveGaps } from './schema.ts';
+import { mayHavePrunedRanges } from './schema.ts';
 
 /** The hash function and the signature check for logs. */
 export interface LogChecks {
@@ -82,10 +82,10 @@ export function withCheckedClock(segment: Segment): Segment {
   throw corrupted(`Segment ${origin}/${firstSeq}: the time in its head is not signed.`, { origin, seq: firstSeq });
 }
 
-/** The gap that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */
-export function gapAt(reader: KeyValueReader, origin: string, seq: number): Gap | undefined {
-  const segment = mayHaveGaps(reader) ? unlessCorrupted(() => segmentAt(reader, origin, seq)) : undefined;
-  return isGap(segment) ? segment : undefined;
+/** The pruned range that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */
+export function prunedRangeAt(reader: KeyValueReader, origin: string, seq: number): PrunedRange | undefined {
+  const segment = mayHavePrunedRanges(reader) ? unlessCorrupted(() => segmentAt(reader, origin, seq)) : undefined;
+  return isPrunedRange(segment) ? segment : undefined;
 }
 
 /** The segment that starts with entry `firstSeq`. Throws `DataCorruption` if it is missing. */
@@ -130,8 +130,8 @@ export function entriesLeftIn(segment: Segment): LocalEntry[] {
 
 /**
  * The complete tree nodes of `origin`. Use the result immediately, because it caches tiles of the snapshot that it
- * reads first. It throws `PRUNED` for a node that a gap has replaced, and `DataCorruption` for any other that is
- * missing.
+ * reads first. It throws `PRUNED` for a node that a pruned range has replaced, and `DataCorruption` for any other that
+ * is missing.
  */
 export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   const tiles = new TileReader((group, tile) => reader.get('tiles', tileKey(origin, group, tile)));
@@ -148,18 +148,18 @@ export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   };
 }
 
-/** A node is pruned if its parent lies within one gap. */
+/** A node is pruned if its parent lies within one pruned range. */
 function prunedError(reader: KeyValueReader, origin: string, { level, index }: NodeId): GrapevineError | undefined {
   const parentLeaves = 2 ** (level + 1);
-  const gap = gapAt(reader, origin, half(index) * parentLeaves);
-  if (gap === undefined || gap.head.size < (half(index) + 1) * parentLeaves) return undefined;
-  const entries = `${gap.firstSeq} to ${gap.head.size - 1}`;
+  const prunedRange = prunedRangeAt(reader, origin, half(index) * parentLeaves);
+  if (prunedRange === undefined || prunedRange.head.size < (half(index) + 1) * parentLeaves) return undefined;
+  const entries = `${prunedRange.firstSeq} to ${prunedRange.head.size - 1}`;
   return new GrapevineError('PRUNED', `The entries ${entries} of origin ${origin} have been pruned.`);
 }
 
 /** The id of an entry of the log, also of an erased one. Undefined if it is pruned. Throws `DataCorruption`. */
 export function idAt(reader: KeyValueReader, origin: string, seq: number): Uint8Array | undefined {
-  return gapAt(reader, origin, seq) === undefined ? treeOf(reader, origin).node(0, seq) : undefined;
+  return prunedRangeAt(reader, origin, seq) === undefined ? treeOf(reader, origin).node(0, seq) : undefined;
 }
 
 /** The id of an entry by the tree. Throws `DataCorruption` if its segment can be read, and contradicts that id. */

@@ -2,7 +2,7 @@
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeRun } from '../log/grown-tree.ts';
-import type { Gap } from '../log/segment.ts';
+import type { PrunedRange } from '../log/segment.ts';
 import { leavesOfTile, locate, tileWidth, withHash, withoutNodesBetween } from '../log/tiles.ts';
 import type { Batch } from './batch.ts';
 import { sizeOf } from './head-record.ts';
@@ -21,8 +21,8 @@ export function writeNodes(batch: Batch, origin: string, runs: readonly NodeRun[
   }
 }
 
-/** Removes the nodes that a gap replaces. The tiles at its ends stay, with zeros in their places. */
-export function pruneTiles(batch: Batch, { origin, firstSeq: from, head: { size: to } }: Gap): void {
+/** Removes the nodes that a pruned range replaces. The tiles at its ends stay, with zeros in their places. */
+export function pruneTiles(batch: Batch, { origin, firstSeq: from, head: { size: to } }: PrunedRange): void {
   const size = sizeOf(batch, origin);
   for (let group = 0; tileWidth ** group <= to; group++) {
     const leaves = tileWidth ** (group + 1);

@@ -1,6 +1,6 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { joinGaps, treeAfterGap } from '../log/gap.ts';
-import { isGap } from '../log/segment.ts';
+import { joinPrunedRanges, treeAfterPrunedRange } from '../log/pruned-range.ts';
+import { isPrunedRange } from '../log/segment.ts';
 import { TileWriter } from '../log/tiles.ts';
 import { unlessMalformed } from '../log/unless-malformed.ts';
 import { withRecords } from '../store/archived-segment.ts';
@@ -12,11 +12,11 @@ import type { Indexes } from '../store/indexes/indexes.ts';
 import { originKey, tileKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { replaceSegments } from '../store/replace-segments.ts';
-import { gapAt } from '../store/stored-log.ts';
+import { prunedRangeAt } from '../store/stored-log.ts';
 import { writeNodes } from '../store/tree-changes.ts';
 import { noteUnseen } from './erasure/horizons.ts';
 import { projectSegment } from './projection.ts';
-import { settleGap } from './stored-gaps.ts';
+import { settlePrunedRange } from './stored-pruned-ranges.ts';
 
 /**
  * Appends a segment to its log, and updates the tree and the views. Throws `UNAVAILABLE` if there is no room for a new
@@ -25,8 +25,9 @@ import { settleGap } from './stored-gaps.ts';
 export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment): void {
   const { segment, nodes } = checked;
   const { origin, firstSeq, head } = segment;
-  // The tree can keep the leaf at each end of a gap. At the next start, the index of ids gets those two like any other.
-  indexes.reserve(batch, isGap(segment) ? 2 : segment.records.length);
+  // The tree can keep the leaf at each end of a pruned range. At the next start, the index of ids gets those two like
+  // any other.
+  indexes.reserve(batch, isPrunedRange(segment) ? 2 : segment.records.length);
   const last = readHead(batch, origin);
   // A peer sends a segment without its bodies if the archive has lost them.
   const isBodiless = segment.records.some(({ kind }) => kind === 'archived');
@@ -34,13 +35,13 @@ export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSe
   replaceSegments(batch, { kind: 'append', size: last?.head.size ?? 0, after });
   const ordinal = last?.ordinal ?? indexes.ordinals.assign(batch, origin);
   batch.put('heads', originKey(origin), encodeHeadRecord({ ordinal, head }));
-  if (isGap(segment) || checked.entries.includes(undefined)) {
+  if (isPrunedRange(segment) || checked.entries.includes(undefined)) {
     noteMissed(batch, segment);
     noteErasure(batch, origin, firstSeq);
   }
-  if (isGap(segment)) {
+  if (isPrunedRange(segment)) {
     writeNodes(batch, origin, nodes);
-    settleGap(batch, segment);
+    settlePrunedRange(batch, segment);
     noteUnseen(batch, segment);
     return;
   }
@@ -60,8 +61,8 @@ function appendNodes(batch: Batch, { segment: { origin }, nodes }: CheckedSegmen
 }
 
 /**
- * Returns `segments` as they have to be appended: a gap that starts inside the last gap of its log is joined with that
- * one. Returns an error if any other segment does not start at the end of its log (invariant D3).
+ * Returns `segments` as they have to be appended: a pruned range that starts inside the last pruned range of its log is
+ * joined with that one. Returns an error if any other segment does not start at the end of its log (invariant D3).
  */
 export function fitToLogs(
   batch: Batch,
@@ -89,8 +90,8 @@ function joinedWithLast(
   size: number,
 ): CheckedSegment | undefined {
   const { segment } = checked;
-  const last = gapAt(batch, segment.origin, segment.firstSeq);
-  if (!isGap(segment) || last?.head.size !== size || segment.head.size <= size) return undefined;
-  const joined = joinGaps(hash, last, segment);
-  return joined && { ...checked, segment: joined, nodes: treeAfterGap(hash, joined).nodes };
+  const last = prunedRangeAt(batch, segment.origin, segment.firstSeq);
+  if (!isPrunedRange(segment) || last?.head.size !== size || segment.head.size <= size) return undefined;
+  const joined = joinPrunedRanges(hash, last, segment);
+  return joined && { ...checked, segment: joined, nodes: treeAfterPrunedRange(hash, joined).nodes };
 }

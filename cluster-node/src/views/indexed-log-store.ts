@@ -11,7 +11,7 @@ import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { ClosedLogs } from '../closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
-import { isGap, type Segment, segmentFirstSeq } from '../log/segment.ts';
+import { isPrunedRange, type Segment, segmentFirstSeq } from '../log/segment.ts';
 import { lacksBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
 import { type DataCorruption, unlessCorrupted } from '../store/corruption.ts';
@@ -112,8 +112,8 @@ export class IndexedLogStore implements LogStore {
       return () => {
         for (const key of rewritten) this.#segments.forget(key);
         for (const checked of fitted) {
-          // A gap may have replaced a shorter one that is still cached.
-          if (isGap(checked.segment)) this.#segments.forget(seqKey(checked.segment.origin, checked.segment.firstSeq));
+          // A pruned range may have replaced a shorter one that is still cached.
+          if (isPrunedRange(checked.segment)) this.#segments.forget(seqKey(checked.segment.origin, checked.segment.firstSeq));
           this.erasures.committed(checked);
           this.erasedVersions.committed(checked);
           this.schemas.committed(checked);

@@ -1,4 +1,4 @@
-import { isGap } from '@grapevine/cluster-node/log/segment.ts';
+import { isPrunedRange } from '@grapevine/cluster-node/log/segment.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -66,7 +66,7 @@ export class Ledger {
   /** Learns the messages that a node writes to its own log, also those whose publishers never get a response. */
   committed(node: ScriptedNode, segments: readonly CheckedSegment[]): void {
     for (const { segment, leafHashes } of segments) {
-      if (isGap(segment)) this.#world.situations.reached('gap taken');
+      if (isPrunedRange(segment)) this.#world.situations.reached('pruned range taken');
       if (segment.origin !== node.origin) continue;
       const { length } = segment.records;
       for (const [i, record] of segment.records.entries()) {
@@ -87,7 +87,7 @@ export class Ledger {
     for (const node of nodes.filter(({ running }) => running)) {
       const { pruning, replica } = node.node;
       if (pruning.report()?.prunedEntries) situations.reached('entries pruned');
-      if (replica.overtaken.size > 0) situations.reached('log ended inside a gap');
+      if (replica.overtaken.size > 0) situations.reached('log ended inside a pruned range');
       for (const message of kept) this.#requireKept(node, message);
       for (const message of erased) this.#requireErased(node, message);
     }

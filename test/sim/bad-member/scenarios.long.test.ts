@@ -82,7 +82,7 @@ test('a node that is cut off prunes nothing, while the majority goes on', async 
   await scenario.run(200);
   cutOff(scenario, c, 40_000);
   await scenario.run(30_000);
-  assert.deepEqual([shapeOf(a, a.origin), shapeOf(c, a.origin)], ['gap 1', 'erased']);
+  assert.deepEqual([shapeOf(a, a.origin), shapeOf(c, a.origin)], ['pruned range 1', 'erased']);
 });
 
 test('a new node waits for an absent member, which has the last copy', async () => {

@@ -1,5 +1,5 @@
 import type { LogPosition } from '../../../cluster-node/src/log/log-position.ts';
-import { isGap } from '../../../cluster-node/src/log/segment.ts';
+import { isPrunedRange } from '../../../cluster-node/src/log/segment.ts';
 import { segmentAt } from '../../../cluster-node/src/store/stored-log.ts';
 import type { ScriptedNode } from '../scripted/scripted-node.ts';
 
@@ -10,7 +10,7 @@ export type StoredForm = 'entry' | 'archived' | 'erased' | 'pruned' | 'absent';
 export function storedForm({ data }: ScriptedNode, { origin, seq }: LogPosition): StoredForm {
   const segment = segmentAt(data, origin, seq);
   if (segment === undefined) return 'absent';
-  return isGap(segment) ? 'pruned' : (segment.records[seq - segment.firstSeq]?.kind ?? 'absent');
+  return isPrunedRange(segment) ? 'pruned' : (segment.records[seq - segment.firstSeq]?.kind ?? 'absent');
 }
 
 /** Whether a disk has the texts of an entry, with or without its body. */

@@ -62,9 +62,9 @@ const badMemberSituations = {
   'expired body left the archive': 'the body of an expired message was in the archive, and was gone in the end',
   'key ended': 'a message with an empty body deleted a key',
   'message erased': situations['message erased'],
-  'entries pruned': 'a node replaced erased entries by a gap',
-  'gap taken': 'a node accepted a gap from a peer',
-  'log ended inside a gap': 'the peers of a node had pruned the place at which its log had to continue',
+  'entries pruned': 'a node replaced erased entries by a pruned range',
+  'pruned range taken': 'a node accepted a pruned range from a peer',
+  'log ended inside a pruned range': 'the peers of a node had pruned the place at which its log had to continue',
 } as const;
 
 export type Situation = keyof typeof situations | keyof typeof badMemberSituations;

@@ -191,7 +191,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${core}/commits/log-tips.ts`,
-        find: "    if (overlaps && !isGap(segment)) return { kind: 'refused', reason: 'overlap' };\n",
+        find: "    if (overlaps && !isPrunedRange(segment)) return { kind: 'refused', reason: 'overlap' };\n",
         replace: '',
       },
     ],

@@ -52,7 +52,7 @@ export const pruningMutants: readonly Mutant[] = [
     'new Map(); this.#unheard',
   ),
   mutant(
-    'accepts a gap over new messages',
+    'accepts a pruned range over new messages',
     'replication/core/commits/erasure-guard.ts',
     'Math.max(this.#smallestAgeMs, this.#pruneAfterMs)',
     '0',
@@ -72,10 +72,10 @@ export const pruningMutants: readonly Mutant[] = [
   mutant('destroys stale messages', 'reconciliation/comparison/stale-messages.ts', 'await setAside(messages, kind)', ''),
   mutant('shows what a pruned record has erased', 'views/append-segment.ts', 'noteMissed(batch, segment);', ''),
   mutant(
-    'reconciles only after gaps',
+    'reconciles only after pruned ranges',
     'views/append-segment.ts',
     'noteMissed(batch, segment);',
-    'if (isGap(segment)) noteMissed(batch, segment);',
+    'if (isPrunedRange(segment)) noteMissed(batch, segment);',
   ),
   mutant(
     'believes a single authoritative member',
@@ -92,22 +92,22 @@ export const pruningMutants: readonly Mutant[] = [
     'test/sim/pruning/reads-at-old-data.long.test.ts',
   ),
   mutant(
-    'keeps writing to a log that ends inside a gap',
+    'keeps writing to a log that ends inside a pruned range',
     'reconciliation/comparison/comparison.ts',
     'if (isWriting)',
     'if (false)',
   ),
   mutant(
-    'keeps the views of messages that a gap has repaired',
+    'keeps the views of messages that a pruned range has repaired',
     'integrity/corruption/repair-segment.ts',
-    'forgetErased(batch, indexes, gap);',
+    'forgetErased(batch, indexes, prunedRange);',
     '',
   ),
   mutant(
-    'lets earlier releases open data with gaps',
+    'lets earlier releases open data with pruned ranges',
     'store/schema.ts',
-    'versionWithGaps = 2',
-    'versionWithGaps = 1',
+    'versionWithPrunedRanges = 2',
+    'versionWithPrunedRanges = 1',
     store,
   ),
   mutant(

@@ -122,7 +122,7 @@ test('nodes that have pruned a replaced value report that, and get it back with 
   const [a, b, c] = scenario.nodes;
   const id = await publish(scenario, a, oldValue);
   await fork(scenario, () => publish(scenario, c, newValue));
-  assert.equal(shapeOf(a, a.origin), 'gap 1');
+  assert.equal(shapeOf(a, a.origin), 'pruned range 1');
   await adopt(scenario, a, b);
   for (const host of [a, b]) {
     assert.partialDeepStrictEqual(host.node.comparison.report().holes, { pruned: 1, keptAt: [c.name] });
@@ -141,12 +141,12 @@ test('a replaced value is set aside although it was the end of a log that is ove
     await publish(scenario, c, newValue);
     await scenario.publishExpiring(a, 1);
   });
-  assert.equal(shapeOf(a, a.origin), 'gap 2');
+  assert.equal(shapeOf(a, a.origin), 'pruned range 2');
   await adopt(scenario, a, b);
   assert.deepEqual(c.setAside, new Set([id]));
 });
 
-test('one of two nodes catches up if its branch inside a gap has only the deletion of a key', async () => {
+test('one of two nodes catches up if its branch inside a pruned range has only the deletion of a key', async () => {
   const scenario = await Scenario.start({ nodes: 2 });
   const [a, b] = scenario.nodes;
   const { origin } = a;
@@ -160,12 +160,15 @@ test('one of two nodes catches up if its branch inside a gap has only the deleti
   await scenario.publish(a, topics.state, '', 'deleted');
   b.start();
   await scenario.run(60_000);
-  assert.equal(shapeOf(a, origin), 'gap 8');
+  assert.equal(shapeOf(a, origin), 'pruned range 8');
   scenario.requireSteady();
 });
 
-/** Leaves the third node stopped, with the only copy of a message that is older than the others' gap at its place. */
-async function forkBeforeGap(scenario, draft) {
+/**
+ * Leaves the third node stopped, with the only copy of a message that is older than the others' pruned range at its
+ * place.
+ */
+async function forkBeforePrunedRange(scenario, draft) {
   const [a, b, c] = scenario.nodes;
   const { origin } = a;
   await publish(scenario, a, lasting);
@@ -180,7 +183,7 @@ async function forkBeforeGap(scenario, draft) {
   await scenario.forget(c);
   await scenario.publishExpiring(a, 7);
   await scenario.run();
-  assert.equal(shapeOf(b, origin), 'message, gap 7');
+  assert.equal(shapeOf(b, origin), 'message, pruned range 7');
   return id;
 }
 
@@ -189,10 +192,10 @@ function fill({ disk }) {
   disk.otherBytes = disk.space.freeBytes - 15 * 1024 * 1024;
 }
 
-test('a branch that is older than the gap of the other branch is set aside, once the disk has room', async () => {
+test('a branch that is older than the pruned range of the other branch is set aside, once the disk has room', async () => {
   const scenario = await Scenario.start();
   const [, , c] = scenario.nodes;
-  const id = await forkBeforeGap(scenario, oldValue);
+  const id = await forkBeforePrunedRange(scenario, oldValue);
   await scenario.restart(c, () => fill(c));
   await scenario.run(40_000);
   assert.ok(shows(c, id));
@@ -202,11 +205,11 @@ test('a branch that is older than the gap of the other branch is set aside, once
   assert.deepEqual(c.setAside, new Set([id]));
 });
 
-test('a message returns that a branch older than the gap had displaced', async () => {
+test('a message returns that a branch older than the pruned range had displaced', async () => {
   const scenario = await Scenario.start({ maxBytes: 1_300 });
   const [, b, c] = scenario.nodes;
   const id = await publish(scenario, b, large, lasting);
-  await forkBeforeGap(scenario, large);
+  await forkBeforePrunedRange(scenario, large);
   await scenario.restart(c);
   assert.equal(shows(c, id), false);
   await scenario.run(40_000);
@@ -226,13 +229,13 @@ test('a fork of another log does not keep a restored node from giving up an eras
   assert.deepEqual(shownAt(scenario, id), []);
 });
 
-/** The first node forks its log inside a gap of the others, which are down until `write` has ended. */
-async function forkInsideGap(scenario, hundreds, write) {
+/** The first node forks its log inside a pruned range of the others, which are down until `write` has ended. */
+async function forkInsidePrunedRange(scenario, hundreds, write) {
   const [a, b, c] = scenario.nodes;
   await scenario.publishExpiring(a, 1);
   const restore = a.snapshot();
   for (let i = 0; i < hundreds; i++) await scenario.publish(a, topics.expiring, 'text', undefined, 100);
-  await scenario.untilShape(a, `gap ${100 * hundreds + 1}`);
+  await scenario.untilShape(a, `pruned range ${100 * hundreds + 1}`);
   await scenario.run(10_000);
   for (const node of [b, c]) node.kill();
   await scenario.restart(a, restore);
@@ -243,10 +246,10 @@ async function forkInsideGap(scenario, hundreds, write) {
   return id;
 }
 
-test('a branch inside a gap stays until the disk has room to set it aside', async () => {
+test('a branch inside a pruned range stays until the disk has room to set it aside', async () => {
   const scenario = await Scenario.start();
   const [a] = scenario.nodes;
-  const id = await forkInsideGap(scenario, 1, async () => {
+  const id = await forkInsidePrunedRange(scenario, 1, async () => {
     const id = await publish(scenario, a, lasting);
     fill(a);
     return id;
@@ -265,13 +268,13 @@ for (const { hundreds, isCorrupted } of [
   { hundreds: 4, isCorrupted: true },
 ]) {
   const corruption = isCorrupted ? ', and the segment that names their object is corrupted' : '';
-  test(`a branch of ${hundreds}00 messages inside a gap stays if its bodies are only in the archive${corruption}`, async () => {
+  test(`a branch of ${hundreds}00 messages inside a pruned range stays if its bodies are only in the archive${corruption}`, async () => {
     const scenario = await Scenario.start();
     const [a] = scenario.nodes;
     // Only this node gets an archive, so that the others prune without waiting for one.
     a.erasesUnconfirmed = true;
     a.rules = { archiveAfterSeconds: 1, forgetAfterMs: 5_000 };
-    const id = await forkInsideGap(scenario, 7, async () => {
+    const id = await forkInsidePrunedRange(scenario, 7, async () => {
       const ids = [];
       while (ids.length < hundreds) ids.push(await scenario.publish(a, topics.kept, 'x'.repeat(300), undefined, 100));
       await scenario.run(40_000);
@@ -289,11 +292,11 @@ for (const { hundreds, isCorrupted } of [
   });
 }
 
-test('a message returns that a branch inside a gap had displaced', async () => {
+test('a message returns that a branch inside a pruned range had displaced', async () => {
   const scenario = await Scenario.start({ maxBytes: 1_300 });
   const [a, b] = scenario.nodes;
   const id = await publish(scenario, b, large, lasting);
-  await forkInsideGap(scenario, 1, async () => {
+  await forkInsidePrunedRange(scenario, 1, async () => {
     await publish(scenario, a, large);
     await scenario.run(10_000);
     assert.equal(shows(a, id), false);
@@ -330,7 +333,7 @@ for (const [length, count, tellRoots] of [
     await scenario.publishExpiring(a, count);
     await scenario.publishExpiring(b, 3);
     await scenario.run();
-    assert.equal(shapeOf(b, origin), `message, gap ${count}`);
+    assert.equal(shapeOf(b, origin), `message, pruned range ${count}`);
     fill(c);
     for (const host of [a, b]) host.alter = (message) => ({ ...message, pieces: [] });
     if (!tellRoots) for (const host of [a, b]) voteWithoutRoots(host);

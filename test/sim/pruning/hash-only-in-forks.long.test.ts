@@ -112,7 +112,7 @@ test('a lag behind a busy log is not taken for a fork, so one member is enough t
   assert.equal(doubts.at(-1), false);
 });
 
-test('one member verifies the hash-only entries before a gap in which the log of a node ends', async () => {
+test('one member verifies the hash-only entries before a pruned range in which the log of a node ends', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   await scenario.publish(a, topics.kept);

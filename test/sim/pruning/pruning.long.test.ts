@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gapOf } from '@grapevine/cluster-node/log/gap.ts';
+import { prunedRangeOf } from '@grapevine/cluster-node/log/pruned-range.ts';
 import { nodeHeadVerifier } from '@grapevine/cluster-node/network/crypto/ed25519.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/network/crypto/node-tree-hash.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -19,13 +19,13 @@ test('pruning keeps the root and the proofs, forgets the ids, and lets an empty 
   await scenario.publishExpiring(a, 3);
   const root = a.node.replica.flushed.root();
   await scenario.run();
-  assert.equal(shapeOf(a, a.origin), 'gap 141, message, gap 3');
+  assert.equal(shapeOf(a, a.origin), 'pruned range 141, message, pruned range 3');
   assert.deepEqual(a.node.replica.flushed.root(), root);
   assert.equal(a.node.views.locate(expired), undefined);
   await scenario.restart(c, () => c.loseData());
   await scenario.publishExpiring(a, 2);
   await scenario.run();
-  assert.equal(shapeOf(c, a.origin), 'gap 141, message, gap 5');
+  assert.equal(shapeOf(c, a.origin), 'pruned range 141, message, pruned range 5');
   assert.ok(shows(c, kept));
   assert.equal(c.setAside.size, 0);
   scenario.requireSteady();
@@ -40,7 +40,7 @@ test('the period begins with the erasure, not with the message', async () => {
   await scenario.run(9_500);
   assert.equal(shapeOf(a, a.origin), 'erased');
   await scenario.run(5_000);
-  assert.equal(shapeOf(a, a.origin), 'gap 1');
+  assert.equal(shapeOf(a, a.origin), 'pruned range 1');
 });
 
 test('a member that is away holds up pruning, also after the others have restarted', async () => {
@@ -67,7 +67,7 @@ test('a member that responds holds up only what it lacks', async () => {
   c.disk.otherBytes = c.disk.space.freeBytes;
   await scenario.publishExpiring(a, 1);
   await scenario.run();
-  assert.equal(shapeOf(a, a.origin), 'gap 2, erased');
+  assert.equal(shapeOf(a, a.origin), 'pruned range 2, erased');
   assert.deepEqual(heldUpBy(a), [{ node: c.name, reason: 'behind' }]);
 });
 
@@ -97,8 +97,8 @@ async function removeBehindItsBack(scenario, leave) {
   for (const id of [erased, last]) await scenario.erase(b, id);
   await scenario.publish(b, topics.state, '', 'cart');
   await scenario.run();
-  assert.equal(shapeOf(b, a.origin), 'gap 2, message, gap 10');
-  assert.equal(shapeOf(b, b.origin), 'gap 3');
+  assert.equal(shapeOf(b, a.origin), 'pruned range 2, message, pruned range 10');
+  assert.equal(shapeOf(b, b.origin), 'pruned range 3');
   return { kept, removed: new Set([erased, ended, last]) };
 }
 
@@ -114,7 +114,7 @@ function assertNothingCameBack(scenario, returned, { kept, removed, setAside = r
   }
 }
 
-test('a forgotten node returns with a log that ends inside a gap, and nothing that was erased comes back', async () => {
+test('a forgotten node returns with a log that ends inside a pruned range, and nothing that was erased comes back', async () => {
   const scenario = await Scenario.start();
   const [, , c] = scenario.nodes;
   const history = await removeBehindItsBack(scenario, () => {
@@ -128,7 +128,7 @@ test('a forgotten node returns with a log that ends inside a gap, and nothing th
 
 for (const [name, index, backUp] of [
   ['a copy of a data folder', 2, (node) => node.copyFolder()],
-  ['a snapshot whose own log ends inside a gap', 0, (node) => node.snapshot()],
+  ['a snapshot whose own log ends inside a pruned range', 0, (node) => node.snapshot()],
 ]) {
   test(`nothing that was erased comes back from ${name}`, async () => {
     const scenario = await Scenario.start();
@@ -245,7 +245,7 @@ for (const [place, isOvertaken] of [
   ['over', true],
   ['after', false],
 ]) {
-  test(`a node keeps what its rules keep, although nodes with other rules send a gap ${place} it`, async () => {
+  test(`a node keeps what its rules keep, although nodes with other rules send a pruned range ${place} it`, async () => {
     const scenario = await Scenario.start();
     const [a, , c] = scenario.nodes;
     await scenario.restart(c, () => Object.assign(c.rules, { eraseAfterSeconds: 0 }));
@@ -259,7 +259,7 @@ for (const [place, isOvertaken] of [
     await scenario.run();
     c.start();
     await scenario.run();
-    assert.equal(shapeOf(c, a.origin), isOvertaken ? 'message' : 'message, message, gap 3');
+    assert.equal(shapeOf(c, a.origin), isOvertaken ? 'message' : 'message, message, pruned range 3');
     assert.ok(shows(c, id));
     await scenario.restart(c, () => Object.assign(c.rules, { eraseAfterSeconds: 1 }));
     await scenario.run();
@@ -292,16 +292,16 @@ test('a message at the end of an overtaken log stays until a majority with the s
   scenario.requireSteady();
 });
 
-/** Makes a node respond to every pull with a gap over the whole log of `origin`, whose hashes are correct. */
-function sendFalseGaps(liar, origin) {
+/** Makes a node respond to every pull with a pruned range over the whole log of `origin`, whose hashes are correct. */
+function sendFalsePrunedRanges(liar, origin) {
   liar.alter = (message) => {
     if (message.type !== 'pull-response' || message.pieces.length === 0) return message;
-    const { bytes } = gapOf(nodeTreeHash, liar.node.log.tree(origin), 0, liar.node.replica.flushed.head(origin));
+    const { bytes } = prunedRangeOf(nodeTreeHash, liar.node.log.tree(origin), 0, liar.node.replica.flushed.head(origin));
     return { ...message, pieces: [{ kind: 'segment', bytes }] };
   };
 }
 
-test('a false gap over messages that a node has removes none of them', async () => {
+test('a false pruned range over messages that a node has removes none of them', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const first = await scenario.publish(a, topics.kept);
@@ -309,7 +309,7 @@ test('a false gap over messages that a node has removes none of them', async () 
   c.kill();
   await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
-  for (const liar of [a, b]) sendFalseGaps(liar, a.origin);
+  for (const liar of [a, b]) sendFalsePrunedRanges(liar, a.origin);
   a.node.comparison.holdings = () => ({
     prunedFrom: 0,
     endSeq: 2,
@@ -336,7 +336,7 @@ test('a node does not prune the expired end of a log that a member can continue'
   c.kill();
   const later = await scenario.publish(a, topics.kept);
   await scenario.run(5_000);
-  for (const liar of [a, b]) sendFalseGaps(liar, origin);
+  for (const liar of [a, b]) sendFalsePrunedRanges(liar, origin);
   a.node.comparison.holdings = () => ({
     prunedFrom: 0,
     endSeq: 2,
@@ -353,13 +353,13 @@ test('a node does not prune the expired end of a log that a member can continue'
   assert.ok(shows(c, later));
 });
 
-test('a false gap over messages that are too new to be pruned is not accepted', async () => {
+test('a false pruned range over messages that are too new to be pruned is not accepted', async () => {
   const scenario = await Scenario.start({ pruneAfterSeconds: 60 });
   const [a, b, c] = scenario.nodes;
   c.kill();
   await scenario.publish(a, topics.kept);
   await scenario.run(3_000);
-  sendFalseGaps(b, a.origin);
+  sendFalsePrunedRanges(b, a.origin);
   a.alter = (message) => (message.type === 'pull-response' ? { ...message, pieces: [] } : message);
   c.start();
   await scenario.run();
@@ -389,7 +389,7 @@ test('one member that claims to have erased everything takes nothing from a new 
   scenario.requireSteady();
 });
 
-test('a gap is repaired after corruption of any of its fields', async () => {
+test('a pruned range is repaired after corruption of any of its fields', async () => {
   const scenario = await Scenario.start();
   const [a, , c] = scenario.nodes;
   const { origin } = a;
@@ -398,11 +398,11 @@ test('a gap is repaired after corruption of any of its fields', async () => {
     await scenario.publish(a, topics.kept);
   }
   await scenario.run();
-  const gap = c.segments(origin)[2];
-  for (const byte of [0, 5, 22, 24, 28, 30, 40, 68, 80, 120, 170, gap.length - 1]) {
-    c.flip(origin, gap, 8 * byte);
+  const prunedRange = c.segments(origin)[2];
+  for (const byte of [0, 5, 22, 24, 28, 30, 40, 68, 80, 120, 170, prunedRange.length - 1]) {
+    c.flip(origin, prunedRange, 8 * byte);
     await scenario.run(4_000);
-    assert.deepEqual(c.segments(origin)[2], gap, `byte ${byte}`);
+    assert.deepEqual(c.segments(origin)[2], prunedRange, `byte ${byte}`);
   }
   await scenario.run();
   scenario.requireSteady();
@@ -449,12 +449,12 @@ test('a corrupted message that the others have pruned meanwhile leaves the views
   await scenario.run();
   c.start();
   await scenario.run();
-  assert.equal(shapeOf(c, origin), 'gap 3');
+  assert.equal(shapeOf(c, origin), 'pruned range 3');
   assert.equal(c.node.integrity.scrubber.counts.viewRecords, 0, 'the scrub had to correct the views');
   scenario.requireSteady();
 });
 
-test('a node that has forked its log inside a gap takes a new origin, and sets its branch aside', async () => {
+test('a node that has forked its log inside a pruned range takes a new origin, and sets its branch aside', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const { origin } = a;

@@ -18,7 +18,7 @@ async function missErasure(scenario) {
   const vector = first.node.views.vector();
   await scenario.run();
   return {
-    async copyGap() {
+    async copyPrunedRange() {
       reconnect();
       assert.ok(await scenario.until(last.node.waitFor(vector, 60_000)));
     },
@@ -33,8 +33,8 @@ test('a read with the token of a missed erasure waits for the comparison, after 
   const scenario = await Scenario.start();
   const last = scenario.nodes.at(-1);
   for (let absence = 0; absence < 2; absence++) {
-    const { copyGap, readAt } = await missErasure(scenario);
-    await copyGap();
+    const { copyPrunedRange, readAt } = await missErasure(scenario);
+    await copyPrunedRange();
     assert.equal(await readAt(last, 0), 'NOT_YET');
     assert.equal(await readAt(last, 5_000), 'erased');
   }
@@ -47,9 +47,9 @@ for (const [when, nodes] of [
   test(`a node that cannot finish its comparison serves reads again after 10 s, if ${when}`, async () => {
     const scenario = await Scenario.start({ nodes });
     const last = scenario.nodes.at(-1);
-    const { copyGap, readAt } = await missErasure(scenario);
+    const { copyPrunedRange, readAt } = await missErasure(scenario);
     if (nodes === 3) scenario.nodes[1].kill();
-    await copyGap();
+    await copyPrunedRange();
     assert.equal(await readAt(scenario.nodes[0], 0), 'erased');
     assert.equal(await readAt(last, 9_000), 'NOT_YET');
     assert.equal(await readAt(last, 1_100), 'shown');

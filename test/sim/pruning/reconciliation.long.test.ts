@@ -11,7 +11,7 @@ async function eraseAfterBackup(scenario, id) {
   const restore = c.copyFolder();
   await scenario.erase(b, id);
   await scenario.run();
-  assert.equal(shapeOf(b, b.origin), 'gap 1');
+  assert.equal(shapeOf(b, b.origin), 'pruned range 1');
   return restore;
 }
 
@@ -65,7 +65,7 @@ test('a node that is left alone before it has compared prunes on, and compares w
   for (const node of [a, b]) await scenario.forget(node);
   await scenario.publishExpiring(c, 1);
   await scenario.run();
-  assert.equal(shapeOf(c, c.origin), 'gap 1');
+  assert.equal(shapeOf(c, c.origin), 'pruned range 1');
   for (const node of [a, b]) node.start();
   await scenario.run(40_000);
   assert.equal(shows(c, id), false);
@@ -87,9 +87,9 @@ test('a backup is reconciled also after pruning was switched off', async () => {
 });
 
 for (const [where, corrupted, later] of [
-  ['at the start of a gap', 0, 0],
-  ['at the start of a gap in which its log ends', 0, 3],
-  ['inside a gap in which its log ends', 1, 3],
+  ['at the start of a pruned range', 0, 0],
+  ['at the start of a pruned range in which its log ends', 0, 3],
+  ['inside a pruned range in which its log ends', 1, 3],
 ]) {
   test(`a backup is reconciled although it has corruption ${where}`, async () => {
     const scenario = await Scenario.start();
@@ -132,7 +132,7 @@ test('an erased message does not return when a repair copies its segment from a 
   );
 });
 
-test('a member that lacks the newest gap is not authoritative, although it had everything before', async () => {
+test('a member that lacks the newest pruned range is not authoritative, although it had everything before', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const id = await scenario.publish(a, topics.kept);
@@ -147,7 +147,7 @@ test('a member that lacks the newest gap is not authoritative, although it had e
   await scenario.erase(b, id);
   await scenario.run();
   Object.assign(a.node.comparison, { state: () => reported, holdings: () => held });
-  // The gap with the erasure arrives only after the first status poll.
+  // The pruned range with the erasure arrives only after the first status poll.
   for (const node of [a, b]) node.alter = (message) => withoutLog(message, b.origin);
   await scenario.restart(c, restore);
   await scenario.run();
@@ -178,7 +178,7 @@ test('two backups that are overtaken in different logs do not wait for each othe
     await scenario.run();
   }
   for (const node of [a, b]) node.kill();
-  // The first must get the second's log as a gap. If it copied the old message, two would keep it against one.
+  // The first must get the second's log as a pruned range. If it copied the old message, two would keep it against one.
   for (const [node, restore] of restores) {
     await scenario.restart(node, restore);
     await scenario.run(30_000);
@@ -205,8 +205,8 @@ test('an overtaken backup catches up if the others have removed its bodies from 
     for (const { process } of scenario.nodes) process.thaw();
     await scenario.run(10_000);
   }
-  await scenario.untilShape(a, 'gap 2001');
-  await scenario.untilShape(b, 'gap 21');
+  await scenario.untilShape(a, 'pruned range 2001');
+  await scenario.untilShape(b, 'pruned range 21');
   await scenario.restart(c, restore);
   await scenario.run(40_000);
   scenario.requireSteady();

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { decodeSegment, isAllErased, isGap, type Segment } from '@grapevine/cluster-node/log/segment.ts';
+import { decodeSegment, isAllErased, isPrunedRange, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { PublishOutcome } from '@grapevine/cluster-node/publishing/publisher.ts';
 import { SafetyViolation } from '../check/violation.ts';
 import { type Settings, usualSettings } from '../plan/plan.ts';
@@ -75,10 +75,10 @@ export class Scenario extends Cluster {
   }
 }
 
-/** A log on a node's disk, such as `gap 3, message, erased`. */
+/** A log on a node's disk, such as `pruned range 3, message, erased`. */
 export function shapeOf(node: ScriptedNode, origin: string): string {
   const describe = (segment: Segment): string => {
-    if (isGap(segment)) return `gap ${segment.head.size - segment.firstSeq}`;
+    if (isPrunedRange(segment)) return `pruned range ${segment.head.size - segment.firstSeq}`;
     return isAllErased(segment) ? 'erased' : 'message';
   };
   return node.segments(origin).map(decodeSegment).map(describe).join(', ');
@@ -88,9 +88,12 @@ export function shows({ node }: ScriptedNode, id: string): boolean {
   return node.views.message(id) !== undefined;
 }
 
-/** Whether nothing is left to prune: no segment without a message, no two gaps in a row, no record of an erasure. */
+/**
+ * Whether nothing is left to prune: no segment without a message, no two pruned ranges in a row, no record of an
+ * erasure.
+ */
 function isAllPruned(host: ScriptedNode): boolean {
   const { comparison, log } = host.node;
   const shapes = log.heads().map(({ origin }) => shapeOf(host, origin));
-  return comparison.isReconciled && host.erasures.size === 0 && !shapes.some((one) => /erased|gap \d+, gap/.test(one));
+  return comparison.isReconciled && host.erasures.size === 0 && !shapes.some((one) => /erased|pruned range \d+, pruned range/.test(one));
 }

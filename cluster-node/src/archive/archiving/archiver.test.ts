@@ -8,7 +8,7 @@ import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { noWork } from '../../retention/unfinished-work.ts';
 import { seqKey, tileKey } from '../../store/keys.ts';
 import { segmentAt } from '../../store/stored-log.ts';
-import { pruneSegments } from '../../views/stored-gaps.ts';
+import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
 import { archiveFailure } from '../archive-failure.ts';
 import { archivingNode } from '../archiving-node.fixture.ts';
 import { MemoryArchive } from '../memory-archive.fixture.ts';

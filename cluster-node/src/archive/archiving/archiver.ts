@@ -45,7 +45,10 @@ export interface ArchiverParts extends ObjectUpdaterParts, Pick<ObjectEraserPart
   /** The copies that other nodes have of a segment. */
   readonly copies: CopySource;
   readonly erasedEverywhere: ErasedEverywhere;
-  /** If this node's copy of a log ends inside a gap of the other members, returns where that gap begins. */
+  /**
+   * If this node's copy of a log ends inside a pruned range of the other members, returns where that pruned range
+   * begins.
+   */
   readonly overtakenFrom?: (origin: string) => number | undefined;
 }
 

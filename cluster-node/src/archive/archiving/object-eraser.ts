@@ -14,7 +14,7 @@ import {
   urgentNotes,
 } from '../../store/erasure-notes/archived-remains.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { gapAt } from '../../store/stored-log.ts';
+import { prunedRangeAt } from '../../store/stored-log.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
@@ -150,7 +150,7 @@ export class ObjectEraser {
 
   async #isGoneEverywhere({ origin, firstSeq, endSeq }: PrunedNote): Promise<boolean> {
     const { store, erasedEverywhere } = this.#parts;
-    if ((gapAt(store.flushed, origin, firstSeq)?.head.size ?? 0) < endSeq) return false;
+    if ((prunedRangeAt(store.flushed, origin, firstSeq)?.head.size ?? 0) < endSeq) return false;
     const seqs = Array.from({ length: endSeq - firstSeq }, (_, i) => firstSeq + i);
     return (await erasedEverywhere(origin, seqs)).size === seqs.length;
   }

@@ -3,16 +3,16 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { treeBeforeGap } from '../../log/gap.ts';
+import { treeBeforePrunedRange } from '../../log/pruned-range.ts';
 import type { NodeRun } from '../../log/grown-tree.ts';
-import { isGap } from '../../log/segment.ts';
+import { isPrunedRange } from '../../log/segment.ts';
 import { frontierAt, withLeaves, withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValue, KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../store/keys.ts';
 import { readQuarantined, type EntryRange } from '../../store/quarantine.ts';
-import { gapAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../store/stored-log.ts';
+import { prunedRangeAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Corruption in a log. */
@@ -80,12 +80,12 @@ export class OriginScrub {
     const firstSeq = this.#next;
     const bytes = this.#data.get('segments', seqKey(this.origin, firstSeq));
     if (bytes !== undefined) return this.#check(firstSeq, bytes);
-    const gap = gapAt(this.#data, this.origin, firstSeq);
-    if (gap !== undefined) {
+    const prunedRange = prunedRangeAt(this.#data, this.origin, firstSeq);
+    if (prunedRange !== undefined) {
       // Pruning has joined this entry with earlier ones since the last step. The check restarts at the start of their
-      // gap.
-      [this.#next, this.#isProven, this.#candidates] = [gap.firstSeq, false, []];
-      return this.#check(gap.firstSeq, gap.bytes);
+      // pruned range.
+      [this.#next, this.#isProven, this.#candidates] = [prunedRange.firstSeq, false, []];
+      return this.#check(prunedRange.firstSeq, prunedRange.bytes);
     }
     const known = readQuarantined(this.#data, this.origin, firstSeq);
     const step = this.#reject(firstSeq, undefined, 'It is missing.');
@@ -109,8 +109,8 @@ export class OriginScrub {
     const { segment } = found;
     const { head } = segment;
     const { hash } = this.#checks;
-    // A gap contains the hashes of the tree before it, so it can be checked even after earlier corruption.
-    const candidates = isGap(segment) && !this.#isProven ? [treeBeforeGap(hash, segment)] : this.#candidates;
+    // A pruned range contains the hashes of the tree before it, so it can be checked even after earlier corruption.
+    const candidates = isPrunedRange(segment) && !this.#isProven ? [treeBeforePrunedRange(hash, segment)] : this.#candidates;
     for (const candidate of candidates) {
       const grown = withSegment(hash, candidate, found);
       if (grown === undefined) continue;
@@ -121,7 +121,7 @@ export class OriginScrub {
       if (firstSeq === 0) findings.push(...this.#straysAfterEnd());
       return { findings, bytes: bytes.length, sound: found, isInconclusive: false };
     }
-    if (this.#isProven || isGap(segment) || this.#treeMatches(head)) {
+    if (this.#isProven || isPrunedRange(segment) || this.#treeMatches(head)) {
       return this.#reject(firstSeq, bytes, 'Its entries do not match the root in its signed head.');
     }
     this.#candidates = [

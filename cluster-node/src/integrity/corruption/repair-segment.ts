@@ -5,8 +5,8 @@ import type { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import { leadsToHead } from '../../log/gap.ts';
-import { decodeSegment, type Gap, isAllErased, isGap, type SegmentRecord } from '../../log/segment.ts';
+import { leadsToHead } from '../../log/pruned-range.ts';
+import { decodeSegment, type PrunedRange, isAllErased, isPrunedRange, type SegmentRecord } from '../../log/segment.ts';
 import { frontierAt, withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { postpone } from '../../retention/progress.ts';
 import { archivedNamedBy } from '../../store/archive-blocks.ts';
@@ -23,14 +23,14 @@ import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey } from '../../store/keys.ts';
 import { putQuarantined, type Quarantined, readQuarantined, type EntryRange } from '../../store/quarantine.ts';
 import { replaceSegments } from '../../store/replace-segments.ts';
-import { mayHaveGaps } from '../../store/schema.ts';
+import { mayHavePrunedRanges } from '../../store/schema.ts';
 import { type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { writeNodes } from '../../store/tree-changes.ts';
 import { isHidden } from '../../views/duplicates.ts';
 import { forgetErased } from '../../views/erasure/erasure.ts';
 import { projectReturned } from '../../views/projection.ts';
 import { checkSegmentViews, repairSegmentViews } from '../../views/segment-views.ts';
-import { provenGap, settleGap } from '../../views/stored-gaps.ts';
+import { provenPrunedRange, settlePrunedRange } from '../../views/stored-pruned-ranges.ts';
 import { isPosted, postingPlaceOf } from '../../views/topic-postings.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
@@ -55,9 +55,9 @@ export function repairSegment(
   const record = readQuarantined(batch, origin, firstSeq);
   const own = readHead(batch, origin);
   if (record === undefined || record.repairedMs !== undefined || own === undefined) return false;
-  const gap = gapIn(bytes);
-  if (gap !== undefined) {
-    markRepaired(batch, record, repairWithGap(batch, indexes, checks, record, gap), nowMs);
+  const prunedRange = prunedRangeIn(bytes);
+  if (prunedRange !== undefined) {
+    markRepaired(batch, record, repairWithPrunedRange(batch, indexes, checks, record, prunedRange), nowMs);
     return true;
   }
   const copy = readSegment(origin, firstSeq, bytes, checks.hash);
@@ -72,7 +72,7 @@ export function repairSegment(
   if (!isInOwnLog(batch, found, grown.frontier, checks)) throw refused(record, 'it is of another branch of the log');
   writeNodes(batch, origin, grown.nodes);
   markRepaired(batch, record, head.size, nowMs);
-  if (mayHaveGaps(batch)) restoreIds(batch, indexes, found, own.ordinal);
+  if (mayHavePrunedRanges(batch)) restoreIds(batch, indexes, found, own.ordinal);
   projectReturned(batch, indexes, found, own.ordinal);
   noteRepaired(batch);
   postpone(batch, { origin, firstSeq, untilMs: 0 });
@@ -105,37 +105,38 @@ function markRepaired(batch: Batch, record: Quarantined, endSeq: number, nowMs: 
   noteErasure(batch, record.origin, record.firstSeq);
 }
 
-/** Adds the ids of a segment to the index. It lacks them if the segment takes the place of a corrupted gap. */
+/** Adds the ids of a segment to the index. It lacks them if the segment takes the place of a corrupted pruned range. */
 function restoreIds(batch: Batch, indexes: Indexes, found: FoundSegment, ordinal: number): void {
   const { findings } = checkSegmentViews(batch, indexes, found, ordinal);
   const missing = findings.filter((finding) => finding.kind === 'index' && finding.index === 'ids');
   repairSegmentViews(batch, indexes, found.segment.origin, missing);
 }
 
-function gapIn(bytes: Uint8Array): Gap | undefined {
+function prunedRangeIn(bytes: Uint8Array): PrunedRange | undefined {
   const copy = unlessCorrupted(() => readStored('Copy', () => decodeSegment(bytes)));
-  return isGap(copy) ? copy : undefined;
+  return isPrunedRange(copy) ? copy : undefined;
 }
 
 /**
- * Prunes a quarantined range as far as a peer's gap reaches, and returns where the new gap ends. Its hashes come from
- * this node's own tree, and no readable message is removed.
+ * Prunes a quarantined range as far as a peer's pruned range reaches, and returns where the new pruned range ends. Its
+ * hashes come from this node's own tree, and no readable message is removed.
  */
-function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, range: EntryRange, copy: Gap): number {
+function repairWithPrunedRange(batch: Batch, indexes: Indexes, checks: LogChecks, range: EntryRange, copy: PrunedRange): number {
   const { origin, firstSeq, endSeq } = range;
   const covers = copy.origin === origin && copy.firstSeq <= firstSeq && firstSeq < copy.head.size;
   if (!covers || !leadsToHead(checks.hash, copy) || !checks.verifier.verify(copy.head)) {
-    throw refused(range, 'it is no valid gap around this place');
+    throw refused(range, 'it is no valid pruned range around this place');
   }
   const head = copy.head.size <= endSeq ? copy.head : headAfter(batch, range);
-  const gap = provenGap(batch, checks, firstSeq, head);
+  const prunedRange = provenPrunedRange(batch, checks, firstSeq, head);
   const archived = archivedNamedBy(batch, { origin, firstSeq, endSeq: head.size }, copy);
-  if (archived.length > 0) throw refused(range, 'it is a gap over messages that this node has in the archive');
-  // The order matters: `forgetErased` has to read the stored gap, and the ids that `settleGap` removes from the tree.
-  replaceSegments(batch, { kind: 'repair', after: gap });
-  forgetErased(batch, indexes, gap);
-  settleGap(batch, gap);
-  noteMissed(batch, gap);
+  if (archived.length > 0) throw refused(range, 'it is a pruned range over messages that this node has in the archive');
+  // The order matters: `forgetErased` has to read the stored pruned range, and the ids that `settlePrunedRange` removes
+  // from the tree.
+  replaceSegments(batch, { kind: 'repair', after: prunedRange });
+  forgetErased(batch, indexes, prunedRange);
+  settlePrunedRange(batch, prunedRange);
+  noteMissed(batch, prunedRange);
   return head.size;
 }
 
@@ -144,7 +145,7 @@ function headAfter(batch: Batch, range: EntryRange): SignedHead {
   const next = segmentAt(batch, range.origin, range.endSeq);
   const head = (next ?? readHead(batch, range.origin))?.head;
   if (head !== undefined && (next === undefined || isAllErased(next))) return head;
-  throw refused(range, 'it is a gap over messages that this node still has');
+  throw refused(range, 'it is a pruned range over messages that this node still has');
 }
 
 /** Whether `tree` is a prefix of this node's log, according to its own head, its own tree, or the next segment. */

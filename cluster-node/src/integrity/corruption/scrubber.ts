@@ -215,8 +215,8 @@ export class Scrubber implements Task {
   }
 
   /**
-   * Gives a check of `entries` its share of the time that is left. A gap can replace millions of pruned entries, and
-   * counts as one full segment.
+   * Gives a check of `entries` its share of the time that is left. A pruned range can replace millions of pruned
+   * entries, and counts as one full segment.
    */
   #advanceSchedule(entries: number): void {
     const { dueMs, entriesLeft, msLeft } = this.#schedule;

@@ -13,7 +13,7 @@ import { segmentFrom } from '../../store/stored-log.ts';
 import { eraseEntries } from '../../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../../views/state-records.ts';
-import { pruneSegments } from '../../views/stored-gaps.ts';
+import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
 import { postingPlaceOf } from '../../views/topic-postings.ts';
 import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';

@@ -1,7 +1,7 @@
 /** Removes the newest entries of a log. A node does so only when it replaces its branch of a forked log. */
 
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { isGap, type Segment } from '../../log/segment.ts';
+import { isPrunedRange, type Segment } from '../../log/segment.ts';
 import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '../../log/tiles.ts';
 import { rewindProgress } from '../../retention/progress.ts';
 import type { Batch } from '../../store/batch.ts';
@@ -41,7 +41,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   while (end > size && bytes < stepBytes) {
     const segment = requireSegment(batch, origin, end - 1);
     const seqs = segment.records.map((_, i) => segment.firstSeq + i);
-    if (!isGap(segment)) eraseEntries(batch, indexes, hash, segment, seqs);
+    if (!isPrunedRange(segment)) eraseEntries(batch, indexes, hash, segment, seqs);
     replaceSegments(batch, { kind: 'cut', key: seqKey(origin, segment.firstSeq) });
     forgetRequested(batch, { origin, firstSeq: segment.firstSeq, endSeq: segment.head.size });
     cutHead(batch, origin, segment.firstSeq);

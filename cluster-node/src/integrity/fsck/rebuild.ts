@@ -31,7 +31,7 @@ import {
 } from '../../store/keys.ts';
 import { unsignedPlace } from '../../store/old-formats/unsigned-record.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
-import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../store/schema.ts';
+import { completeViews, prunedRangesMark, hasLaterViews, mayHavePrunedRanges, requireSchema } from '../../store/schema.ts';
 import { type LogChecks, originsIn, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { postedBytes, postedRecords } from '../../views/postings.ts';
 import { projectSegment } from '../../views/projection.ts';
@@ -66,7 +66,7 @@ export interface RebuildOptions {
  */
 export async function rebuild(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions): Promise<void> {
   await requireSchema(target);
-  if (mayHaveGaps(source)) await target.write([gapsMark]);
+  if (mayHavePrunedRanges(source)) await target.write([prunedRangesMark]);
   for (const table of ['quarantine', 'forks', 'retention'] as const) {
     await copy(target, table, everything, (range) => source.range(table, range));
   }

@@ -2,7 +2,7 @@ import type { Agreement, HashOnlyReport, StaleMessagesReport } from '@grapevine/
 import { type Holdings, newForms, type PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { openForks } from '../../integrity/forks/fork-log.ts';
-import type { Gap } from '../../log/segment.ts';
+import type { PrunedRange } from '../../log/segment.ts';
 import type { Replica } from '../../replication/core/replica.ts';
 import { endOtherRules, hadOtherRules } from '../../retention/progress.ts';
 import { hasEverPruned, keptSinceMs } from '../../store/erasure-notes/kept-since.ts';
@@ -159,8 +159,8 @@ export class Comparison {
   }
 
   /**
-   * Lets logs continue that end inside a gap of the other members, and erases the messages whose erasure this node has
-   * missed. Returns whether the votes of the members have left something undecided.
+   * Lets logs continue that end inside a pruned range of the other members, and erases the messages whose erasure this
+   * node has missed. Returns whether the votes of the members have left something undecided.
    *
    * It may run only while most members have this node's settings, which `start/erasing-by-rule.ts` ensures: the rules
    * say which messages go without a vote, and without being set aside.
@@ -169,9 +169,9 @@ export class Comparison {
     const { replica, members } = this.#parts;
     const openCases = new OpenCases();
     const failures: unknown[] = [];
-    for (const gap of [...replica.overtaken.values()]) {
+    for (const prunedRange of [...replica.overtaken.values()]) {
       // One log that is stuck must not hold up the others.
-      await this.#overcome(gap, openCases, stop).catch((error: unknown) => failures.push(error));
+      await this.#overcome(prunedRange, openCases, stop).catch((error: unknown) => failures.push(error));
     }
     if (failures.length > 0) throw failures[0];
     if (!this.isReconciled && replica.overtaken.size === 0) await this.#staleMessageSearch.round(openCases, stop);
@@ -235,11 +235,11 @@ export class Comparison {
     return replica.overtaken.size > 0 || (prunes && hasMissed(reader, untilMs));
   }
 
-  async #overcome(gap: Gap, openCases: OpenCases, stop: AbortSignal): Promise<void> {
+  async #overcome(prunedRange: PrunedRange, openCases: OpenCases, stop: AbortSignal): Promise<void> {
     const { replica, retire } = this.#parts;
-    const isWriting = gap.origin === replica.membership.self.origin && replica.mayWrite;
+    const isWriting = prunedRange.origin === replica.membership.self.origin && replica.mayWrite;
     if (isWriting) retire('other nodes have pruned later entries of its log');
-    else await pruneOvertakenEnd(this.#parts, gap, openCases, stop);
+    else await pruneOvertakenEnd(this.#parts, prunedRange, openCases, stop);
   }
 
   #staleMessagesReport(): StaleMessagesReport {

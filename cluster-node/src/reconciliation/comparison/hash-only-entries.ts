@@ -1,20 +1,20 @@
-import { isGap, type Segment } from '../../log/segment.ts';
+import { isPrunedRange, type Segment } from '../../log/segment.ts';
 import { contains } from '../../store/quarantine.ts';
 import type { PolledPart } from './walk-range.ts';
 
 export function hasHashOnlyEntries(segment: Segment): boolean {
-  return isGap(segment) || segment.records.some(({ kind }) => kind === 'erased');
+  return isPrunedRange(segment) || segment.records.some(({ kind }) => kind === 'erased');
 }
 
 /**
- * The hash-only entries of a part, ascending. A gap can stand for billions of entries. So only its first and last
- * entries are returned, and those in between that some member keeps.
+ * The hash-only entries of a part, ascending. A pruned range can stand for billions of entries. So only its first and
+ * last entries are returned, and those in between that some member keeps.
  */
 export function hashOnlyEntriesIn(part: PolledPart): number[] {
   const kept = part.poll.keptAnywhere();
   const hashOnlyEntries = part.segments.flatMap((segment) => {
     const { firstSeq, head, records } = segment;
-    if (!isGap(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
+    if (!isPrunedRange(segment)) return records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : []));
     const first = Math.max(firstSeq, part.firstSeq);
     const last = Math.min(head.size, part.endSeq) - 1;
     return first > last ? [] : [first, ...kept.filter((seq) => seq > first && seq < last), last];

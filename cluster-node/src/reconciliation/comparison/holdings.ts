@@ -1,5 +1,5 @@
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
-import { isGap, type Segment, segmentFirstSeq } from '../../log/segment.ts';
+import { isPrunedRange, type Segment, segmentFirstSeq } from '../../log/segment.ts';
 import { requestedIn } from '../../store/erasure-notes/erased-on-request.ts';
 import { readHead } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -18,12 +18,12 @@ export function holdingsFrom(reader: KeyValueReader, origin: string, from: numbe
   );
   const endSeq = segments.at(-1)?.head.size ?? from;
   const final = [
-    ...segments.filter(isGap).map(({ firstSeq, head }) => ({ firstSeq, endSeq: head.size })),
+    ...segments.filter(isPrunedRange).map(({ firstSeq, head }) => ({ firstSeq, endSeq: head.size })),
     ...requestedIn(reader, { origin, firstSeq: from, endSeq }).map((seq) => ({ firstSeq: seq, endSeq: seq + 1 })),
   ];
   const ends = [segments.at(-1), readHead(reader, origin)].filter((one) => one !== undefined);
   const roots = ends.map(({ head }) => ({ size: head.size, root: head.root.toHex() }));
-  return { prunedFrom: isGap(first) ? first.firstSeq : from, endSeq, held, final, roots };
+  return { prunedFrom: isPrunedRange(first) ? first.firstSeq : from, endSeq, held, final, roots };
 }
 
 /** Some segments in a row, starting with the one that contains entry `from`. Throws `DataCorruption`. */

@@ -7,15 +7,15 @@ import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { applyRemovals, removableBodies, removalOf } from '../../retention/body-remover.ts';
 import { RetentionRules } from '../../retention/rules.ts';
 import { noWork } from '../../retention/unfinished-work.ts';
-import { gapAt, segmentAt, treeOf } from '../../store/stored-log.ts';
-import { provenGap } from '../../views/stored-gaps.ts';
+import { prunedRangeAt, segmentAt, treeOf } from '../../store/stored-log.ts';
+import { provenPrunedRange } from '../../views/stored-pruned-ranges.ts';
 import { StaleMessages } from './stale-messages.ts';
 import { OpenCases } from './open-cases.ts';
 import { pruneOvertakenEnd } from './overtaken-log.ts';
 
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
-/** A node that has stored its blocks at its start, before a peer's gap from entry 256 on reached it. */
+/** A node that has stored its blocks at its start, before a peer's pruned range from entry 256 on reached it. */
 async function overtakenNode(settings = {}, knowsErasures = true) {
   const archive = new MemoryArchive();
   const node = await archivingNode({ archive, options: {}, ...settings });
@@ -34,8 +34,8 @@ async function overtakenNode(settings = {}, knowsErasures = true) {
   const erasures = { has: () => knowsErasures, onDue: () => {} };
   const staleMessages = new StaleMessages({ store: log, rules, erasures, checks, clock, setAside: async () => true });
   const parts = { store: log, archive, checks, staleMessages, members: { newStatusPoll: () => ({ poll }) } };
-  const gap = provenGap(log.flushed, checks, 256, segments.at(-1).segment.head);
-  const prune = () => pruneOvertakenEnd(parts, gap, new OpenCases(), new AbortController().signal);
+  const prunedRange = provenPrunedRange(log.flushed, checks, 256, segments.at(-1).segment.head);
+  const prune = () => pruneOvertakenEnd(parts, prunedRange, new OpenCases(), new AbortController().signal);
   return { ...node, archive, texts, prune, staleMessages };
 }
 
@@ -43,7 +43,7 @@ test('what a node has stored before it knew that it was overtaken leaves the arc
   const { log, own, archive, run, texts, prune } = await overtakenNode();
   archive.isDown = true;
   await prune();
-  assert.equal(gapAt(log.flushed, own.id, 256).head.size, own.size);
+  assert.equal(prunedRangeAt(log.flushed, own.id, 256).head.size, own.size);
   await run(60_000).catch(() => undefined);
   archive.isDown = false;
   // The pass that has failed ends, and the next one repeats what it has left.
@@ -73,15 +73,15 @@ test('messages whose bodies are only in the archive hold up the log while the ar
   assert.deepEqual(texts(), ['kept', 'gone', 'large']);
   archive.isDown = true;
   await prune();
-  assert.equal(gapAt(log.flushed, own.id, 256), undefined);
+  assert.equal(prunedRangeAt(log.flushed, own.id, 256), undefined);
   archive.isDown = false;
   t.mock.method(archive, 'get', async () => ({ bytes: new Uint8Array(0), version: 'cut off' }));
   await prune();
-  assert.equal(gapAt(log.flushed, own.id, 256), undefined);
+  assert.equal(prunedRangeAt(log.flushed, own.id, 256), undefined);
   t.mock.restoreAll();
   archive.objects.clear();
   await prune();
-  assert.equal(gapAt(log.flushed, own.id, 256).head.size, own.size);
+  assert.equal(prunedRangeAt(log.flushed, own.id, 256).head.size, own.size);
 });
 
 for (const moment of ['before', 'after']) {
@@ -93,7 +93,7 @@ for (const moment of ['before', 'after']) {
     const maintain = log.maintain.bind(log);
     t.mock.method(log, 'maintain', async (change) => {
       const result = await maintain(change);
-      if (moment === 'before' || gapAt(log.flushed, own.id, 511))
+      if (moment === 'before' || prunedRangeAt(log.flushed, own.id, 511))
         await maintain((batch) => applyRemovals(batch, [removal]));
       return result;
     });

@@ -1,7 +1,7 @@
 /**
- * A log is *overtaken* if it ends inside a gap of the other members, for example after an old backup was restored. They
- * no longer have the hashes with which it could continue. So this node prunes its own last entries, and can then accept
- * their gap.
+ * A log is *overtaken* if it ends inside a pruned range of the other members, for example after an old backup was
+ * restored. They no longer have the hashes with which it could continue. So this node prunes its own last entries, and
+ * can then accept their pruned range.
  */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
@@ -10,8 +10,8 @@ import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { Archive } from '../../archive/archive.ts';
 import { decodeObject, erasedIn, hasKind } from '../../archive/objects.ts';
 import { requireSegment } from '../../integrity/forks/cut-log.ts';
-import { joinGaps, treeBeforeGap } from '../../log/gap.ts';
-import { type Gap, isAllErased, isGap, type Segment } from '../../log/segment.ts';
+import { joinPrunedRanges, treeBeforePrunedRange } from '../../log/pruned-range.ts';
+import { type PrunedRange, isAllErased, isPrunedRange, type Segment } from '../../log/segment.ts';
 import { rewindProgress } from '../../retention/progress.ts';
 import { archivedNamedBy, blockStart, objectsOf } from '../../store/archive-blocks.ts';
 import { notePruned } from '../../store/erasure-notes/archived-remains.ts';
@@ -21,9 +21,9 @@ import type { LogStore } from '../../store/log-store.ts';
 import { isQuarantined, quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
 import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { isComplete } from '../../views/stored-entry.ts';
-import { pruneSegments } from '../../views/stored-gaps.ts';
+import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
-import { asVoteOnGap, verdictOnMessage } from '../members/verdicts.ts';
+import { asVoteOnPrunedRange, verdictOnMessage } from '../members/verdicts.ts';
 import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 import type { OpenCases } from './open-cases.ts';
 
@@ -39,30 +39,31 @@ export interface OvertakenParts {
 const stepBytes = 128 * 1024;
 
 /**
- * Prunes the end of a log, from the start of a peer's verified gap on. Does nothing while any member can continue the
- * log. Stops at messages that this node keeps, and adds them to `openCases`, unless a majority has pruned them and they
- * are set aside. Throws `UNAVAILABLE` if the gap is of another branch.
+ * Prunes the end of a log, from the start of a peer's verified pruned range on. Does nothing while any member can
+ * continue the log. Stops at messages that this node keeps, and adds them to `openCases`, unless a majority has pruned
+ * them and they are set aside. Throws `UNAVAILABLE` if the pruned range is of another branch.
  */
-export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCases: OpenCases, stop: AbortSignal) {
+export async function pruneOvertakenEnd(parts: OvertakenParts, prunedRange: PrunedRange, openCases: OpenCases, stop: AbortSignal) {
   const { store, checks, staleMessages, members } = parts;
-  const { origin } = gap;
+  const { origin } = prunedRange;
   const size = sizeOf(store.flushed, origin);
   const poll = await members.newStatusPoll().poll(origin, size);
-  // A member that has pruned less than the sender of the gap can supply the entries before its own gap.
-  const from = Math.max(gap.firstSeq, poll.prunedFrom ?? size);
+  // A member that has pruned less than the sender of the pruned range can supply the entries before its own pruned
+  // range.
+  const from = Math.max(prunedRange.firstSeq, poll.prunedFrom ?? size);
   if (from >= size) return;
-  requireSameBranch(parts, gap);
-  // A member's vote on the entry after the log's end holds for its whole gap.
-  const votes = poll.votesOn(size).map(asVoteOnGap);
+  requireSameBranch(parts, prunedRange);
+  // A member's vote on the entry after the log's end holds for its whole pruned range.
+  const votes = poll.votesOn(size).map(asVoteOnPrunedRange);
   const isOutvoted = verdictOnMessage(votes) === 'give-up';
 
   // Each step prunes some segments, from the end of the log backwards.
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
     const step = { origin, firstSeq: segments[0]?.firstSeq ?? size, endSeq: size };
-    const isPruned = segments.length <= 1 && segments.every(isGap);
+    const isPruned = segments.length <= 1 && segments.every(isPrunedRange);
     if (isPruned) {
-      const isStuck = step.firstSeq > from && corruptionHidesBodies(store.flushed, gap, step.firstSeq - 1);
+      const isStuck = step.firstSeq > from && corruptionHidesBodies(store.flushed, prunedRange, step.firstSeq - 1);
       if (isStuck) openCases.addDisputed(votes, 1);
       return;
     }
@@ -73,9 +74,9 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
     const lasting = kept.filter(({ entry }) => !staleMessages.endsKey(entry)).length;
     if (lasting > 0 && !isOutvoted) return openCases.addMessages(votes, lasting);
 
-    // 2. They must be saved. If the log has forked inside the gap, this node may have the only copies.
-    const archived = archivedNamedBy(store.flushed, step, gap);
-    const lacksBodies = await mayBeInArchive(parts, gap, segments);
+    // 2. They must be saved. If the log has forked inside the pruned range, this node may have the only copies.
+    const archived = archivedNamedBy(store.flushed, step, prunedRange);
+    const lacksBodies = await mayBeInArchive(parts, prunedRange, segments);
     const isSaved = !lacksBodies && (await staleMessages.saveAll(kept.filter(isComplete)));
     if (!isSaved) return openCases.addDisputed(votes, Math.max(1, kept.length));
 
@@ -85,9 +86,9 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
       const erased = lastSegments(batch, step);
       if (erased.length === 0 || !erased.every(isAllErased)) return;
       // Bodies that have left the disk meanwhile need another check of the archive.
-      if (archivedNamedBy(batch, step, gap).some((seq) => !archived.includes(seq))) return;
-      // This node may have archived these segments before it saw the gap. It notes their objects for later removal, so
-      // that the log need not wait until the archive is clean.
+      if (archivedNamedBy(batch, step, prunedRange).some((seq) => !archived.includes(seq))) return;
+      // This node may have archived these segments before it saw the pruned range. It notes their objects for later
+      // removal, so that the log need not wait until the archive is clean.
       for (const segment of erased) notePruned(batch, segment);
       pruneSegments(batch, checks, erased);
       rewindProgress(batch, origin, from);
@@ -96,22 +97,22 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, openCas
 }
 
 /**
- * Whether entry `seq` is in a corrupted segment that names an object with bodies inside the gap. The repair refuses to
- * prune such a segment, so only an operator can help.
+ * Whether entry `seq` is in a corrupted segment that names an object with bodies inside the pruned range. The repair
+ * refuses to prune such a segment, so only an operator can help.
  */
-function corruptionHidesBodies(reader: KeyValueReader, gap: Gap, seq: number): boolean {
-  const corrupted = quarantinedAt(reader, gap.origin, seq);
-  return corrupted !== undefined && archivedNamedBy(reader, corrupted, gap).length > 0;
+function corruptionHidesBodies(reader: KeyValueReader, prunedRange: PrunedRange, seq: number): boolean {
+  const corrupted = quarantinedAt(reader, prunedRange.origin, seq);
+  return corrupted !== undefined && archivedNamedBy(reader, corrupted, prunedRange).length > 0;
 }
 
 /**
- * Whether the archive may have bodies inside the gap that this node keeps only there. It checks the whole blocks of
- * `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
+ * Whether the archive may have bodies inside the pruned range that this node keeps only there. It checks the whole
+ * blocks of `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
  */
-async function mayBeInArchive({ archive, store, staleMessages }: OvertakenParts, gap: Gap, segments: readonly Segment[]) {
+async function mayBeInArchive({ archive, store, staleMessages }: OvertakenParts, prunedRange: PrunedRange, segments: readonly Segment[]) {
   const starts = new Set(segments.map(({ firstSeq }) => blockStart(firstSeq)));
-  for (const object of [...starts].flatMap((start) => objectsOf(store.flushed, gap.origin, start) ?? [])) {
-    const archived = object.segments.filter((one) => one.firstSeq >= gap.firstSeq && hasKind(one, 'archived'));
+  for (const object of [...starts].flatMap((start) => objectsOf(store.flushed, prunedRange.origin, start) ?? [])) {
+    const archived = object.segments.filter((one) => one.firstSeq >= prunedRange.firstSeq && hasKind(one, 'archived'));
     const kept = archived.flatMap((segment) => staleMessages.keptAmong(leftIn(segment)));
     if (archive === undefined && kept.length > 0) return true;
     if (kept.length === 0 && !object.isIncomplete) continue;
@@ -127,24 +128,24 @@ function leftIn(segment: Segment): StaleMessage {
 }
 
 /**
- * Throws unless the gap continues the entries that this node has before it. Otherwise the log has forked, and this node
- * could not accept the gap even after pruning its own end.
+ * Throws unless the pruned range continues the entries that this node has before it. Otherwise the log has forked, and
+ * this node could not accept the pruned range even after pruning its own end.
  */
-function requireSameBranch(parts: OvertakenParts, gap: Gap): void {
-  if (continuesOwnLog(parts, gap)) return;
-  const found = `The log of origin ${gap.origin} cannot continue: it forked before a part that is pruned.`;
+function requireSameBranch(parts: OvertakenParts, prunedRange: PrunedRange): void {
+  if (continuesOwnLog(parts, prunedRange)) return;
+  const found = `The log of origin ${prunedRange.origin} cannot continue: it forked before a part that is pruned.`;
   throw new GrapevineError('UNAVAILABLE', `${found} Start this node with an empty data folder.`);
 }
 
-function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, gap: Gap): boolean {
-  const { origin, firstSeq } = gap;
+function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, prunedRange: PrunedRange): boolean {
+  const { origin, firstSeq } = prunedRange;
   if (!isQuarantined(store.flushed, origin, firstSeq)) {
     const own = segmentAt(store.flushed, origin, firstSeq);
-    if (isGap(own)) return own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined;
+    if (isPrunedRange(own)) return own.head.size >= prunedRange.head.size || joinPrunedRanges(hash, own, prunedRange) !== undefined;
     // In one branch, segments begin at the same entries on all nodes.
     if (own?.firstSeq !== firstSeq) return false;
   }
-  return equalBytes(rootAt(treeOf(store.flushed, origin), hash, firstSeq), treeBeforeGap(hash, gap).root());
+  return equalBytes(rootAt(treeOf(store.flushed, origin), hash, firstSeq), treeBeforePrunedRange(hash, prunedRange).root());
 }
 
 /**

@@ -2,7 +2,7 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import { checkSegmentContent, isGap, type Segment } from '../../log/segment.ts';
+import { checkSegmentContent, isPrunedRange, type Segment } from '../../log/segment.ts';
 import { hasExpired } from '../../retention/by-age.ts';
 import { postpone } from '../../retention/progress.ts';
 import type { RetentionRules } from '../../retention/rules.ts';
@@ -28,7 +28,7 @@ export interface RefetchedBodies {
   readonly filled: number[];
   /** Entries that this node is right to lack, or has got meanwhile. */
   readonly unwanted: number[];
-  /** Entries that lie in a gap of this node, which no longer has the hashes to take them back. */
+  /** Entries that lie in a pruned range of this node, which no longer has the hashes to take them back. */
   readonly pruned: number[];
 }
 
@@ -48,7 +48,7 @@ export function refetchBodies(
     const { origin, firstSeq } = copy;
     const offered = checkSegmentContent(copy)?.flatMap((entry) => (entry && wanted.has(entry.seq) ? entry : [])) ?? [];
     const own = offered.length === 0 ? undefined : segmentAt(batch, origin, firstSeq);
-    if (own === undefined || (!isGap(own) && own.firstSeq !== firstSeq)) continue;
+    if (own === undefined || (!isPrunedRange(own) && own.firstSeq !== firstSeq)) continue;
     const taken = new Set<number>();
     for (const entry of offered) {
       const fate = fateOf(parts, batch, { entry, copy, own });
@@ -79,10 +79,10 @@ function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): ke
   if (record?.kind !== 'entry') return undefined;
   const id = parts.checks.hash.leaf(record.bytes);
   // The hash is checked before the rules, because a corrupted copy can look expired.
-  if (!isGap(own) && !equalBytes(id, treeOf(batch, origin).node(0, seq))) return undefined;
+  if (!isPrunedRange(own) && !equalBytes(id, treeOf(batch, origin).node(0, seq))) return undefined;
   const isErased = wasRequested(batch, origin, seq) || parts.erasures.keys.covering(batch, entry) !== undefined;
   if (isErased || !isKept(parts, entry, id, copy)) return 'unwanted';
-  if (isGap(own)) return 'pruned';
+  if (isPrunedRange(own)) return 'pruned';
   return entryIn(own, seq) === undefined ? 'filled' : 'unwanted';
 }
 

@@ -50,7 +50,7 @@ const passingTopics = new Set([queuesTopic, newQueuesTopic, plansTopic, resultsT
  * Removes *stale messages*: entries that this node still has, although a majority has erased them. This node can no
  * longer learn why, for example because the record of the erasure is pruned. Stale messages are first saved outside the
  * store, in case the majority is wrong. That includes those which a rule by size or key may have removed: the majority
- * may have another branch of a fork, and its gaps no longer show that.
+ * may have another branch of a fork, and its pruned ranges no longer show that.
  */
 export class StaleMessages {
   readonly #parts: StaleMessageParts;

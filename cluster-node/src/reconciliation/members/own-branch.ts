@@ -1,8 +1,8 @@
 /**
  * After a fork, a member can have a hash-only entry at the place where this node has a message of the other branch.
  * That hash-only entry says nothing about the message. Gossip can take some rounds to find a fork, and never finds one
- * that a gap hides. So each poll needs a proof: if two copies of a log have the same Merkle root at some size, they are
- * equal up to there.
+ * that a pruned range hides. So each poll needs a proof: if two copies of a log have the same Merkle root at some size,
+ * they are equal up to there.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
@@ -11,7 +11,7 @@ import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { type DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { gapAt, treeOf } from '../../store/stored-log.ts';
+import { prunedRangeAt, treeOf } from '../../store/stored-log.ts';
 
 export interface BranchParts {
   readonly store: Pick<LogStore, 'flushed'>;
@@ -34,7 +34,7 @@ export async function provenEnd(
   // Each root that comes with the holdings covers all of them.
   if (holdings.roots.some(({ size, root }) => isOwnRoot(parts, origin, size, root))) return holdings.endSeq;
 
-  // This node may lag, or have a gap at those sizes. So it asks for a root that it can compute too.
+  // This node may lag, or have a pruned range at those sizes. So it asks for a root that it can compute too.
   const endSeq = comparableEnd(holdings, sizeOf(parts.store.flushed, origin));
   if (endSeq === 0) return nothingProven;
   const size = nextSizeWithRoot(parts, origin, endSeq);
@@ -57,13 +57,16 @@ function isOwnRoot(parts: BranchParts, origin: string, size: number, root: strin
 /** Returns the end of the part of the holdings that this node has received, and for which the member has a root. */
 function comparableEnd(holdings: Holdings, ownSize: number): number {
   if (holdings.endSeq <= ownSize) return holdings.endSeq;
-  const gapAroundOwnEnd = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
-  return gapAroundOwnEnd?.firstSeq ?? ownSize;
+  const prunedRangeAroundOwnEnd = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
+  return prunedRangeAroundOwnEnd?.firstSeq ?? ownSize;
 }
 
-/** A log has no roots inside a gap. Returns the end of this node's gap if `size` lies in one, and otherwise `size`. */
+/**
+ * A log has no roots inside a pruned range. Returns the end of this node's pruned range if `size` lies in one, and
+ * otherwise `size`.
+ */
 function nextSizeWithRoot({ store }: BranchParts, origin: string, size: number): number {
-  return gapAt(store.flushed, origin, size - 1)?.head.size ?? size;
+  return prunedRangeAt(store.flushed, origin, size - 1)?.head.size ?? size;
 }
 
 /** Whether two responses say the same about the entries before `endSeq`. */

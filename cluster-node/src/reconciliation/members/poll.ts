@@ -15,8 +15,8 @@ export class Poll {
   /** The votes hold for the entries before this one. Infinite if no member that has responded has the first entry. */
   readonly endSeq: number;
   /**
-   * Where the gap with the first entry begins, at the member where that is latest. It is the first entry itself if a
-   * member has not pruned that, and undefined if no member's log is that long.
+   * Where the pruned range with the first entry begins, at the member where that is latest. It is the first entry
+   * itself if a member has not pruned that, and undefined if no member's log is that long.
    */
   readonly prunedFrom: number | undefined;
   readonly #responses: readonly (PollResponse & { readonly held: ReadonlySet<number> })[];

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import {
-  asVoteOnGap,
+  asVoteOnPrunedRange,
   isErasedEverywhere,
   isRightlyErased,
   isVerified,
@@ -91,7 +91,7 @@ test('an operator is asked only if no later vote can settle the question', () =>
 });
 
 test('at the end of an overtaken log, two confirmations are enough, and nothing less', () => {
-  forAllPairs((votes) => (verdictOnMessage(votes.map(asVoteOnGap)) === 'give-up') === votes.every(hasConfirmed));
+  forAllPairs((votes) => (verdictOnMessage(votes.map(asVoteOnPrunedRange)) === 'give-up') === votes.every(hasConfirmed));
 });
 
 test('a missing body is fetched exactly if an authoritative member keeps it', () => {

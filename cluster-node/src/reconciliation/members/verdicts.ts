@@ -57,10 +57,10 @@ function maySettleLater(votes: readonly Vote[]): boolean {
 
 /**
  * Lets a confirmed hash-only entry count for giving up without the other conditions. That is only for a log of this
- * node that ends inside the member's gap. A gap has no roots that could prove a branch, and the member may be unable to
- * compare until this node has caught up. In return, the caller must set aside what it gives up.
+ * node that ends inside the member's pruned range. A pruned range has no roots that could prove a branch, and the
+ * member may be unable to compare until this node has caught up. In return, the caller must set aside what it gives up.
  */
-export function asVoteOnGap(vote: Vote): Vote {
+export function asVoteOnPrunedRange(vote: Vote): Vote {
   const comparison = vote.comparison === 'due' ? 'awaiting-votes' : vote.comparison;
   return { ...vote, comparison, branch: 'same', isCurrent: true };
 }

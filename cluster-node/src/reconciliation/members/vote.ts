@@ -15,7 +15,7 @@ export interface Vote {
   readonly isFinal: boolean;
 }
 
-/** What the member has of the entry. An entry in a gap counts as a hash-only entry. */
+/** What the member has of the entry. An entry in a pruned range counts as a hash-only entry. */
 export type MemberCopy =
   | 'kept'
   /** It has this node's rules, and no reason to think that it lacks the message by mistake. */

@@ -1,5 +1,5 @@
 import { hasBrokenObject } from '../../archive/broken-objects.ts';
-import { isAllErased, isGap, type Segment } from '../../log/segment.ts';
+import { isAllErased, isPrunedRange, type Segment } from '../../log/segment.ts';
 import type { CommonHistory } from '../../retention/grace-period.ts';
 import type { Slice } from '../../retention/slice.ts';
 import { blockEntries } from '../../store/archive-blocks.ts';
@@ -8,8 +8,8 @@ import { forgetNotes, hasNotes, usesArchive } from '../../store/erasure-notes/ar
 import type { ErasedBlock } from '../../store/erasure-notes/erased-blocks.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey } from '../../store/keys.ts';
-import { decodeStoredSegment, gapAt, type LogChecks, segmentAt } from '../../store/stored-log.ts';
-import { pruneSegments } from '../../views/stored-gaps.ts';
+import { decodeStoredSegment, prunedRangeAt, type LogChecks, segmentAt } from '../../store/stored-log.ts';
+import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
 
 export interface PruneParts {
   readonly common: CommonHistory;
@@ -32,8 +32,8 @@ export interface PrunedBlock {
 }
 
 /**
- * Replaces the segments of a block whose entries are all erased by gaps, and joins those with neighbouring gaps. Passes
- * over corruption; its repair queues the block again.
+ * Replaces the segments of a block whose entries are all erased by pruned ranges, and joins those with neighbouring
+ * pruned ranges. Passes over corruption; its repair queues the block again.
  */
 export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock): PrunedBlock {
   const { checks, common, isArchiveOff = false } = parts;
@@ -49,7 +49,7 @@ export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock):
   let entries = 0;
   for (const neighbours of groupNeighbours(erased)) {
     const prunable = usesArchive(batch) ? keepingObjectName(batch, block, neighbours) : neighbours;
-    const pruned = slice.unlessCorrupted(() => pruneSegments(batch, checks, withGapsAround(batch, prunable)));
+    const pruned = slice.unlessCorrupted(() => pruneSegments(batch, checks, withPrunedRangesAround(batch, prunable)));
     // The tree is corrupted. Its repair does not queue the block again, so the block has to stay in the queue.
     if (pruned === undefined) return { entries, next: 'later' };
     entries += pruned;
@@ -57,8 +57,8 @@ export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock):
   return { entries, next };
 }
 
-/** Checking the signature of a new gap and changing its tiles takes as long as reading this many bytes. */
-const gapCost = 8 * 1024;
+/** Checking the signature of a new pruned range and changing its tiles takes as long as reading this many bytes. */
+const prunedRangeCost = 8 * 1024;
 
 function erasedSegments(
   slice: Slice,
@@ -74,7 +74,7 @@ function erasedSegments(
     const segment = slice.unlessCorrupted(() => decodeStoredSegment(origin, firstSeq, bytes));
     if (segment === undefined || !isAllErased(segment)) continue;
     if (!common.includes({ origin, seq: segment.head.size - 1 })) return { erased, next: 'later' };
-    if (erased.at(-1)?.head.size !== firstSeq) slice.spend(gapCost);
+    if (erased.at(-1)?.head.size !== firstSeq) slice.spend(prunedRangeCost);
     erased.push(segment);
   }
   return { erased, next: 'done' };
@@ -90,12 +90,12 @@ function groupNeighbours(segments: readonly Segment[]): Segment[][] {
   return groups;
 }
 
-function withGapsAround(reader: KeyValueReader, neighbours: readonly Segment[]): Segment[] {
+function withPrunedRangesAround(reader: KeyValueReader, neighbours: readonly Segment[]): Segment[] {
   const first = neighbours[0];
   const last = neighbours.at(-1);
   if (first === undefined || last === undefined) return [];
-  const before = first.firstSeq === 0 ? undefined : gapAt(reader, first.origin, first.firstSeq - 1);
-  return [before, ...neighbours, gapAt(reader, last.origin, last.head.size)].filter((one) => one !== undefined);
+  const before = first.firstSeq === 0 ? undefined : prunedRangeAt(reader, first.origin, first.firstSeq - 1);
+  return [before, ...neighbours, prunedRangeAt(reader, last.origin, last.head.size)].filter((one) => one !== undefined);
 }
 
 /**
@@ -108,8 +108,8 @@ function keepingObjectName(
   neighbours: readonly Segment[],
 ): readonly Segment[] {
   const last = neighbours.at(-1);
-  if (last === undefined || isGap(last) || last.head.size < start + blockEntries) return neighbours;
-  const from = withGapsAround(reader, neighbours)[0]?.firstSeq ?? start;
+  if (last === undefined || isPrunedRange(last) || last.head.size < start + blockEntries) return neighbours;
+  const from = withPrunedRangesAround(reader, neighbours)[0]?.firstSeq ?? start;
   const previous = from <= start ? undefined : unlessCorrupted(() => segmentAt(reader, origin, from - 1));
   const isWholeBlock = from <= start || (previous !== undefined && previous.firstSeq < start);
   return isWholeBlock ? neighbours : neighbours.slice(0, -1);

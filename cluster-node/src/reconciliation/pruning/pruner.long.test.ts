@@ -25,7 +25,7 @@ import { hasNotes } from '../../store/erasure-notes/archived-remains.ts';
 import { tables } from '../../store/key-value.ts';
 import { everything, metaKey, seqOfKey } from '../../store/keys.ts';
 import { MemoryKeyValue } from '../../store/memory-key-value.fixture.ts';
-import { gapAt } from '../../store/stored-log.ts';
+import { prunedRangeAt } from '../../store/stored-log.ts';
 import { appendSegment } from '../../views/append-segment.ts';
 import { eraseEntries } from '../../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
@@ -156,7 +156,7 @@ test('a scrub whose place is pruned meanwhile finds no corruption', async () => 
   assert.deepEqual([scrub.checkNext().findings, scrub.checkNext().findings, scrub.checkNext()], [[], [], undefined]);
 });
 
-test('a fork inside a gap is found, and the pruned branch can be adopted', async () => {
+test('a fork inside a pruned range is found, and the pruned branch can be adopted', async () => {
   const branches = ['ours', 'theirs'].map(async (body) => {
     const own = new OriginLog('forked');
     const { log } = await MemoryLogStore.open(hash);
@@ -183,7 +183,7 @@ test('a fork inside a gap is found, and the pruned branch can be adopted', async
   assert.deepEqual(problemsOf(ours.flushed), []);
 });
 
-test('with an archive, objects are cleaned first, and a retained message stays readable between gaps', async () => {
+test('with an archive, objects are cleaned first, and a retained message stays readable between pruned ranges', async () => {
   const archive = new MemoryArchive();
   const { log, own, clock, reader, run, expire, page } = await archivingNode({ archive });
   const body = (seq) => `text ${seq};`.padEnd(200);
@@ -223,7 +223,7 @@ for (const [kind, bytes] of Object.entries({ shared: 200, large: 90_000 })) {
     await run(60_000);
     assert.deepEqual([archive.has('secret'), broken.count], [false, 0]);
     await pruneAll(log, clock);
-    assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
+    assert.notEqual(prunedRangeAt(log.flushed, own.id, 0), undefined);
   });
 }
 
@@ -235,7 +235,7 @@ test('a node whose archive was turned off prunes, and keeps no notes for the arc
   await node.broken.set([...node.parts.archive.objects.keys()][0], true);
   await node.erase(0);
   await pruneAll(log, clock, { isArchiveOff: true });
-  assert.notEqual(gapAt(log.flushed, own.id, 0), undefined);
+  assert.notEqual(prunedRangeAt(log.flushed, own.id, 0), undefined);
   assert.equal(hasNotes(log.flushed, { origin: own.id, seq: 0 }), false);
 });
 

@@ -33,7 +33,7 @@ const noteCost = 2 * 1024;
 /** Blocks that one transaction removes from the queue, as many as a slice moves. */
 const maxDequeued = 64;
 
-/** Replaces entries that have been erased for long enough by gaps, in slices of one transaction each. */
+/** Replaces entries that have been erased for long enough by pruned ranges, in slices of one transaction each. */
 export class Pruner {
   /** Counted since the node started. */
   prunedEntries = 0;

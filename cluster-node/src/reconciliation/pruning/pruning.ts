@@ -13,7 +13,7 @@ import { differs } from '../members/shared-settings.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
 export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onCorruption' | 'isArchiveOff'> {
-  /** Undefined if this node does not prune. It still accepts the gaps of others. */
+  /** Undefined if this node does not prune. It still accepts the pruned ranges of others. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Pick<Members, 'clock' | 'newStatusPoll' | 'isAlone' | 'responds'>;
   readonly comparison: Pick<Comparison, 'isReconciled' | 'unconfirmedIn'>;

@@ -1,7 +1,7 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { HybridClock, hlcFromHex, hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { LogPosition } from '../../log/log-position.ts';
-import type { Gap } from '../../log/segment.ts';
+import type { PrunedRange } from '../../log/segment.ts';
 import type { MemberDigest, NodeMessage } from '../../network/wire/messages.ts';
 import { AckTracker, type Cluster } from './commits/acks.ts';
 import { CommitPipeline } from './commits/commit-pipeline.ts';
@@ -101,8 +101,8 @@ export class Replica {
     this.#log = log;
     this.#keepsOrigin = options.keepsOrigin === true;
     this.flushed = new FlushedLog(hash, log.heads(), log.closedLogs);
-    // If a gap has overtaken this node's copy of a log, the entries that this node needs next are pruned. The log's
-    // origin then counts as unreachable, because it is no source for their bodies.
+    // If a pruned range has overtaken this node's copy of a log, the entries that this node needs next are pruned. The
+    // log's origin then counts as unreachable, because it is no source for their bodies.
     const isReachable = (origin: string): boolean =>
       !this.#tips.overtaken.has(origin) && this.#gossip.membership.canPullFrom(origin);
     this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable, options.pruneAfterMs);
@@ -200,7 +200,7 @@ export class Replica {
   }
 
   /** See `LogTips.overtaken`. */
-  get overtaken(): ReadonlyMap<string, Gap> {
+  get overtaken(): ReadonlyMap<string, PrunedRange> {
     return this.#tips.overtaken;
   }
 

@@ -13,7 +13,7 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import { z } from 'zod';
 import type { LogPosition } from '../../log/log-position.ts';
-import { isGap, type Segment } from '../../log/segment.ts';
+import { isPrunedRange, type Segment } from '../../log/segment.ts';
 import {
   type ArchivedObject,
   blockEntries,
@@ -92,7 +92,7 @@ export function noteUrgent(batch: Batch, place: LogPosition): void {
  * clean yet. The log cannot tell their names afterwards.
  */
 export function notePruned(batch: Batch, segment: Segment): void {
-  if (isGap(segment) || !usesArchive(batch)) return;
+  if (isPrunedRange(segment) || !usesArchive(batch)) return;
   const place = { origin: segment.origin, seq: segment.firstSeq };
   const start = blockStart(place.seq);
   const endSeq = segment.head.size;

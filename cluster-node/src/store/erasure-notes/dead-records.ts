@@ -1,6 +1,6 @@
 /** Removes the records of pruned entries from the indexes of ids and of idempotency keys. */
 
-import type { Gap } from '../../log/segment.ts';
+import type { PrunedRange } from '../../log/segment.ts';
 import { hashIn, locate } from '../../log/tiles.ts';
 import type { Batch } from '../batch.ts';
 import { type Indexes, indexNumbers, keysIndex, recentMessages } from '../indexes/indexes.ts';
@@ -11,7 +11,7 @@ import { continueFullMerge, isInFullMerge, startFullMerge } from '../indexes/sor
 import { spentKeyAt } from '../indexes/spent-keys.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { ordinalKey, tileKey } from '../keys.ts';
-import { gapAt } from '../stored-log.ts';
+import { prunedRangeAt } from '../stored-log.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 /** The key of a note with the number of entries that were pruned since the last full merge began. */
@@ -56,21 +56,21 @@ function isDue(reader: KeyValueReader): boolean {
 }
 
 /**
- * Returns a function that tells whether an entry is not pruned. It remembers gaps, so it is valid only while the data
- * of `reader` does not change. An entry whose place cannot be read counts as not pruned.
+ * Returns a function that tells whether an entry is not pruned. It remembers pruned ranges, so it is valid only while
+ * the data of `reader` does not change. An entry whose place cannot be read counts as not pruned.
  */
 function isUnprunedIn(reader: KeyValueReader): (place: StoredPlace) => boolean {
-  const lastGaps = new Map<number, Gap>();
+  const lastPrunedRanges = new Map<number, PrunedRange>();
   return ({ ordinal, seq }) => {
-    const last = lastGaps.get(ordinal);
+    const last = lastPrunedRanges.get(ordinal);
     if (last !== undefined && seq >= last.firstSeq && seq < last.head.size) return false;
     const origin = last?.origin ?? reader.get('origins', ordinalKey(ordinal))?.toHex();
     if (origin === undefined) return true;
     // The leaf of a retained message is quicker to read than its segment.
     const { tile, offset } = locate(0, seq);
     if (hashIn(reader.get('tiles', tileKey(origin, 0, tile)), offset) !== undefined) return true;
-    const gap = gapAt(reader, origin, seq);
-    if (gap !== undefined) lastGaps.set(ordinal, gap);
-    return gap === undefined;
+    const prunedRange = prunedRangeAt(reader, origin, seq);
+    if (prunedRange !== undefined) lastPrunedRanges.set(ordinal, prunedRange);
+    return prunedRange === undefined;
   };
 }

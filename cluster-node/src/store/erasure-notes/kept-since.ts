@@ -5,7 +5,7 @@
  */
 import type { KeyValueReader } from '../key-value.ts';
 import type { LogStore } from '../log-store.ts';
-import { mayHaveGaps } from '../schema.ts';
+import { mayHavePrunedRanges } from '../schema.ts';
 import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 const key = noteKey('kept since');
@@ -14,9 +14,9 @@ export function keptSinceMs(reader: KeyValueReader): number {
   return decodeNote(reader.get('meta', key));
 }
 
-/** Whether pruning has ever been on at this node, or at one whose gaps it has. */
+/** Whether pruning has ever been on at this node, or at one whose pruned ranges it has. */
 export function hasEverPruned(reader: KeyValueReader): boolean {
-  return keptSinceMs(reader) > 0 || mayHaveGaps(reader);
+  return keptSinceMs(reader) > 0 || mayHavePrunedRanges(reader);
 }
 
 /**

@@ -7,7 +7,7 @@
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import type { Gap } from '../../log/segment.ts';
+import type { PrunedRange } from '../../log/segment.ts';
 import type { Batch } from '../batch.ts';
 import type { KeyRange, KeyValueReader } from '../key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey } from '../keys.ts';
@@ -65,7 +65,7 @@ export function forgetBlock(batch: Batch, block: LooseBlock): void {
   if (decodeNote(batch.get('meta', key)) === block.bytes) batch.delete('meta', key);
 }
 
-export function forgetBlocksIn(batch: Batch, { origin, firstSeq, head }: Gap): void {
+export function forgetBlocksIn(batch: Batch, { origin, firstSeq, head }: PrunedRange): void {
   const first = { origin, firstSeq };
   const end = { origin, firstSeq: head.size - blockEntries + 1 };
   if (end.firstSeq <= firstSeq) return;

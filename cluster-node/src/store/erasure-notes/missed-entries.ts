@@ -3,13 +3,13 @@
  * erasures or deletions of keys, and this node may still show what those removed.
  *
  * ```
- * "pruning missed"     →  the time of the oldest such entry in milliseconds, u48; 0 for a gap or a repair
+ * "pruning missed"     →  the time of the oldest such entry in milliseconds, u48; 0 for a pruned range or a repair
  * "pruning comparing"     the comparison with other nodes has begun; entries that are missed from now on need another
  * ```
  */
 
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { isGap, type Segment, segmentFirstHlc } from '../../log/segment.ts';
+import { isPrunedRange, type Segment, segmentFirstHlc } from '../../log/segment.ts';
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { hasEverPruned } from './kept-since.ts';
@@ -21,7 +21,7 @@ const comparingKey = noteKey('comparing');
 
 /** Notes a received segment with erased entries. They may be missed erasures, or messages erased by mistake. */
 export function noteMissed(batch: Batch, segment: Segment): void {
-  noteMissedAt(batch, isGap(segment) ? 0 : hlcMs(segmentFirstHlc(segment)));
+  noteMissedAt(batch, isPrunedRange(segment) ? 0 : hlcMs(segmentFirstHlc(segment)));
   markUnverified(batch, segment);
 }
 

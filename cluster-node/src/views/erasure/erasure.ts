@@ -4,7 +4,7 @@ import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { isInternalTopic, plansTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { entryLength, isGap, leafOf, type Segment, segmentFirstHlc } from '../../log/segment.ts';
+import { entryLength, isPrunedRange, leafOf, type Segment, segmentFirstHlc } from '../../log/segment.ts';
 import { withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { corrupted, leafMismatch, unlessCorrupted } from '../../store/corruption.ts';
@@ -138,12 +138,12 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
   }
 }
 
-/** The postings of a topic for a segment, or for all segments that a gap replaces. */
+/** The postings of a topic for a segment, or for all segments that a pruned range replaces. */
 function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
   const { origin, firstSeq, head } = segment;
   const previous =
-    isGap(segment) && firstSeq > 0 ? unlessCorrupted(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
-  const fromHlc = isGap(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
+    isPrunedRange(segment) && firstSeq > 0 ? unlessCorrupted(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
+  const fromHlc = isPrunedRange(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
   for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
     const place = postingOfKey(key);
     if (place.origin === origin && place.firstSeq >= firstSeq && place.firstSeq < head.size) yield [place, posted];

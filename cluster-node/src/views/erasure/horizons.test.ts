@@ -11,7 +11,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { StreamHub } from '../../api/streams/stream-hub.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
-import { gapOf, treeAfterGap } from '../../log/gap.ts';
+import { prunedRangeOf, treeAfterPrunedRange } from '../../log/pruned-range.ts';
 import { nodeTreeHash as hash } from '../../network/crypto/node-tree-hash.ts';
 import { afterPrefix, metaKey } from '../../store/keys.ts';
 import { segmentFrom } from '../../store/stored-log.ts';
@@ -79,11 +79,11 @@ test('an entry that arrives erased counts for every reader', async () => {
   assert.deepEqual([missed(0, 'any'), missed(1, 'any')], [historyKinds, []]);
 });
 
-test('so does a gap', async () => {
+test('so does a pruned range', async () => {
   const [author, { log, missed }] = [await openStore(), await openStore()];
   const { head } = (await author.add({}, end)).segment;
-  const segment = gapOf(hash, author.log.tree(head.origin), 0, head);
-  await log.commit([{ segment, entries: [], leafHashes: new Uint8Array(), nodes: treeAfterGap(hash, segment).nodes }]);
+  const segment = prunedRangeOf(hash, author.log.tree(head.origin), 0, head);
+  await log.commit([{ segment, entries: [], leafHashes: new Uint8Array(), nodes: treeAfterPrunedRange(hash, segment).nodes }]);
   await log.commit([await author.add({})]);
   assert.deepEqual([missed(1, 'any'), missed(2, 'any')], [historyKinds, []]);
 });

@@ -45,7 +45,7 @@ export function noteExpired(batch: Batch, entry: LocalEntry): void {
   raise(batch, end, bucketOf(topic), isNewestOfKey(batch, entry) ? ['messages', 'states'] : ['messages']);
 }
 
-/** Notes a segment from another node. Its erased entries, or those of a gap, could have been anything. */
+/** Notes a segment from another node. Its erased entries, or those of a pruned range, could have been anything. */
 export function noteUnseen(batch: Batch, { origin, firstSeq, records, head }: Segment): void {
   const size = records.length === 0 ? head.size : firstSeq + records.findLastIndex(({ kind }) => kind === 'erased') + 1;
   if (size > firstSeq) raise(batch, { origin, size }, unknownBucket, historyKinds);

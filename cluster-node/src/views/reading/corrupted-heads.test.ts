@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { gapOf } from '../../log/gap.ts';
+import { prunedRangeOf } from '../../log/pruned-range.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { orCorrupted } from '../../store/corruption.ts';
 import { everything, seqKey, seqOfKey } from '../../store/keys.ts';
@@ -22,13 +22,13 @@ const hlcOf = (seq) => startHlc + BigInt(10 * seq);
 /** The lowest byte of a head's size, and the three lowest of its clock value, as offsets in a segment. */
 const offsets = [30, 68, 69, 70];
 
-/** One segment for each message, except that a gap replaces the first two erased ones. */
+/** One segment for each message, except that a pruned range replaces the first two erased ones. */
 async function soundDisk() {
   const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
   await log.commit(messages.map((message, seq) => origin.segment([message], hlcOf(seq))));
-  const gap = gapOf(nodeTreeHash, treeOf(disk, origin.id), 1, segmentFrom(disk, origin.id, 2).head);
+  const prunedRange = prunedRangeOf(nodeTreeHash, treeOf(disk, origin.id), 1, segmentFrom(disk, origin.id, 2).head);
   await disk.write([
-    { table: 'segments', key: seqKey(origin.id, 1), value: gap.bytes },
+    { table: 'segments', key: seqKey(origin.id, 1), value: prunedRange.bytes },
     { table: 'segments', key: seqKey(origin.id, 2), value: undefined },
   ]);
   return disk;
@@ -91,14 +91,14 @@ for (const change of ['hidden', 'shown again']) {
   });
 }
 
-test('a gap removes the messages that it replaces, although the segment before it has a wrong time', async () => {
+test('a pruned range removes the messages that it replaces, although the segment before it has a wrong time', async () => {
   const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
   const writer = new OriginLog('b');
   const before = writer.segment([other], hlcOf(0));
   const replaced = writer.segment([room, room], hlcOf(1));
   await log.commit([before, replaced]);
   await disk.write([{ table: 'segments', key: seqKey(writer.id, 0), value: before.segment.bytes.with(64, 255) }]);
-  const gap = gapOf(nodeTreeHash, treeOf(disk, writer.id), 1, replaced.segment.head);
-  await log.maintain((batch, indexes) => forgetErased(batch, indexes, gap));
+  const prunedRange = prunedRangeOf(nodeTreeHash, treeOf(disk, writer.id), 1, replaced.segment.head);
+  await log.maintain((batch, indexes) => forgetErased(batch, indexes, prunedRange));
   assert.equal(log.views.page({ topic: 'room', direction: 'forward', limit: 100 }).items.length, 0);
 });

@@ -1,7 +1,7 @@
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { decodeRecord, entryBytesAt, isGap, leafOf, type Segment, type SegmentRecord } from '../../log/segment.ts';
+import { decodeRecord, entryBytesAt, isPrunedRange, leafOf, type Segment, type SegmentRecord } from '../../log/segment.ts';
 import { hashIn, locate } from '../../log/tiles.ts';
 import { unlessMalformed } from '../../log/unless-malformed.ts';
 import { corrupted, readStored } from '../../store/corruption.ts';
@@ -121,9 +121,9 @@ export class SegmentCache {
   #whole(cached: CachedSegment): Segment {
     if (cached.whole !== undefined) return cached.whole;
     const whole = segmentFrom(this.#reader, cached.origin, cached.firstSeq);
-    // Readers find a segment's messages by the time in its head, and pass a gap by its size. A segment of erased
-    // entries needs neither, and its check would cost a signature.
-    if (isGap(whole) || whole.records.some(({ kind }) => kind !== 'erased')) withCheckedClock(whole);
+    // Readers find a segment's messages by the time in its head, and pass a pruned range by its size. A segment of
+    // erased entries needs neither, and its check would cost a signature.
+    if (isPrunedRange(whole) || whole.records.some(({ kind }) => kind !== 'erased')) withCheckedClock(whole);
     cached.whole = whole;
     // A segment may be a view of a larger buffer, which stays in memory as a whole.
     const { bytes, records } = whole;

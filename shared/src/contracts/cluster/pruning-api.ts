@@ -50,7 +50,7 @@ export interface StatusPollResponse {
 
 /** Which entries of a log a node has not erased, from a requested entry on. */
 export const holdingsSchema = z.object({
-  /** The start of the gap that contains the requested entry. That entry itself if it is not pruned. */
+  /** The start of the pruned range that contains the requested entry. That entry itself if it is not pruned. */
   prunedFrom: seq,
   /**
    * The first entry that this response does not describe. It is the requested entry if the node's log does not have it.

@@ -1,7 +1,7 @@
 /**
  * A rolling upgrade from release 0.7.0 under conditional publishes and jobs, while its nodes expire and prune messages,
- * so that new nodes open logs with gaps and exchange them with old ones. Each step continues with the cluster of the
- * step before.
+ * so that new nodes open logs with pruned ranges and exchange them with old ones. Each step continues with the cluster
+ * of the step before.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { releasedCheckout } from '../../../fixtures/released-checkout.ts';
 import { grapevine } from '../../command.ts';
 import { type Application, startApplication } from './application.ts';
 import { untilBffsRespond } from './features.ts';
-import { pruningEvents, untilNextEventIsPruned } from './gaps.ts';
+import { pruningEvents, untilNextEventIsPruned } from './pruned-ranges.ts';
 import { type OwnedWork, startOwnedWork } from './owned-work.ts';
 import { bffs, checkFeatures, nodes, startReleased, type Upgrade } from './rolling-upgrade.ts';
 
@@ -41,7 +41,7 @@ before(async () => {
   resources.defer(load.stop);
 });
 
-test('the old nodes have gaps', () => untilNextEventIsPruned(upgrade.cluster));
+test('the old nodes have pruned ranges', () => untilNextEventIsPruned(upgrade.cluster));
 
 test('the old cluster serves conditional publishes and jobs of both libraries', () => ownedWork.untilNextRound());
 

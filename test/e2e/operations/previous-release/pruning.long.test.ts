@@ -30,7 +30,7 @@ async function backUp(cluster, folder, { name }) {
   };
 }
 
-/** Waits until the first node's log ends with one gap from `firstSeq` to `lastSeq`, on every node. */
+/** Waits until the first node's log ends with one pruned range from `firstSeq` to `lastSeq`, on every node. */
 async function untilPrunedFrom({ nodes }, firstSeq, lastSeq) {
   const { origin } = await nodes[0].root();
   const isAllPruned = async (node) => {

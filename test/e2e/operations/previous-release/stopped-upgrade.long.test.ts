@@ -9,7 +9,7 @@ import { releasedCheckout } from '../../../fixtures/released-checkout.ts';
 import { request } from '../../clients.ts';
 import { untilRootsEqual } from '../../node-api.ts';
 import { untilBffsRespond, useLibrary } from './features.ts';
-import { pruningEvents, untilNextEventIsPruned } from './gaps.ts';
+import { pruningEvents, untilNextEventIsPruned } from './pruned-ranges.ts';
 import { bffs, checkFeatures, nodes, startReleased, type Upgrade } from './rolling-upgrade.ts';
 
 const layers = [nodes, bffs, ['gateway']];

@@ -68,7 +68,8 @@ for (const hasArchive of [false, true]) {
     });
     const nodes = await Promise.all([1, 2, 3].map((number) => family.start(number)));
 
-    // One secret shares its segment with a kept message. The others end the third node's log, and become a gap.
+    // One secret shares its segment with a kept message. The others end the third node's log, and become a pruned
+    // range.
     const kept = ['kept beside a secret', ...blockOf('kept')];
     const erased = (await publish(nodes[0], [kept[0], 'secret'])).slice(1);
     await publish(nodes[2], blockOf('kept'));
@@ -118,7 +119,7 @@ for (const hasArchive of [false, true]) {
       await expectOnlyKept();
     });
 
-    await t.test('after a snapshot, it forks its log inside the gap, and sets that branch aside', async () => {
+    await t.test('after a snapshot, it forks its log inside the pruned range, and sets that branch aside', async () => {
       await restore('snapshot', 'in a hidden branch');
       await until('the node has ended to take a new origin', () => nodes[2].hasEnded, deadlineMs);
       nodes[2] = await family.start(3);

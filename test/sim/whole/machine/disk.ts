@@ -1,4 +1,4 @@
-import { isGap, type Segment } from '@grapevine/cluster-node/log/segment.ts';
+import { isPrunedRange, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { OpenDatabase } from '@grapevine/cluster-node/node/node-store.ts';
 import type { DataFolder } from '@grapevine/cluster-node/store/data-folder/data-folder.ts';
 import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/store/disk/disk-room.ts';
@@ -27,7 +27,7 @@ export class Disk {
   flushMs = 1;
   isWriting = false;
   #mostFlushed = new Map<string, number>();
-  /** The segments that its node has received with erased entries, or as gaps. */
+  /** The segments that its node has received with erased entries, or as pruned ranges. */
   readonly #incomplete: Segment[] = [];
   readonly #random: Random;
   /** By this, a node notices that its folder is a copy. */
@@ -48,7 +48,7 @@ export class Disk {
   }
 
   noteReceived(segment: Segment): void {
-    if (segment.records.some(({ kind }) => kind !== 'entry') || isGap(segment)) this.#incomplete.push(segment);
+    if (segment.records.some(({ kind }) => kind !== 'entry') || isPrunedRange(segment)) this.#incomplete.push(segment);
   }
 
   /** Whether an entry had its content when it first arrived, even if it was erased later. */

@@ -8,7 +8,7 @@ import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
 import { type DataCorruption, orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
-import { checkedIdAt, gapAt } from '../../../store/stored-log.ts';
+import { checkedIdAt, prunedRangeAt } from '../../../store/stored-log.ts';
 import { positionOf } from '../../../views/postings.ts';
 import { resultPlaces } from '../../../views/records/job-results.ts';
 import type { Views } from '../../../views/views.ts';
@@ -44,7 +44,7 @@ export class StoredResults implements ResultReader {
 
   resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged' {
     const { store, views, onCorruption } = this.#parts;
-    if (gapAt(store, job.origin, job.seq) !== undefined) return [];
+    if (prunedRangeAt(store, job.origin, job.seq) !== undefined) return [];
     return orCorrupted(() => {
       const results: JobResult[] = [];
       for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {

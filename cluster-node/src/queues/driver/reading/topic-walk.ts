@@ -1,5 +1,5 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { isGap, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
+import { isPrunedRange, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import { readHeads } from '../../../store/head-record.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
@@ -119,15 +119,15 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
  */
 export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
   // A check can cost a signature. If the two segments around the result are sound, the others make no difference.
-  const count = searchByClock((seq) => readableFrom(reader, origin, seq, checkedIfGap), size, hlc);
+  const count = searchByClock((seq) => readableFrom(reader, origin, seq, checkedIfPrunedRange), size, hlc);
   const around = [count - 1, count].filter((seq) => seq >= 0 && seq < size);
   if (around.every((seq) => unlessCorrupted(() => datedSegmentAt(reader, origin, seq)) !== undefined)) return count;
   return searchByClock((seq) => readableFrom(reader, origin, seq, withCheckedClock), size, hlc);
 }
 
-/** Only its signature confirms the size of a gap, by which a search jumps. */
-function checkedIfGap(segment: Segment): Segment {
-  return isGap(segment) ? withCheckedClock(segment) : segment;
+/** Only its signature confirms the size of a pruned range, by which a search jumps. */
+function checkedIfPrunedRange(segment: Segment): Segment {
+  return isPrunedRange(segment) ? withCheckedClock(segment) : segment;
 }
 
 function searchByClock(segmentFrom: (seq: number) => Segment | undefined, size: number, hlc: bigint): number {

@@ -1,5 +1,5 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { isGap, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
+import { isPrunedRange, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
 import type { Now } from '../ports.ts';
 
 /**
@@ -31,8 +31,8 @@ interface Offered {
  * - if that node is unreachable, segments that no peer has sent in full within `timeoutMs`, because the log could not
  *   grow otherwise.
  *
- * Entries whose bodies the archive has lost come with fields that no hash covers, so their age does not count. A gap
- * counts as old only if this node could have pruned it too.
+ * Entries whose bodies the archive has lost come with fields that no hash covers, so their age does not count. A pruned
+ * range counts as old only if this node could have pruned it too.
  */
 export class ErasureGuard {
   readonly #smallestAgeMs: number;
@@ -62,7 +62,7 @@ export class ErasureGuard {
 
   /** Whether to accept a segment from the origin `sender`. The segment has been verified otherwise. */
   allows(segment: Segment, sender: string): boolean {
-    if (isGap(segment) && segment.origin !== sender) {
+    if (isPrunedRange(segment) && segment.origin !== sender) {
       const ageMs = this.#now.wallMs - hlcMs(segment.head.hlc);
       return ageMs > Math.max(this.#smallestAgeMs, this.#pruneAfterMs) || this.#hasWaited(segment.origin);
     }

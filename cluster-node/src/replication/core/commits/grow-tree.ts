@@ -3,9 +3,9 @@ import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { treeAfterGap, treeBeforeGap } from '../../../log/gap.ts';
+import { treeAfterPrunedRange, treeBeforePrunedRange } from '../../../log/pruned-range.ts';
 import type { GrownTree, NodeRun } from '../../../log/grown-tree.ts';
-import { isGap } from '../../../log/segment.ts';
+import { isPrunedRange } from '../../../log/segment.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 
 /** Appends leaf hashes, concatenated, to a copy of a tree. */
@@ -16,14 +16,16 @@ export function withLeaves(before: Frontier, leafHashes: Uint8Array): GrownTree 
   return { frontier, nodes };
 }
 
-/** Appends a segment or a gap to a copy of a tree. Undefined if the result does not have the root of its head. */
+/**
+ * Appends a segment or a pruned range to a copy of a tree. Undefined if the result does not have the root of its head.
+ */
 export function withSegment(
   hash: TreeHash,
   before: Frontier,
   { segment, leafHashes }: Pick<CheckedSegment, 'segment' | 'leafHashes'>,
 ): GrownTree | undefined {
-  if (isGap(segment) && !equalBytes(treeBeforeGap(hash, segment).root(), before.root())) return undefined;
-  const grown = isGap(segment) ? treeAfterGap(hash, segment) : withLeaves(before, leafHashes);
+  if (isPrunedRange(segment) && !equalBytes(treeBeforePrunedRange(hash, segment).root(), before.root())) return undefined;
+  const grown = isPrunedRange(segment) ? treeAfterPrunedRange(hash, segment) : withLeaves(before, leafHashes);
   return equalBytes(grown.frontier.root(), segment.head.root) ? grown : undefined;
 }
 

@@ -2,9 +2,9 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { HeadVerifier, SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { joinGaps, treeBeforeGap } from '../../../log/gap.ts';
+import { joinPrunedRanges, treeBeforePrunedRange } from '../../../log/pruned-range.ts';
 import type { NodeRun } from '../../../log/grown-tree.ts';
-import { checkSegmentContent, decodeReceived, type Gap, isGap, leavesOf, type Segment } from '../../../log/segment.ts';
+import { checkSegmentContent, decodeReceived, type PrunedRange, isPrunedRange, leavesOf, type Segment } from '../../../log/segment.ts';
 import { corrupted } from '../../../store/corruption.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogReader } from '../ports.ts';
@@ -39,7 +39,7 @@ export class LogTips {
   /** Origins whose logs are being replaced. */
   readonly #held = new Set<string>();
   /** See `overtaken`. */
-  readonly #overtaken = new Map<string, Gap>();
+  readonly #overtaken = new Map<string, PrunedRange>();
 
   constructor(hash: TreeHash, verifier: HeadVerifier, log: LogReader, erasures: Pick<ErasureGuard, 'allows'>) {
     this.#hash = hash;
@@ -55,11 +55,11 @@ export class LogTips {
   }
 
   /**
-   * By origin, a verified gap from a peer that begins before this node's copy of the log ends, and ends after it: for
-   * example, the peer has pruned entries 0 to 99, and this node has 0 to 49. Nothing proves that this node's last
-   * entries are part of such a gap, so it is accepted only once they are pruned here too.
+   * By origin, a verified pruned range from a peer that begins before this node's copy of the log ends, and ends after
+   * it: for example, the peer has pruned entries 0 to 99, and this node has 0 to 49. Nothing proves that this node's
+   * last entries are part of such a pruned range, so it is accepted only once they are pruned here too.
    */
-  get overtaken(): ReadonlyMap<string, Gap> {
+  get overtaken(): ReadonlyMap<string, PrunedRange> {
     return this.#overtaken;
   }
 
@@ -70,16 +70,16 @@ export class LogTips {
     // While a log is being replaced, it is unknown where it will end.
     if (segment.firstSeq > size || this.#held.has(segment.origin)) return { kind: 'early' };
     const overlaps = segment.firstSeq < size;
-    if (overlaps && !isGap(segment)) return { kind: 'refused', reason: 'overlap' };
+    if (overlaps && !isPrunedRange(segment)) return { kind: 'refused', reason: 'overlap' };
     const content = checkSegmentContent(segment);
     if (content === undefined) return { kind: 'refused', reason: 'bad-content' };
     const leafHashes = leavesOf(this.#hash, segment.records);
-    const before = overlaps && isGap(segment) ? treeBeforeGap(this.#hash, segment) : this.#tipOf(segment.origin);
+    const before = overlaps && isPrunedRange(segment) ? treeBeforePrunedRange(this.#hash, segment) : this.#tipOf(segment.origin);
     const grown = withSegment(this.#hash, before, { segment, leafHashes });
     if (grown === undefined) return { kind: 'refused', reason: 'bad-root' };
     if (!this.#verifier.verify(segment.head)) return { kind: 'refused', reason: 'bad-signature' };
     if (!this.#erasures.allows(segment, sender)) return { kind: 'withheld' };
-    const obstacle = overlaps && isGap(segment) ? this.#obstacleTo(segment) : undefined;
+    const obstacle = overlaps && isPrunedRange(segment) ? this.#obstacleTo(segment) : undefined;
     if (obstacle !== undefined) return obstacle;
     this.advance(segment.origin, grown.frontier);
     return { kind: 'extended', checked: { segment, entries: content, leafHashes, nodes: grown.nodes } };
@@ -94,8 +94,8 @@ export class LogTips {
 
   advance(origin: string, frontier: Frontier): void {
     this.#tips.set(origin, frontier);
-    const gap = this.#overtaken.get(origin);
-    if (gap !== undefined && gap.head.size <= frontier.size) this.#overtaken.delete(origin);
+    const prunedRange = this.#overtaken.get(origin);
+    if (prunedRange !== undefined && prunedRange.head.size <= frontier.size) this.#overtaken.delete(origin);
   }
 
   /** Accepts no segments of `origin` until `replace` is called. */
@@ -121,16 +121,16 @@ export class LogTips {
     return this.#tips.get(origin) ?? new Frontier(this.#hash);
   }
 
-  /** Returns why a gap that starts before the end of its log cannot be appended, or undefined if it can. */
-  #obstacleTo(gap: Gap): Extension | undefined {
-    const stored = unlessClosed(() => this.#log.segmentsFrom(gap.origin, gap.firstSeq, 1));
+  /** Returns why a pruned range that starts before the end of its log cannot be appended, or undefined if it can. */
+  #obstacleTo(prunedRange: PrunedRange): Extension | undefined {
+    const stored = unlessClosed(() => this.#log.segmentsFrom(prunedRange.origin, prunedRange.firstSeq, 1));
     if (stored === undefined) return { kind: 'early' };
     const [bytes] = stored;
     const own = bytes && decodeReceived(bytes);
-    if (isGap(own) && own.head.size === this.size(gap.origin)) {
-      return joinGaps(this.#hash, own, gap) === undefined ? { kind: 'refused', reason: 'bad-root' } : undefined;
+    if (isPrunedRange(own) && own.head.size === this.size(prunedRange.origin)) {
+      return joinPrunedRanges(this.#hash, own, prunedRange) === undefined ? { kind: 'refused', reason: 'bad-root' } : undefined;
     }
-    this.#overtaken.set(gap.origin, gap);
+    this.#overtaken.set(prunedRange.origin, prunedRange);
     return { kind: 'withheld' };
   }
 
