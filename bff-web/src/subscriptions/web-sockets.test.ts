@@ -163,8 +163,8 @@ test("only a gateway can open a link, and each socket on it needs its caller's i
 });
 
 test('data that violates the protocol closes the connection and does no harm', async () => {
-  const unfit = ['nonsense', '{}', '{"type":"subscribe"}', '{"type":"subscribe","id":"1","payload":{"query":5}}', '[]'];
-  for (const text of unfit) {
+  const ineligible = ['nonsense', '{}', '{"type":"subscribe"}', '{"type":"subscribe","id":"1","payload":{"query":5}}', '[]'];
+  for (const text of ineligible) {
     const socket = await open();
     socket.send(text);
     assert.equal(await closeCode(socket), 4400, text);

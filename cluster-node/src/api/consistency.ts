@@ -32,7 +32,7 @@ export async function awaitConsistency(service: ClusterNode, { consistency, wait
 export async function awaitReadable(service: ClusterNode, request: Consistency, clock: Clock): Promise<void> {
   const endMs = clock.monotonicMs() + request.waitMs;
   await awaitConsistency(service, request);
-  while (service.fitness.comparison?.reviewReadHold()) {
+  while (service.eligibility.comparison?.reviewReadHold()) {
     const leftMs = endMs - clock.monotonicMs();
     if (leftMs < 1) {
       const found = `Node ${service.name} may have missed erasures, and has yet to compare its messages.`;

@@ -58,7 +58,7 @@ export async function startNodeHttp<Server>(
   options: NodeHttpOptions,
   serve: (api: RequestListener, endStreams: () => void) => Promise<Server>,
 ): Promise<Server> {
-  const holdsReads = (): boolean => options.service.fitness.comparison?.reviewReadHold() === true;
+  const holdsReads = (): boolean => options.service.eligibility.comparison?.reviewReadHold() === true;
   const streams = {
     messages: new StreamHub(options.service, options.clock, options.maxStreams),
     changes: new ChangeHub(options.service.views, options.clock, holdsReads),

@@ -47,7 +47,7 @@ import type { LogStore } from '../store/log-store.ts';
 import type { Versions } from '../views/erasure/erased-versions.ts';
 import type { LoggedRevocations } from '../views/records/logged-revocations.ts';
 import type { Views } from '../views/views.ts';
-import type { OwnFitness } from './own-fitness.ts';
+import type { LocalEligibility } from './own-eligibility.ts';
 import type { QueueFacts } from './queue-facts.ts';
 import type { ReplicaDriver } from './replica-driver.ts';
 import type { StoreHealth } from './store-health.ts';
@@ -73,7 +73,7 @@ export interface ClusterNodeParts {
   readonly schemas: MessageSchemas;
   readonly revocations: LoggedRevocations;
   readonly driver: ReplicaDriver;
-  readonly fitness: OwnFitness;
+  readonly eligibility: LocalEligibility;
   readonly integrity: Integrity;
   readonly members: Members;
   readonly comparison: Comparison;
@@ -96,7 +96,7 @@ export class ClusterNode {
   readonly revocations: Revocations;
   readonly driver: ReplicaDriver;
   readonly replica: Replica;
-  readonly fitness: OwnFitness;
+  readonly eligibility: LocalEligibility;
   readonly integrity: Integrity;
   readonly comparison: Comparison;
   readonly pruning: Pruning;
@@ -119,7 +119,7 @@ export class ClusterNode {
     this.schemas = parts.schemas;
     this.driver = driver;
     this.replica = driver.replica;
-    this.fitness = parts.fitness;
+    this.eligibility = parts.eligibility;
     this.integrity = parts.integrity;
     this.comparison = parts.comparison;
     this.pruning = parts.pruning;
@@ -154,7 +154,7 @@ export class ClusterNode {
     if (this.schemas.loading !== undefined) await this.schemas.loading;
     const outcome = await this.driver.publisher.publish(author, { ...request, messages }, admission);
     // After a pause of this machine, the reports of the copies can be the first sign that its clock is behind.
-    const earliestMs = this.fitness.members?.clocks.own.earliestDateMs;
+    const earliestMs = this.eligibility.members?.clocks.own.earliestDateMs;
     if (earliestMs !== undefined) requireRightDates(outcome, earliestMs);
     return outcome;
   }
@@ -289,7 +289,7 @@ export class ClusterNode {
 
   /** Returns why the node cannot serve reads and writes, or undefined if it can. */
   unready(): string | undefined {
-    return this.fitness.whyUnfit('accept')?.found;
+    return this.eligibility.whyIneligible('accept')?.found;
   }
 
   /** Reports corrupted data that a read found. The node examines it, takes it out of service and repairs it. */
@@ -321,11 +321,11 @@ export class ClusterNode {
   }
 
   #requireWritable(): void {
-    const unfit = this.fitness.whyUnfit('accept');
-    if (unfit === undefined) return;
+    const ineligible = this.eligibility.whyIneligible('accept');
+    if (ineligible === undefined) return;
     // A disk has errors of its own, and may still take revocations and erasures.
-    if (unfit.reason === 'disk-trouble') this.#requireDisk();
-    else throw new GrapevineError('UNAVAILABLE', unfit.found, { retryAfterSeconds: 1 });
+    if (ineligible.reason === 'disk-trouble') this.#requireDisk();
+    else throw new GrapevineError('UNAVAILABLE', ineligible.found, { retryAfterSeconds: 1 });
   }
 
   #requireDisk(): void {
@@ -355,7 +355,7 @@ export class ClusterNode {
       pruning: this.pruning.report(),
       agreement: this.comparison.report(),
       voters: this.#parts.voters,
-      unfitness: this.fitness.whyUnfit('own'),
+      unfitness: this.eligibility.whyIneligible('own'),
     };
   }
 }

@@ -15,19 +15,19 @@ for (const search of [askingToVerify, refetchingBodies]) {
       return false;
     };
     const comparison = { hasUnverifiedEntries: false, verify: round, refetchBodies: round };
-    const node = { driver: { events: new EventEmitter() }, fitness: { events: new EventEmitter(), comparison } };
+    const node = { driver: { events: new EventEmitter() }, eligibility: { events: new EventEmitter(), comparison } };
     const pass = async (ms) => {
       for (let passed = 0; passed < ms; passed += 100) await turn(clock.advance(100));
     };
     const scheduler = running(search(comparison, node), clock);
     await pass(22_000);
-    node.fitness.events.emit('compared');
+    node.eligibility.events.emit('compared');
     await pass(1_000);
     assert.equal(times.at(-1) - times.at(-2), 5_000);
 
     // As after the agreed time has gone back: no member has changed, and nothing has arrived.
     comparison.hasUnverifiedEntries = true;
-    node.fitness.events.emit('compared');
+    node.eligibility.events.emit('compared');
     times.length = 0;
     await pass(1_000);
     assert.notEqual(times.length, 0);

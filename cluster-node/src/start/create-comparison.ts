@@ -87,7 +87,7 @@ function inRounds(
         if (error instanceof DataCorruption) node.suspect(error);
         throw error;
       });
-      node.fitness.events.emit('compared');
+      node.eligibility.events.emit('compared');
       pace.noteRound(isUndecided);
       return pace.pauseAfter(tookMs());
     },
@@ -99,7 +99,7 @@ function inRounds(
       node.driver.events.on('membersChanged', wake);
       node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHashOnlyEntries(segment)) && wake());
       // A status poll can make hash-only entries unverified too, for example when the agreed time has gone back.
-      node.fitness.events.on('compared', () => pace.isCalm && node.fitness.comparison?.hasUnverifiedEntries && wake());
+      node.eligibility.events.on('compared', () => pace.isCalm && node.eligibility.comparison?.hasUnverifiedEntries && wake());
     },
   };
 }

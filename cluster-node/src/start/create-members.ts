@@ -66,16 +66,16 @@ export function safeTimeMs({ clocks: { own, agreed } }: Members, { membership }:
  * the node asks the members, and continues meanwhile.
  */
 export function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwork, node: ClusterNode): void {
-  const { driver, fitness, replica } = node;
+  const { driver, eligibility, replica } = node;
   transport.exchangeTimes({
     attestedMs: () => clocks.attestedMs,
     hear(sender, attestedMs) {
       const member = replica.membership.byOrigin(sender);
-      if (member !== undefined && clocks.hear(member.name, attestedMs)) fitness.events.emit('compared');
+      if (member !== undefined && clocks.hear(member.name, attestedMs)) eligibility.events.emit('compared');
     },
   });
   const hint = (): void => {
-    if (clocks.hint()) fitness.events.emit('clocksDiffer');
+    if (clocks.hint()) eligibility.events.emit('clocksDiffer');
   };
   verifier.onOtherTime = hint;
   driver.events.on('committed', (segments) => {
@@ -84,19 +84,19 @@ export function listenForTimes({ clocks }: Members, { transport, verifier }: Nod
   });
 }
 
-export function askingMembers(members: Members, { driver, fitness }: ClusterNode): Task {
+export function askingMembers(members: Members, { driver, eligibility }: ClusterNode): Task {
   return {
     name: 'asking the other members',
     everyMs,
     firstMs: 0,
     async step() {
       await members.watch();
-      fitness.events.emit('compared');
+      eligibility.events.emit('compared');
       return Math.max(gatherMs, Math.min(everyMs, members.nextStatusPollInMs));
     },
     hurryWith(hurry) {
       driver.events.on('membersChanged', () => hurry(gatherMs));
-      fitness.events.on('clocksDiffer', () => hurry(0));
+      eligibility.events.on('clocksDiffer', () => hurry(0));
     },
   };
 }

@@ -1,7 +1,7 @@
 import { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import { ClusterNode } from '../node/cluster-node.ts';
 import { observeNode } from '../node/node-metrics.ts';
-import { OwnFitness } from '../node/own-fitness.ts';
+import { LocalEligibility } from '../node/local-eligibility.ts';
 import type { QueueFacts } from '../node/queue-facts.ts';
 import type { Members } from '../reconciliation/members/members.ts';
 import type { DataCorruption } from '../store/corruption.ts';
@@ -53,7 +53,7 @@ export function createNode(
     comparison,
     pruning: createPruning(startup, data, { replica, members, comparison, onCorruption }),
     integrity: createIntegrity(startup, data, network, { driver, roster: members.roster }, stopping),
-    fitness: new OwnFitness({ driver, cluster, queues, reserve, clock }),
+    eligibility: new LocalEligibility({ driver, cluster, queues, reserve, clock }),
     queues,
     clock,
   });

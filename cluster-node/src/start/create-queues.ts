@@ -39,7 +39,7 @@ export function createQueues(
   node.driver.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
   node.driver.events.on('stepped', () => driver.review());
   node.driver.events.on('stepped', () => newQueues.review());
-  node.fitness.events.on('compared', () => driver.reviewNow());
+  node.eligibility.events.on('compared', () => driver.reviewNow());
   observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return { ...queues, depthLimits };
 }

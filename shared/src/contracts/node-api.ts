@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { estimateSchema } from '../progress/progress.ts';
 import { agreementSchema } from './cluster/agreement.ts';
 import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
-import { unfitnessSchema } from './cluster/unfitness.ts';
+import { ineligibilitySchema } from './cluster/ineligibility.ts';
 import { boundedList } from './input/bounded-list.ts';
 import { expected } from './input/expected.ts';
 import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './input/identifiers.ts';
@@ -254,8 +254,8 @@ const memberSchema = z.object({
   agreement: agreementSchema.optional(),
   /** Its `node.queues.voters`. */
   voters: z.array(z.string()).readonly().optional(),
-  /** Absent if the node is fit to own slots. */
-  unfitness: unfitnessSchema.optional(),
+  /** Absent if the node is eligible to own slots. */
+  unfitness: ineligibilitySchema.optional(),
 });
 export type Member = z.infer<typeof memberSchema>;
 

@@ -151,12 +151,12 @@ test('different lists of voters are a problem, whatever the order of their names
   assert.deepEqual(details.slice(0, 2), ['  a, b and c (at a and b)', '  c (at c)']);
 });
 
-test('an unfit voter is named with its reason, its remedy and the effect on callers', () => {
-  const unfitness = { reason: 'other-rules', found: 'Its rules differ.', remedy: 'correct them', isLastResort: false };
+test('an ineligible voter is named with its reason, its remedy and the effect on callers', () => {
+  const ineligibility = { reason: 'other-rules', found: 'Its rules differ.', remedy: 'correct them', isLastResort: false };
   const problemsOf = (voters, changes = {}) =>
-    health({ nodes: [node('a', { voters, unfitness: { ...unfitness, ...changes } }), node('b', { voters })] }).problems;
+    health({ nodes: [node('a', { voters, unfitness: { ...ineligibility, ...changes } }), node('b', { voters })] }).problems;
   const [handedOver] = problemsOf(['a', 'b']);
-  assert.match(handedOver.sentence, /^a is not fit to decide, so other voters take .*: Its rules differ$/);
+  assert.match(handedOver.sentence, /^a is not eligible to decide, so other voters take .*: Its rules differ$/);
   assert.deepEqual(handedOver.details, ['correct them']);
   assert.match(problemsOf(['a'])[0].sentence, /no other voter is, so jobs wait and conditional publishes fail/);
   assert.equal(problemsOf(['b'])[0].sentence, 'a has no majority for its settings: Its rules differ');

@@ -1,16 +1,16 @@
 /** Voters that run, but cannot decide about jobs and conditional publishes as they should. */
 import { named } from '../contracts/cluster/agreement-words.ts';
-import type { Unfitness } from '../contracts/cluster/unfitness.ts';
+import type { Ineligibility } from '../contracts/cluster/ineligibility.ts';
 import type { VoterFacts } from './lost-nodes.ts';
 import type { Problem } from './problem.ts';
 
 export interface OwnerFacts extends VoterFacts {
-  /** Null if the node is fit, or does not report it. */
-  readonly unfitness: Unfitness | null;
+  /** Null if the node is eligible, or does not report it. */
+  readonly unfitness: Ineligibility | null;
 }
 
 export function voterProblems(nodes: readonly OwnerFacts[]): Problem[] {
-  return [...differentLists(nodes), ...unfitVoters(nodes), ...nodes.flatMap(otherSettings)];
+  return [...differentLists(nodes), ...ineligibleVoters(nodes), ...nodes.flatMap(otherSettings)];
 }
 
 function differentLists(nodes: readonly OwnerFacts[]): Problem[] {
@@ -45,19 +45,19 @@ function otherSettings({ name, voters, unfitness }: OwnerFacts): Problem | [] {
   };
 }
 
-function unfitVoters(nodes: readonly OwnerFacts[]): Problem[] {
+function ineligibleVoters(nodes: readonly OwnerFacts[]): Problem[] {
   const voters = nodes.filter(({ name, voters }) => voters?.includes(name));
-  const hasFit = voters.some(({ unfitness }) => unfitness === null);
+  const hasEligible = voters.some(({ unfitness }) => unfitness === null);
   const hasLastResort = voters.some(({ unfitness }) => unfitness?.isLastResort);
-  const effect = hasFit
+  const effect = hasEligible
     ? 'so other voters take its jobs and conditional publishes'
     : `and no other voter is, so ${hasLastResort ? 'conditional publishes can' : 'jobs wait and conditional publishes'} fail`;
   return voters.flatMap(({ name, unfitness }): Problem | [] =>
     unfitness?.remedy == null
       ? []
       : {
-          headline: `${name} is not fit to decide`,
-          sentence: `${name} is not fit to decide, ${effect}: ${unfitness.found.replace(/\.$/, '')}`,
+          headline: `${name} is not eligible to decide`,
+          sentence: `${name} is not eligible to decide, ${effect}: ${unfitness.found.replace(/\.$/, '')}`,
           details: [unfitness.remedy],
           rank: 'effect',
           place: { page: 'node', name },

@@ -95,7 +95,7 @@ test('a mistyped rule is named, erases nothing, and costs an emptied node nothin
   const { ending } = await untilStatus(
     /^equal: all 3 replicas have the same root, but node-1 has other rules/,
     /\nnode-1 has other rules for retention or pruning than node-2 and node-3, so/,
-    /\nnode-1 is not fit to decide, so other voters take its .*erases nothing by rule.* in retention/,
+    /\nnode-1 is not eligible to decide, so other voters take its .*erases nothing by rule.* in retention/,
   );
   assert.equal(ending, 0);
   {
@@ -159,7 +159,7 @@ test('a node with a mistyped rule gives away no taken name, and skips no job', a
   const claim = (topic, name) => client.publishIf(topic, name, { key: 'owner', newest: null });
   await Promise.all(books.map((topic) => claim(topic, 'Ada')));
   await cluster.run('node-1', root, rulesWith(1));
-  await untilStatus(/\nnode-1 is not fit to decide/);
+  await untilStatus(/\nnode-1 is not eligible to decide/);
 
   await Promise.all(books.map((topic) => assert.rejects(claim(topic, 'Bob'), { code: 'KEY_CHANGED' })));
   await client.publishAll(books.map((topic) => ({ topic, body: 'later' })));

@@ -69,7 +69,7 @@ test('a new rule erases nothing until most members have it, even at a node that 
   await setRules(scenario, c, { retention: mistyped });
   await scenario.run(40_000);
   assert.deepEqual(shown(), [true, true, true]);
-  assert.match(c.node.fitness.whyUnfit('own').found, /erases nothing by rule, because it differs .* in retention/);
+  assert.match(c.node.eligibility.whyIneligible('own').found, /erases nothing by rule, because it differs .* in retention/);
   await setRules(scenario, b, { retention: mistyped });
   await scenario.run(5_000);
   assert.deepEqual(shown(), [true, false, false]);
@@ -123,7 +123,7 @@ test('a new node without hash-only entries reports none, whether it has been alo
       assert.deepEqual([reportOf(a).holes, reportOf(node).holes], [null, null]);
     }
   }
-  assert.equal(a.node.fitness.members.isAlone, false);
+  assert.equal(a.node.eligibility.members.isAlone, false);
 });
 
 test('a node prunes no hash-only entry while it cannot fetch the message', async () => {
@@ -311,7 +311,7 @@ test('the archive does not wait again for a member that has failed the last stat
   await scenario.publishExpiring(a, 1);
   const requests = failRequests(t, b);
   await scenario.run(12_000);
-  const ask = () => scenario.until(a.node.fitness.members.erasedEverywhere(a.origin, [0]));
+  const ask = () => scenario.until(a.node.eligibility.members.erasedEverywhere(a.origin, [0]));
   requests.resetCalls();
   assert.deepEqual([await ask(), requests.callCount()], [new Set(), 0]);
   requests.restore();

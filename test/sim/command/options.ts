@@ -144,9 +144,9 @@ export function readCommand(args: readonly string[], cores: number): Command {
     return { kind: 'whole', ...seedsOf('whole', values.whole), jobs, given: givenBy(values) };
   }
   if (values.queues !== undefined) return { kind: 'queues', ...seedsOf('queues', values.queues) };
-  const unfit = (['for', 'faults'] as const).find((name) => values[name] !== undefined);
-  if (values['bad-member'] && unfit !== undefined)
-    throw new RangeError(`Found --bad-member and --${unfit}, expected one.`);
+  const ineligible = (['for', 'faults'] as const).find((name) => values[name] !== undefined);
+  if (values['bad-member'] && ineligible !== undefined)
+    throw new RangeError(`Found --bad-member and --${ineligible}, expected one.`);
   const overrides: PlanOverrides = {
     ...(values['bad-member'] ? { hasBadMember: true } : {}),
     ...(values.nodes === undefined ? {} : { nodes: wholeNumber('nodes', values.nodes, 1, 1_000) }),

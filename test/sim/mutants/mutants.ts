@@ -7,7 +7,7 @@ import { badMemberMutants } from './bad-member-mutants.ts';
 import { clockMutants } from './clock-mutants.ts';
 import { conditionMutants } from './condition-mutants.ts';
 import { copyMutants } from './copy-mutants.ts';
-import { fitnessMutants } from './fitness-mutants.ts';
+import { eligibilityMutants } from './eligibility-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
@@ -548,7 +548,7 @@ export const mutants: readonly Mutant[] = [
   ...conditionMutants,
   ...copyMutants,
   ...clockMutants,
-  ...fitnessMutants,
+  ...eligibilityMutants,
   ...pruningMutants,
   ...badMemberMutants,
 ];

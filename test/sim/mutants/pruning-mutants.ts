@@ -87,7 +87,7 @@ export const pruningMutants: readonly Mutant[] = [
   mutant(
     'serves reads with a token before it has compared',
     'api/consistency.ts',
-    'service.fitness.comparison?.reviewReadHold()',
+    'service.eligibility.comparison?.reviewReadHold()',
     'false',
     'test/sim/pruning/reads-at-old-data.long.test.ts',
   ),

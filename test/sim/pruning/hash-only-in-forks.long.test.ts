@@ -82,7 +82,7 @@ test('hash-only entries on another branch do not let a body leave the archive, u
   await scenario.run();
   await scenario.restart(b);
   await scenario.run();
-  const mayLeaveArchive = () => scenario.until(b.node.fitness.members.erasedEverywhere(origin, [1]));
+  const mayLeaveArchive = () => scenario.until(b.node.eligibility.members.erasedEverywhere(origin, [1]));
   assert.deepEqual(await mayLeaveArchive(), new Set());
 
   for (const { node } of [a, c]) await scenario.until(node.repair({ adopt: b.name, dryRun: false }));

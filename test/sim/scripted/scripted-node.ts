@@ -91,7 +91,7 @@ export class ScriptedNode extends NodeHost {
 
   protected override onStarted(node: ClusterNode, process: SimProcess): void {
     this.origin = node.origin;
-    const { settings } = node.fitness.members as Members;
+    const { settings } = node.eligibility.members as Members;
     if (this.erasesUnconfirmed) Object.defineProperty(settings, 'mayErase', { value: true });
     const { replica, log } = node;
     // A node closes logs only once there are 16 of them, which no short run reaches.

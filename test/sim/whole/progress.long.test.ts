@@ -48,7 +48,7 @@ withCallers('a voter with a slow disk hands over once, and takes its slots back 
   world.nodes[2].disk.flushMs = 4_000;
   await world.time.sleep(60_000);
   assert.deepEqual(seen.moves(), [1, 0, 0]);
-  assert.match((await statusOf(world)).problems.join(), /node-3 is not fit to decide.* much longer/);
+  assert.match((await statusOf(world)).problems.join(), /node-3 is not eligible to decide.* much longer/);
   world.nodes[2].disk.flushMs = 1;
   await world.time.sleep(30_000);
   assert.deepEqual(seen.moves(), [2, 0, 0]);
@@ -67,7 +67,7 @@ for (const flushMs of [300, 700, 2_000]) {
 
 /** Each begins while node-2, which takes the first topic from node-3, can still call node-3. */
 const changesBehindFirewall = {
-  async 'is fit again'({ nodes, time }, block) {
+  async 'is eligible again'({ nodes, time }, block) {
     nodes[2].disk.flushMs = 4_000;
     await time.sleep(10_000);
     block();

@@ -345,7 +345,7 @@ scenario('an owner whose clock steps ahead starts no delayed job', {}, async (st
   const { owner } = await steps.call('inspectGroup', { limit: 1 });
   const host = nodes.find(({ name }) => name === owner);
   host.clockAheadMs = 3_000_000;
-  // As in a busy group, a request reaches the queues before the node next reviews its fitness.
+  // As in a busy group, a request reaches the queues before the node next reviews its eligibility.
   const { deliveries = [] } = await host.running.queues.driver.request({
     type: 'lease',
     group,
@@ -355,7 +355,7 @@ scenario('an owner whose clock steps ahead starts no delayed job', {}, async (st
   assert.equal(deliveries.length, 0);
 });
 
-/** Returns one topic that each of three voters owns while it is fit. */
+/** Returns one topic that each of three voters owns while it is eligible. */
 function topicsBelow(prefix) {
   const voters = ['node-1', 'node-2', 'node-3'];
   const names = Array.from({ length: 64 }, (_, i) => `${prefix}/${i}`);
@@ -399,7 +399,7 @@ scenario(
     await node.restartWith({ retention: [{ topics: '*', maxAgeSeconds: 1 }] });
     await steps.start(node);
     // Release 0.6.0 erases without a majority.
-    Object.defineProperty(node.running.node.fitness.members.settings, 'mayErase', { value: true });
+    Object.defineProperty(node.running.node.eligibility.members.settings, 'mayErase', { value: true });
     await world.time.sleep(15_000);
     for (const topic of topicsBelow('log')) {
       assert.deepEqual(await readAll(world, node.name, 'readPage', topic), []);
@@ -418,7 +418,7 @@ scenario(
     await other.restartWith({ queues: { ...other.config.node.queues, voters: [other.name] } });
     await world.time.sleep(10_000);
     for (const topic of topicsBelow('log')) await takeKey(world, topic, 'Ada');
-    assert.equal(other.running.node.fitness.whyUnfit('own').reason, 'other-voters');
+    assert.equal(other.running.node.eligibility.whyIneligible('own').reason, 'other-voters');
   },
 );
 

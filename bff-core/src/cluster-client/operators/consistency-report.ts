@@ -1,7 +1,7 @@
 import type { Agreement } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { compareHeads, type RootAt } from '@grapevine/shared/contracts/cluster/compare-heads.ts';
 import type { DiskUsage, PruningReport } from '@grapevine/shared/contracts/cluster/node-space.ts';
-import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+import type { Ineligibility } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type {
   CatchUp,
@@ -60,8 +60,8 @@ export interface NodeReport {
   readonly deadPeers: readonly string[] | null;
   /** The node's list of voters; `null` if it did not respond or does not report it. */
   readonly voters: readonly string[] | null;
-  /** Why the node should not own slots; `null` if it is fit, did not respond or does not report it. */
-  readonly unfitness: Unfitness | null;
+  /** Why the node should not own slots; `null` if it is eligible, did not respond or does not report it. */
+  readonly unfitness: Ineligibility | null;
   /** Open forks between the node's logs and the logs of other nodes; `null` if it did not respond. */
   readonly forks: number | null;
   /** The first few objects of the archive that the node has found broken; `null` if it did not respond. */

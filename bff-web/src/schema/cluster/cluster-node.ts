@@ -7,7 +7,7 @@ import { AgreementType } from './agreement.ts';
 import { ForkType } from './fork.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
 import { DiskUsageType, PruningType } from './node-space.ts';
-import { UnfitnessType } from './unfitness.ts';
+import { IneligibilityType } from './ineligibility.ts';
 
 /** Cost of a separate request to the node. */
 const headRules: FieldRules = { cost: 10 };
@@ -129,9 +129,9 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       description: 'The members that this node takes for dead; null if it does not respond.',
     }),
     unfitness: t.expose('unfitness', {
-      type: UnfitnessType,
+      type: IneligibilityType,
       nullable: true,
-      description: 'Null if the node is fit, does not respond or does not report it.',
+      description: 'Null if the node is eligible, does not respond or does not report it.',
     }),
     damage: t.expose('damage', {
       type: DamageHistoryType,

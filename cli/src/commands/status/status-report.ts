@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { elapsedMs, type SendDocument } from '@grapevine/shared/audit/graphql-prover.ts';
 import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
-import { unfitnessFields, unfitnessSchema } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+import { ineligibilityFields, ineligibilitySchema } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
 import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
@@ -55,7 +55,7 @@ const reportSchema = z.object({
       agreement: nodeSpaceSchema.shape.agreement,
       voters: z.array(z.string()).nullable(),
       deadPeers: z.array(z.string()).nullable(),
-      unfitness: unfitnessSchema.nullable(),
+      unfitness: ineligibilitySchema.nullable(),
     }),
   ),
   services: z.array(
@@ -95,7 +95,7 @@ const newFields = `overloaded ${hostCertificateFields} nodes { progress { ${esti
 
 const queryWith = (moreFields: string): string => `{
   cluster {
-    nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${unfitnessFields} deadPeers }
+    nodes { name origin state reachable http udp root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit brokenObjects ${nodeSpaceFields} ${agreementFields} damage { records lastFoundAt } voters ${ineligibilityFields} deadPeers }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
     gateways { name troubles instances { upstream url state inUse reason } }

@@ -113,7 +113,7 @@ test('an event is not complete after an erasure, or while reads may be held back
   await node.service.erase('operator', [results[0].id], { acks: 1, timeoutMs: 0 });
   assert.equal((await follower.next()).isComplete, false);
   assert.equal(await isNextComplete(), true);
-  const { mock } = t.mock.method(node.service.fitness.comparison, 'reviewReadHold', () => true);
+  const { mock } = t.mock.method(node.service.eligibility.comparison, 'reviewReadHold', () => true);
   assert.equal(await isNextComplete(), false);
   mock.mockImplementation(() => assert.fail('the database is closed'));
   assert.equal(await isNextComplete(), false);

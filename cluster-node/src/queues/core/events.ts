@@ -102,7 +102,7 @@ export type QueueEvent =
   /** The voters that take part, this one included if it does. `owners`: those that should own slots; all by default. */
   | { readonly type: 'nodes'; readonly available: readonly string[]; readonly owners?: readonly string[] }
   /** Whether this node may decide for the others, as it may at first. Otherwise its slots pause. */
-  | { readonly type: 'fitness'; readonly mayDecide: boolean }
+  | { readonly type: 'eligibility'; readonly mayDecide: boolean }
   /** The worker of a `lease` event does not wait any more. */
   | { readonly type: 'cancel'; readonly ticket: number; readonly group: string }
   | OwnerRequest;

@@ -20,7 +20,7 @@ import { endorsementIn, Voter } from './ownership/voter.ts';
 import type { ConditionalPublish } from './plans/conditions.ts';
 import { OwnedPlans } from './plans/owned-plans.ts';
 import type { RoundPorts } from './plans/rounds.ts';
-import { unlessUnfit } from './plans/unless-unfit.ts';
+import { unlessIneligible } from './plans/unless-ineligible.ts';
 import { KnownRecords } from './records/known-records.ts';
 import type { Claim, Place, QueueRecord } from './records/records.ts';
 import type { WaitingReason } from './waiting/waiting-reason.ts';
@@ -85,7 +85,7 @@ export class Queues {
     });
     this.#agenda = new Agenda({ mayDeliver, retire: (queue) => this.#slotOf(queue.state.group)?.retire(queue) });
     const shared = { ...ports, effects: this.#effects, confirmations: this.#confirmations };
-    const keys = unlessUnfit(ports.keys, () => this.#ownership.mayDecide);
+    const keys = unlessIneligible(ports.keys, () => this.#ownership.mayDecide);
     this.#plans = new OwnedPlans({ ...shared, keys, name, plans, refusals });
     this.#slotPorts = {
       ...shared,
@@ -243,8 +243,8 @@ export class Queues {
         this.#confirmations.keepEndorsementsOf(event.available);
         if (event.available.length < majorityOf(this.#options.voters.length)) this.#endWaits(now);
         return true;
-      case 'fitness':
-        this.#useFitness(event.mayDecide, now);
+      case 'eligibility':
+        this.#useEligibility(event.mayDecide, now);
         return true;
       case 'cancel':
         this.#cancel(event, now);
@@ -302,10 +302,10 @@ export class Queues {
   }
 
   /**
-   * An unfit node must read no backlog, because a settlement also covers the hash-only entries before its job. Backlogs
-   * are read only for waiting workers. Afterwards, hash-only entries may have been filled.
+   * An ineligible node must read no backlog, because a settlement also covers the hash-only entries before its job.
+   * Backlogs are read only for waiting workers. Afterwards, hash-only entries may have been filled.
    */
-  #useFitness(mayDecide: boolean, now: Now): void {
+  #useEligibility(mayDecide: boolean, now: Now): void {
     this.#ownership.mayDecide = mayDecide;
     if (mayDecide) this.#readAgain(now);
     else this.#endWaits(now);
@@ -319,7 +319,7 @@ export class Queues {
   }
 
   /**
-   * Refuses the waiting workers when this node is unfit, replaced or cut off. They would otherwise wait here while
+   * Refuses the waiting workers when this node is ineligible, replaced or cut off. They would otherwise wait here while
    * another node delivers.
    */
   #endWaits(now: Now, queues = this.#loadedQueues(), why: Refusal = 'no-owner'): void {
@@ -406,7 +406,7 @@ export class Queues {
     }
   }
 
-  /** Returns a slot if this node owns it, and is fit to serve its requests. */
+  /** Returns a slot if this node owns it, and is eligible to serve its requests. */
   #servedSlot(slot: number): OwnedSlot | undefined {
     return this.#ownership.mayDecide ? this.#slots.get(slot) : undefined;
   }

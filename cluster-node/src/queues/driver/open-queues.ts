@@ -78,8 +78,8 @@ export function openQueues({
   if (voters.length === 0) return undefined;
   const queueNode: QueueNode = {
     hasJoined: () => node.replica.hasJoined,
-    canWrite: () => node.fitness.diskTrouble === undefined,
-    unfitness: () => node.fitness.whyUnfit('own'),
+    canWrite: () => node.eligibility.diskTrouble === undefined,
+    ineligibility: () => node.eligibility.whyIneligible('own'),
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),
@@ -155,7 +155,7 @@ export function openQueues({
       told,
       checked,
       isStalled: () => node.driver.stalledMs !== undefined,
-      poll: (origin, from) => node.fitness.members?.newStatusPoll().poll(origin, from),
+      poll: (origin, from) => node.eligibility.members?.newStatusPoll().poll(origin, from),
     }),
     service: new WorkerRequests({ ...common, newQueues, recent, closedLogs }),
   };

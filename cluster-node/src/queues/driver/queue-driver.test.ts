@@ -35,7 +35,7 @@ async function startDriver(t, voters, others = {}) {
     node: {
       hasJoined: () => true,
       canWrite: () => true,
-      unfitness: () => undefined,
+      ineligibility: () => undefined,
       flushed,
       members: () => others.members ?? [],
       ...others.node,

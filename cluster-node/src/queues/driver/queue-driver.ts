@@ -1,4 +1,4 @@
-import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+import type { Ineligibility } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -61,7 +61,7 @@ export interface QueueNode {
   /** Whether its disk accepts writes. */
   canWrite(): boolean;
   /** Why it should not own slots. */
-  unfitness(): Unfitness | undefined;
+  ineligibility(): Ineligibility | undefined;
   /** What is on disk of each log. */
   flushed(): Vector;
   members(): readonly MemberDigest[];
@@ -116,10 +116,10 @@ const checkpointEvery = 1_000;
 /** Time between two reviews of the members. Noticing a dead node takes two seconds, so more reviews would not help. */
 const reviewMs = 200;
 /**
- * For how long the readiness of a starting voter waits for it to become fit, in milliseconds. That usually takes a
+ * For how long the readiness of a starting voter waits for it to become eligible, in milliseconds. That usually takes a
  * moment, and the next voter should not be stopped before. Copying a long history must not delay the start.
  */
-const becomeFitMs = 3_000;
+const becomeEligibleMs = 3_000;
 /** A smaller change of the wall clock, in milliseconds, can wait for the next review. */
 const clockStepMs = 1_000;
 /** Time after which records that could not be read are tried again. Repairs take seconds. */
@@ -168,12 +168,12 @@ export class QueueDriver {
   #vote: VoteResponse | undefined;
   #available: readonly string[] = [];
   #owners: readonly string[] = [];
-  #unfitness: Unfitness | undefined;
+  #ineligibility: Ineligibility | undefined;
   /**
-   * Until when readiness waits for this voter to become fit. Undefined until it has found out which voters are
+   * Until when readiness waits for this voter to become eligible. Undefined until it has found out which voters are
    * available; before, it would claim the groups of others.
    */
-  #fitByMs: number | undefined;
+  #eligibleByMs: number | undefined;
   /** Whether a request has asked for the first owner of a slot. */
   #isWanted = false;
   #reviewAtMs = 0;
@@ -220,15 +220,15 @@ export class QueueDriver {
   }
 
   /**
-   * Whether this voter still reads the records, asks the other voters for the first time, or is about to become fit.
-   * Until that ends, no other voter should be restarted.
+   * Whether this voter still reads the records, asks the other voters for the first time, or is about to become
+   * eligible. Until that ends, no other voter should be restarted.
    */
   get isAboutToVote(): boolean {
     const { name, voters } = this.#parts.options;
     // A voter whose records are corrupted (`#loadAtMs` is set) does not count. The repair may need other nodes, so
     // their start must not wait for this voter.
     if (this.#loadAtMs !== 0 || !voters.includes(name)) return false;
-    return this.#fitByMs === undefined || this.clock.monotonicMs() < this.#fitByMs;
+    return this.#eligibleByMs === undefined || this.clock.monotonicMs() < this.#eligibleByMs;
   }
 
   /** The core, for reading its state. Throws `UNAVAILABLE` while this node is starting. */
@@ -263,8 +263,8 @@ export class QueueDriver {
 
   /** Whether this node delivers the messages of a group, or could soon. Otherwise workers should not wait here. */
   isWorthWaiting(group: string): boolean {
-    const isFit = this.#available.includes(this.nodeName) && this.hasQuorum;
-    return isFit || this.queues.mayDeliver(group, this.now().monotonicMs);
+    const isEligible = this.#available.includes(this.nodeName) && this.hasQuorum;
+    return isEligible || this.queues.mayDeliver(group, this.now().monotonicMs);
   }
 
   /** Explains for operators why too few voters are available. */
@@ -288,12 +288,12 @@ export class QueueDriver {
     }
     if (nowMs < this.#reviewAtMs) return;
     this.#reviewProgress(nowMs);
-    this.#reviewFitness();
+    this.#reviewEligibility();
     const { name } = this.#parts.options;
     const available = this.voters.available().filter((voter) => !this.#isLeaving || voter !== name);
-    if (this.#fitByMs === undefined && !this.voters.hasTriedAll) return;
-    const isPassing = ['asking', 'behind', 'unchecked-holes'].includes(this.#unfitness?.reason ?? '');
-    this.#fitByMs = isPassing ? (this.#fitByMs ?? nowMs + becomeFitMs) : 0;
+    if (this.#eligibleByMs === undefined && !this.voters.hasTriedAll) return;
+    const isPassing = ['asking', 'behind', 'unchecked-holes'].includes(this.#ineligibility?.reason ?? '');
+    this.#eligibleByMs = isPassing ? (this.#eligibleByMs ?? nowMs + becomeEligibleMs) : 0;
     this.#reviewAtMs = nowMs + reviewMs;
     const owners = this.voters.owners(available);
     if (available.join() === this.#available.join() && owners.join() === this.#owners.join()) return;
@@ -302,7 +302,7 @@ export class QueueDriver {
     this.#step({ type: 'nodes', available, owners });
   }
 
-  /** Call this when the node's fitness may have changed. */
+  /** Call this when the node's eligibility may have changed. */
   reviewNow(): void {
     this.#reviewAtMs = 0;
     this.review();
@@ -330,9 +330,9 @@ export class QueueDriver {
       this.#loading.known.plans.apply(plans);
       return;
     }
-    // Hash-only entries can make this node unfit. The queues must learn that at once, or they would take them for
+    // Hash-only entries can make this node ineligible. The queues must learn that at once, or they would take them for
     // absent messages.
-    if (segments.some(({ segment }) => hasHashOnlyEntries(segment))) this.#reviewFitness();
+    if (segments.some(({ segment }) => hasHashOnlyEntries(segment))) this.#reviewEligibility();
     this.#parts.recent.add(segments);
     const sizes = segments
       .map(({ segment: { origin, head } }) => ({ origin, size: head.size }))
@@ -449,7 +449,7 @@ export class QueueDriver {
   }
 
   get #rank(): Rank {
-    return rankOf(this.#unfitness);
+    return rankOf(this.#ineligibility);
   }
 
   #reviewProgress(nowMs: number): void {
@@ -477,22 +477,22 @@ export class QueueDriver {
     return appended;
   }
 
-  #reviewFitness(): void {
+  #reviewEligibility(): void {
     const couldDecide = this.#rank !== 'unfit';
-    this.#unfitness = this.#parts.node.unfitness();
+    this.#ineligibility = this.#parts.node.ineligibility();
     const mayDecide = this.#rank !== 'unfit';
     if (mayDecide === couldDecide) return;
     // Messages that were fetched again meanwhile were part of no commit, so the cache lacks them.
     if (mayDecide) this.#parts.recent.clear();
-    this.#step({ type: 'fitness', mayDecide });
+    this.#step({ type: 'eligibility', mayDecide });
   }
 
-  /** A clock that has stepped can make this node unfit. The queues must learn that before they use its time. */
+  /** A clock that has stepped can make this node ineligible. The queues must learn that before they use its time. */
   #reviewClock({ wallMs, monotonicMs }: Now): void {
     const offsetMs = wallMs - monotonicMs;
     if (Math.abs(offsetMs - this.#clockOffsetMs) <= clockStepMs) return;
     this.#clockOffsetMs = offsetMs;
-    this.#reviewFitness();
+    this.#reviewEligibility();
   }
 
   #newQueues(): Queues {

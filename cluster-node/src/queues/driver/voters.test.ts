@@ -62,7 +62,7 @@ test('a voter that gets votes, but no gossip from a majority, tells the others t
   assert.deepEqual(['suspect', 'dead', 'alive'].map(doubtsWhile), [[], ['node-1'], []]);
 });
 
-test('an unfit voter still takes part, and slots go to the voters of the best rank', async () => {
+test('an ineligible voter still takes part, and slots go to the voters of the best rank', async () => {
   for (const [own, other, owners] of [
     ['fit', 'last-resort', ['node-1']],
     ['unfit', 'fit', ['node-2']],
@@ -77,7 +77,7 @@ test('an unfit voter still takes part, and slots go to the voters of the best ra
   }
 });
 
-test('an unfit voter tells its rank, and does not doubt itself', () => {
+test('an ineligible voter tells its rank, and does not doubt itself', () => {
   assert.deepEqual(votersWith(vote, undefined, 'unfit').voters.assessment(), { doubts: [], rank: 'unfit' });
 });
 
@@ -106,7 +106,7 @@ test('a voter that is too slow gets one request at a time, because each timeout 
   assert.equal(await askTenTimes(4_000), 10);
 });
 
-test('voters pass on that one is not fit, for those that do not reach it', async () => {
+test('voters pass on that one is not eligible, for those that do not reach it', async () => {
   const names = ['node-1', 'node-2', 'node-3'];
   const witness = votersWith({ ...vote, rank: 'last-resort' }, names);
   await witness.availableAt(500);

@@ -1,4 +1,4 @@
-import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+import type { Ineligibility } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { MemberDigest } from '../../network/wire/messages.ts';
@@ -14,12 +14,12 @@ export interface VoteQuestion extends VoteRequest {
   readonly wantsGroups?: true | undefined;
 }
 
-/** Whether a voter should own slots: see `Unfitness`. */
+/** Whether a voter should own slots: see `Ineligibility`. */
 export type Rank = 'fit' | 'last-resort' | 'unfit';
 
-export function rankOf(unfitness: Unfitness | undefined): Rank {
-  if (unfitness === undefined) return 'fit';
-  return unfitness.isLastResort ? 'last-resort' : 'unfit';
+export function rankOf(ineligibility: Ineligibility | undefined): Rank {
+  if (ineligibility === undefined) return 'fit';
+  return ineligibility.isLastResort ? 'last-resort' : 'unfit';
 }
 
 /** What a voter passes on about another, for those that cannot call it. */
@@ -30,7 +30,7 @@ interface ReachedVoter {
 
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
-  /** Set if the voter takes part, but is not fit. */
+  /** Set if the voter takes part, but is not eligible. */
   readonly rank?: Exclude<Rank, 'fit'> | undefined;
   /** The other voters that respond to this one. */
   readonly reached?: ReachedVoter[] | undefined;
@@ -89,7 +89,7 @@ export class Voters {
   readonly #incapable = new Map<string, number>();
   /** Voters whose last response said that they abstain. */
   readonly #recovering = new Set<string>();
-  /** Voters whose last response said that they are not fit. */
+  /** Voters whose last response said that they are not eligible. */
   readonly #ranks = new Map<string, Rank>();
   /** The last response of each voter, unless a request has failed since. */
   readonly #lastVotes = new Map<string, Vote>();
@@ -139,13 +139,15 @@ export class Voters {
     return this.#doubts.undoubted([...(isVoter ? [name] : []), ...capable].sort(), this.#ownDoubts());
   }
 
-  /** Returns those of the `available` voters that should own slots: the fit ones, or else those of last resort. */
+  /**
+   * Returns those of the `available` voters that should own slots: the eligible voters, or else those of last resort.
+   */
   owners(available: readonly string[]): readonly string[] {
     const byRank = Map.groupBy(available, (voter) => this.#rankOf(voter));
     return byRank.get('fit') ?? byRank.get('last-resort') ?? [];
   }
 
-  /** Returns how long the other fit ones of the `available` voters have lately waited for a majority. */
+  /** Returns how long the other eligible ones of the `available` voters have lately waited for a majority. */
   waitsOfOthers(available: readonly string[]): number[] {
     return available
       .filter((voter) => !this.#ranks.has(voter))

@@ -34,7 +34,7 @@ test('a sole voter that starts waits for every member that it reaches', () => {
   assert.deepEqual(startWith(['a'])({ b: 10, c: 99 }), ['c']);
 });
 
-test('a member that comes later with a backlog makes no voter unfit', () => {
+test('a member that comes later with a backlog makes no voter ineligible', () => {
   for (const voters of [['a'], ['a', 'b', 'c']]) {
     const aheadAfter = startWith(voters);
     aheadAfter({ b: 10 });

@@ -14,8 +14,8 @@ export interface CatchingUpParts {
 }
 
 /**
- * Follows whether this node has copied what a majority had when it started. After that, no member makes it unfit by
- * having more, such as one that returns with a backlog.
+ * Follows whether this node has copied what a majority had when it started. After that, no member makes it ineligible
+ * by having more, such as one that returns with a backlog.
  */
 export class CatchingUp {
   readonly #parts: CatchingUpParts;

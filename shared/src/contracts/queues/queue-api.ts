@@ -258,7 +258,7 @@ export const voteResponseSchema = z.object({
   isRecovering: z.boolean(),
   /** The voters that this voter considers unable to take part. */
   doubts: z.array(z.string()),
-  /** Set if the voter is not fit to own slots. */
+  /** Set if the voter is not eligible to own slots. */
   rank: z.enum(['last-resort', 'unfit']).optional(),
   /** The other voters that respond to this voter. A voter that lists itself in `doubts` is treated as ineligible. */
   reached: z.array(z.object({ name: z.string(), rank: z.enum(['fit', 'last-resort', 'unfit']) })).optional(),

@@ -10,7 +10,7 @@ interface Affliction {
 /** Time that a host gets to recover after its fault has ended, in milliseconds. */
 const recoveryMs = 10_000;
 
-/** Which hosts the faults have left alone. It does not ask the nodes whether they feel fit. */
+/** Which hosts the faults have left alone. It does not ask the nodes whether they feel eligible. */
 export class Health {
   /** Hosts whose links drop large packets of TCP. */
   readonly droppingLargeRequests = new Set<string>();
@@ -72,13 +72,13 @@ export class Health {
     );
     const recoveredMs = Math.max(...own.map(({ endMs }) => endMs)) + recoveryMs;
     const hadNoChance = other.some(({ startMs, endMs }) => startMs < recoveredMs && endMs > this.#time.nowMs);
-    return this.#nodes.length === 2 && hadNoChance && running?.node.fitness.members?.clockWrongByMs !== undefined;
+    return this.#nodes.length === 2 && hadNoChance && running?.node.eligibility.members?.clockWrongByMs !== undefined;
   }
 
   /** A sole voter that starts "first copies from all nodes that it reaches". */
   #copiesAsSoleVoter({ name, config, running }: NodeHost): boolean {
     const hadFault = this.#afflictions.some(({ hosts }) => hosts.includes(name));
-    const ahead = running?.node.fitness.members?.ahead ?? [];
+    const ahead = running?.node.eligibility.members?.ahead ?? [];
     return config.node.queues.voters.length === 1 && hadFault && ahead.some((member) => !this.isHealthy(member));
   }
 
@@ -88,7 +88,7 @@ export class Health {
     const wasAway = this.#afflictions.some(
       ({ hosts, startMs, endMs }) => hosts.includes(name) && endMs - startMs > pruneMs,
     );
-    return wasAway && running?.node.fitness.comparison?.hasUncomparedData === true;
+    return wasAway && running?.node.eligibility.comparison?.hasUncomparedData === true;
   }
 
   #hasMajorityAmong(nodes: readonly NodeHost[]): boolean {

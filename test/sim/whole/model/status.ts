@@ -18,7 +18,7 @@ export async function statusOf(world: World): Promise<{ readonly problems: strin
     corruption: null,
     // A forecast from the uploads of a fault is right, and lasts for hours too.
     disk: node.disk?.daysUntilFull === 0 ? node.disk : null,
-    ...(lasts(node.unfitness?.reason) && { unfitness: null }),
+    ...(lasts(node.ineligibility?.reason) && { ineligibility: null }),
   }));
   const problems = [
     ...nodeProblems(nodes, trueWallMs(world.time.nowMs)),

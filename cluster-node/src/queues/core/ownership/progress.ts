@@ -90,7 +90,7 @@ export class Progress {
 
   /**
    * `stalledSinceMs`: since when this node has waited for votes or entries; in the future if it does not.
-   * `othersMs`: the `waitMs` of the other voters that are fit.
+   * `othersMs`: the `waitMs` of the other voters that are eligible.
    * `isBusy`: whether this node lacks spare CPU time.
    */
   review(stalledSinceMs: number, othersMs: readonly number[], nowMs: number, isBusy: boolean): void {

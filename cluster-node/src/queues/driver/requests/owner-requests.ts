@@ -178,7 +178,7 @@ function noOwner(group: string): GrapevineError {
 }
 
 function noFitVoter(group: string): GrapevineError {
-  const detail = `No voter is fit to own ${group} at present. \`grapevine status\` names the reason and the remedy.`;
+  const detail = `No voter is eligible to own ${group} at present. \`grapevine status\` names the reason and the remedy.`;
   return new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
 }
 

@@ -36,7 +36,7 @@ async function ownerOfRetriedJob(t, { isFirstLate = false } = {}) {
   const node = {
     hasJoined: () => true,
     canWrite: () => true,
-    unfitness: () => undefined,
+    ineligibility: () => undefined,
     flushed,
     members: () => [],
     append,

@@ -1,6 +1,6 @@
-/** Whether a node is fit to accept messages and to own slots, and why not. Decision 76 explains the rules. */
+/** Whether a node is eligible to accept messages and to own slots, and why not. Decision 76 explains the rules. */
 import { named, roughly } from '@grapevine/shared/contracts/cluster/agreement-words.ts';
-import type { Unfitness, UnfitReason } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+import type { Ineligibility, IneligibilityReason } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
 
 /** What a node has found by asking the other members. */
 export interface MemberFacts {
@@ -28,7 +28,7 @@ export interface ComparisonFacts {
 }
 
 /** Facts are read only as far as they are needed, so getters keep the cost for a publish small. */
-export interface FitnessFacts {
+export interface EligibilityFacts {
   /** Why it does not write to its log at all, such as that it is stopping. */
   readonly outOfService: string | undefined;
   readonly diskTrouble: string | undefined;
@@ -45,8 +45,8 @@ export interface FitnessFacts {
 /** One node cannot tell whether the others are gone or it is cut off, so it does not advise to forget them. */
 const ifAbsent = 'start the members that are down';
 
-/** Returns why a node is not fit for a duty; undefined if it is. A node that may not accept may not own either. */
-export function whyUnfit(duty: 'accept' | 'own', facts: FitnessFacts): Unfitness | undefined {
+/** Returns why a node is not eligible for a duty; undefined if it is. A node that may not accept may not own either. */
+export function whyIneligible(duty: 'accept' | 'own', facts: EligibilityFacts): Ineligibility | undefined {
   const untrusted = serviceFault(facts) ?? clockFault(facts.members);
   if (duty === 'accept') return untrusted ?? diskFault(facts);
   return (
@@ -60,33 +60,33 @@ export function whyUnfit(duty: 'accept' | 'own', facts: FitnessFacts): Unfitness
   );
 }
 
-function serviceFault({ outOfService }: FitnessFacts): Unfitness | undefined {
-  return outOfService === undefined ? undefined : unfit('out-of-service', outOfService);
+function serviceFault({ outOfService }: EligibilityFacts): Ineligibility | undefined {
+  return outOfService === undefined ? undefined : ineligible('out-of-service', outOfService);
 }
 
-function clockFault(facts: MemberFacts | undefined): Unfitness | undefined {
-  if (facts?.isComparingClock) return unfit('asking', 'This node is comparing its clock with those of the others.');
+function clockFault(facts: MemberFacts | undefined): Ineligibility | undefined {
+  if (facts?.isComparingClock) return ineligible('asking', 'This node is comparing its clock with those of the others.');
   const ms = facts?.clockWrongByMs;
   if (ms === undefined) return undefined;
   const difference = `${roughly(Math.abs(ms) / 1_000)} ${ms > 0 ? 'ahead of' : 'behind'}`;
-  return unfit('wrong-clock', `The clock of this node is ${difference} the others.`, 'correct the clock that is wrong');
+  return ineligible('wrong-clock', `The clock of this node is ${difference} the others.`, 'correct the clock that is wrong');
 }
 
-function memberFault(facts: MemberFacts | undefined): Unfitness | undefined {
+function memberFault(facts: MemberFacts | undefined): Ineligibility | undefined {
   if (facts === undefined) return undefined;
-  if (facts.isAsking) return unfit('asking', 'This node is asking the others what they have.');
+  if (facts.isAsking) return ineligible('asking', 'This node is asking the others what they have.');
   if (!facts.hasSharedRules) {
     const remedy = `give all nodes the same node.retention; ${ifAbsent}`;
-    return unfit('other-rules', withPause('Most members do not have the retention rules of this node.', facts), remedy);
+    return ineligible('other-rules', withPause('Most members do not have the retention rules of this node.', facts), remedy);
   }
   const { otherVoters } = facts;
   if (otherVoters.length > 0) {
     const found = `The voters of this node could decide apart from those of ${named(otherVoters)}.`;
-    return unfit('other-voters', withPause(found, facts), 'give all nodes the same node.queues.voters');
+    return ineligible('other-voters', withPause(found, facts), 'give all nodes the same node.queues.voters');
   }
   const { ahead } = facts;
   if (ahead.length === 0) return undefined;
-  return unfit('behind', `This node still lacks messages of ${named(ahead)}.`, 'wait until it has copied them');
+  return ineligible('behind', `This node still lacks messages of ${named(ahead)}.`, 'wait until it has copied them');
 }
 
 function withPause(found: string, { erasingPause }: MemberFacts): string {
@@ -94,24 +94,24 @@ function withPause(found: string, { erasingPause }: MemberFacts): string {
 }
 
 /** At an owner that erases nothing, no job or key would expire. */
-function settingsFault(facts: MemberFacts | undefined): Unfitness | undefined {
+function settingsFault(facts: MemberFacts | undefined): Ineligibility | undefined {
   const found = facts?.erasingPause;
   if (found === undefined) return undefined;
   return lastResort('other-rules', found, `give all nodes the same settings; ${ifAbsent}`);
 }
 
-function dataFault(facts: ComparisonFacts | undefined): Unfitness | undefined {
+function dataFault(facts: ComparisonFacts | undefined): Ineligibility | undefined {
   const remedy = `wait until it has compared its messages with those of the others; ${ifAbsent}`;
-  if (facts?.hasUnverifiedEntries) return unfit('unchecked-holes', 'This node may lack messages that others keep.', remedy);
-  return facts?.hasUncomparedData ? unfit('old-data', 'This node may keep erased messages.', remedy) : undefined;
+  if (facts?.hasUnverifiedEntries) return ineligible('unchecked-holes', 'This node may lack messages that others keep.', remedy);
+  return facts?.hasUncomparedData ? ineligible('old-data', 'This node may keep erased messages.', remedy) : undefined;
 }
 
-function diskFault({ diskTrouble }: FitnessFacts): Unfitness | undefined {
+function diskFault({ diskTrouble }: EligibilityFacts): Ineligibility | undefined {
   if (diskTrouble === undefined) return undefined;
   return lastResort('disk-trouble', `This node cannot write to its disk: ${diskTrouble}`);
 }
 
-function writingFault({ isAtReserve, datesAheadMs }: FitnessFacts): Unfitness | undefined {
+function writingFault({ isAtReserve, datesAheadMs }: EligibilityFacts): Ineligibility | undefined {
   if (isAtReserve) return lastResort('disk-reserve', 'The disk of this node is full up to its reserve.', 'free space');
   if (datesAheadMs <= 0) return undefined;
   const found = 'This node dates its entries in the future, because its clock was ahead.';
@@ -119,17 +119,17 @@ function writingFault({ isAtReserve, datesAheadMs }: FitnessFacts): Unfitness | 
 }
 
 /** This covers every cause that makes an owner wait, so none of them needs a reason of its own. */
-function lackOfProgress({ isSlow }: FitnessFacts): Unfitness | undefined {
+function lackOfProgress({ isSlow }: EligibilityFacts): Ineligibility | undefined {
   if (!isSlow) return undefined;
   const found = 'This node takes much longer than other voters to exchange entries with a majority.';
   return lastResort('slow', found, 'check its disk, its CPU load and its network');
 }
 
-function unfit(reason: UnfitReason, found: string, remedy: string | null = null): Unfitness {
+function ineligible(reason: IneligibilityReason, found: string, remedy: string | null = null): Ineligibility {
   return { reason, found, remedy, isLastResort: false };
 }
 
 /** Such a node decides nothing wrongly. Without another owner, it lets workers finish their jobs, which frees space. */
-function lastResort(reason: UnfitReason, found: string, remedy: string | null = null): Unfitness {
+function lastResort(reason: IneligibilityReason, found: string, remedy: string | null = null): Ineligibility {
   return { reason, found, remedy, isLastResort: true };
 }

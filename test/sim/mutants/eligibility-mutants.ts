@@ -6,7 +6,7 @@ const patch = (file: string, find: string, replace: string): Patch => ({
   replace,
 });
 const never = (file: string, condition: string): Patch => patch(file, condition, 'false');
-const fitness = (condition: string, replace: string): Patch => patch('node/fitness.ts', condition, replace);
+const eligibility = (condition: string, replace: string): Patch => patch('node/eligibility.ts', condition, replace);
 const unread = (find: string, replace: string): Patch => patch('api/messages/unread-messages.ts', find, replace);
 
 /** The topic index and the states of keys. Other corruption would often only keep the node from starting. */
@@ -22,10 +22,10 @@ function mutant(name: string, needs: WholeCatch['needs'], ...patches: Patch[]): 
 }
 
 const scenarios = { test: 'test/sim/whole/queue-scenarios.long.test.ts' };
-const ownsWhilePaused = fitness('facts?.erasingPause', 'undefined');
+const ownsWhilePaused = eligibility('facts?.erasingPause', 'undefined');
 
 /** Faults that lie where two parts of a node meet. The simulation of whole nodes has to find them. */
-export const fitnessMutants: readonly Mutant[] = [
+export const eligibilityMutants: readonly Mutant[] = [
   mutant(
     'erases by settings that most members lack',
     [['wrongOption']],
@@ -34,13 +34,13 @@ export const fitnessMutants: readonly Mutant[] = [
   { name: 'keeps its slots while it erases nothing', patches: [ownsWhilePaused], caughtBy: scenarios },
   {
     name: 'decides with other rules or unconfirmed hash-only entries',
-    patches: [ownsWhilePaused, fitness('!facts.hasSharedRules', 'false'), fitness('facts?.hasUnverifiedEntries', 'false')],
+    patches: [ownsWhilePaused, eligibility('!facts.hasSharedRules', 'false'), eligibility('facts?.hasUnverifiedEntries', 'false')],
     caughtBy: scenarios,
   },
   mutant(
     'accepts messages with a clock that the others contradict',
     [['wrongClock']],
-    fitness('ms === undefined', 'true'),
+    eligibility('ms === undefined', 'true'),
   ),
   mutant(
     'stores a late attempt of a refused conditional publish',
@@ -51,20 +51,20 @@ export const fitnessMutants: readonly Mutant[] = [
   mutant(
     'owns slots while it lacks what the others have',
     [['replacement'], ['keys', 'locks', 'jobs']],
-    fitness('facts.isAsking', 'false'),
-    fitness('ahead.length === 0', 'true'),
+    eligibility('facts.isAsking', 'false'),
+    eligibility('ahead.length === 0', 'true'),
   ),
   mutant(
     'keeps its slots while it dates its entries in the future',
     [['wrongClock']],
-    fitness('datesAheadMs <= 0', 'true'),
+    eligibility('datesAheadMs <= 0', 'true'),
   ),
   mutant(
     "judges a condition without the client's own writes",
     [['ownWrites']],
     never('api/messages/publish-handlers.ts', 'consistency !== undefined'),
   ),
-  mutant('keeps its slots while it is slow', [['slowDisk']], fitness('!isSlow', 'true')),
+  mutant('keeps its slots while it is slow', [['slowDisk']], eligibility('!isSlow', 'true')),
   mutant(
     'stops deciding for the backlog of a member that returns',
     [['narrowLink']],
@@ -81,7 +81,7 @@ export const fitnessMutants: readonly Mutant[] = [
     uncheckedViews('get', 'key'),
     uncheckedViews('range', 'range.from'),
   ),
-  mutant('keeps its slots at the reserve of its disk', [['fullDisk']], fitness('if (isAtReserve)', 'if (false)')),
+  mutant('keeps its slots at the reserve of its disk', [['fullDisk']], eligibility('if (isAtReserve)', 'if (false)')),
   mutant(
     'stops counting unread messages after ten searches of the logs',
     [['history']],

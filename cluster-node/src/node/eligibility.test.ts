@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { whyUnfit } from './fitness.ts';
+import { whyIneligible } from './eligibility.ts';
 
 const members = { isComparingClock: false, isAsking: false, hasSharedRules: true, otherVoters: [], ahead: [] };
 const factsWith = (changes) => ({
@@ -29,16 +29,16 @@ const cases = [
   [{ isSlow: true }, 'slow', true, true],
 ];
 
-test('a sound node is fit, also if nodes do not call each other', () => {
+test('a sound node is eligible, also if nodes do not call each other', () => {
   for (const facts of [factsWith({}), { ...factsWith({}), members: undefined, comparison: undefined }]) {
-    assert.deepEqual([whyUnfit('accept', facts), whyUnfit('own', facts)], [undefined, undefined]);
+    assert.deepEqual([whyIneligible('accept', facts), whyIneligible('own', facts)], [undefined, undefined]);
   }
 });
 
 test('each fault has its reason and its effect', () => {
   for (const [changes, ...expected] of cases) {
-    const { reason, isLastResort } = whyUnfit('own', factsWith(changes));
-    assert.deepEqual([reason, whyUnfit('accept', factsWith(changes)) === undefined, isLastResort], expected);
+    const { reason, isLastResort } = whyIneligible('own', factsWith(changes));
+    assert.deepEqual([reason, whyIneligible('accept', factsWith(changes)) === undefined, isLastResort], expected);
   }
 });
 
@@ -46,13 +46,13 @@ test('a mild fault never hides a serious one', () => {
   for (const [one, , acceptsOne, isMildOne] of cases) {
     for (const [other, , acceptsOther, isMildOther] of cases) {
       const facts = factsWith({ ...one, ...other });
-      assert.equal(whyUnfit('accept', facts) === undefined, acceptsOne && acceptsOther);
-      assert.equal(whyUnfit('own', facts).isLastResort, isMildOne && isMildOther);
+      assert.equal(whyIneligible('accept', facts) === undefined, acceptsOne && acceptsOther);
+      assert.equal(whyIneligible('own', facts).isLastResort, isMildOne && isMildOther);
     }
   }
 });
 
 test('a wrong clock is described with its direction', () => {
-  const { found } = whyUnfit('accept', factsWith({ clockWrongByMs: -7_200_000 }));
+  const { found } = whyIneligible('accept', factsWith({ clockWrongByMs: -7_200_000 }));
   assert.equal(found, 'The clock of this node is 2 hours behind the others.');
 });

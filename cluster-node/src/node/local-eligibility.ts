@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
-import type { Unfitness } from '@grapevine/shared/contracts/cluster/unfitness.ts';
+import type { Ineligibility } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
 import { maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Comparison } from '../reconciliation/comparison/comparison.ts';
 import type { Members } from '../reconciliation/members/members.ts';
 import type { DiskReserve } from '../store/disk/disk-reserve.ts';
-import { type FitnessFacts, whyUnfit } from './fitness.ts';
+import { type EligibilityFacts, whyIneligible } from './eligibility.ts';
 import type { QueueFacts } from './queue-facts.ts';
 import type { ReplicaDriver } from './replica-driver.ts';
 
@@ -17,7 +17,7 @@ const reserveHoldMs = 5_000;
 /** A clock that follows those of others stays within `maxForwardMs`. The rest allows for small corrections by NTP. */
 const maxLeadMs = maxForwardMs + 1_000;
 
-export interface OwnFitnessParts {
+export interface LocalEligibilityParts {
   readonly driver: ReplicaDriver;
   /** Undefined if nodes do not call each other. */
   readonly cluster: { readonly members: Members; readonly comparison: Comparison } | undefined;
@@ -26,30 +26,30 @@ export interface OwnFitnessParts {
   readonly clock: Clock;
 }
 
-/** Looks up the facts about a running node for `whyUnfit`. */
-export class OwnFitness implements FitnessFacts {
+/** Looks up the facts about a running node for `whyIneligible`. */
+export class LocalEligibility implements EligibilityFacts {
   readonly members: Members | undefined;
   readonly comparison: Comparison | undefined;
   /**
-   * `compared`: this node has heard from the other members, which may have changed its fitness. `clocksDiffer`: it
+   * `compared`: this node has heard from the other members, which may have changed its eligibility. `clocksDiffer`: it
    * should ask them for their times.
    */
   readonly events = new EventEmitter<{ compared: []; clocksDiffer: [] }>();
   readonly #driver: ReplicaDriver;
-  readonly #parts: OwnFitnessParts;
+  readonly #parts: LocalEligibilityParts;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: OwnFitnessParts) {
+  constructor(parts: LocalEligibilityParts) {
     this.members = parts.cluster?.members;
     this.comparison = parts.cluster?.comparison;
     this.#driver = parts.driver;
     this.#parts = parts;
   }
 
-  whyUnfit(duty: 'accept' | 'own'): Unfitness | undefined {
+  whyIneligible(duty: 'accept' | 'own'): Ineligibility | undefined {
     if (this.outOfService === undefined) this.members?.reviewStart(duty);
     if (duty === 'own') this.#reviewReserve();
-    return whyUnfit(duty, this);
+    return whyIneligible(duty, this);
   }
 
   get outOfService(): string | undefined {
