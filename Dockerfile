@@ -15,7 +15,7 @@ RUN apt-get update \
   && apt-get install -y --no-install-recommends ca-certificates tini \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o node -g node /data
-# `grapevine init` names this folder for automatic certificates.
+# `grapevine init` names this directory for automatic certificates.
 RUN ln -s /data /var/lib/grapevine
 COPY --from=build /opt/grapevine /opt/grapevine
 COPY deploy/healthcheck.mts /opt/grapevine/

@@ -1,7 +1,7 @@
 /**
  * Starts the command line of an installed package. It runs on the Node that the machine has if that is recent enough.
- * Otherwise the first start fetches the right one through npm into the user's cache folder. Plain JavaScript, because
- * any Node from 20 on may read it. Nothing is written below node_modules.
+ * Otherwise the first start fetches the right one through npm into the user's cache directory. Plain JavaScript,
+ * because any Node from 20 on may read it. Nothing is written below node_modules.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, unlinkSync } from 'node:fs';
@@ -44,11 +44,11 @@ export async function runInstalled() {
     return;
   }
   if (cache === undefined) {
-    fail(`this user has no home folder to install Node into. Set GRAPEVINE_CACHE_DIR.\n${upgradeAdvice()}`);
+    fail(`this user has no home directory to install Node into. Set GRAPEVINE_CACHE_DIR.\n${upgradeAdvice()}`);
   }
-  const folder = join(cache, `${packageName}-${version}`);
-  const runtime = join(folder, 'node_modules', packageName, 'bin/node');
-  if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, folder, runtime);
+  const directory = join(cache, `${packageName}-${version}`);
+  const runtime = join(directory, 'node_modules', packageName, 'bin/node');
+  if (!existsSync(runtime)) await install(`${packageName}@${version}`, cache, directory, runtime);
   handOver(runtime);
 }
 
@@ -81,7 +81,7 @@ function upgradeAdvice() {
   return `${found} With Node ${oldestNode.major}.${oldestNode.minor} or newer, nothing has to be installed.`;
 }
 
-/** An absolute path, because npm runs in another folder. Undefined if there is none. */
+/** An absolute path, because npm runs in another directory. Undefined if there is none. */
 function cacheFolder() {
   if (process.env.GRAPEVINE_CACHE_DIR) return resolve(process.env.GRAPEVINE_CACHE_DIR);
   const caches = process.env.XDG_CACHE_HOME || cachesInHome();
@@ -98,10 +98,10 @@ function cachesInHome() {
 }
 
 /**
- * Installs into a temporary folder and renames it, so that an interrupted or concurrent start leaves no incomplete
+ * Installs into a temporary directory and renames it, so that an interrupted or concurrent start leaves no incomplete
  * installation.
  */
-async function install(specifier, cache, folder, runtime) {
+async function install(specifier, cache, directory, runtime) {
   process.stderr.write(`Installing ${specifier} into ${cache} (first start only) `);
   const progress = setInterval(() => process.stderr.write('.'), progressMs);
   let unfinished;
@@ -110,9 +110,9 @@ async function install(specifier, cache, folder, runtime) {
     mkdirSync(cache, { recursive: true });
     unfinished = mkdtempSync(join(cache, 'new-'));
     await installWithProjectSettings(specifier, unfinished);
-    // Programs that clean caches remove old files, and may leave their folders.
-    if (existsSync(folder) && !existsSync(runtime)) rmSync(folder, { recursive: true, force: true });
-    renameSync(unfinished, folder);
+    // Programs that clean caches remove old files, and may leave their directories.
+    if (existsSync(directory) && !existsSync(runtime)) rmSync(directory, { recursive: true, force: true });
+    renameSync(unfinished, directory);
   } catch (error) {
     failure = error;
   }
@@ -123,15 +123,15 @@ async function install(specifier, cache, folder, runtime) {
   if (existsSync(runtime)) return;
   fail(
     `cannot install the Node version that it needs: ${failure.message}\n` +
-      'Check that npm is installed and reaches the registry in your .npmrc, or set GRAPEVINE_CACHE_DIR to a folder ' +
+      'Check that npm is installed and reaches the registry in your .npmrc, or set GRAPEVINE_CACHE_DIR to a directory ' +
       `that can be written to.\n${upgradeAdvice()}`,
   );
 }
 
 /**
  * `--prefix` also moves the global and the project's configuration of npm, which may name a company's registry, token,
- * proxy or certificate authorities. The project is the one that has this package. The current folder does not count,
- * because any folder could then choose the program that all later starts run.
+ * proxy or certificate authorities. The project is the one that has this package. The current directory does not count,
+ * because any directory could then choose the program that all later starts run.
  */
 async function installWithProjectSettings(specifier, destination) {
   // Without `--force`, npm refuses every command in a project whose `devEngines` name pnpm or another Node.
@@ -143,7 +143,7 @@ async function installWithProjectSettings(specifier, destination) {
   const settings = join(destination, '.npmrc');
   const places = ['--prefix', destination, '--globalconfig', askNpm(destination, 'config', 'get', 'globalconfig')];
   symlinkSync(join(project, '.npmrc'), settings);
-  // Paths in the configuration are relative to the current folder.
+  // Paths in the configuration are relative to the current directory.
   await runNpm(project, ['install', ...places, '--ignore-scripts', '--no-audit', '--no-fund', specifier]);
   unlinkSync(settings);
 }

@@ -11,8 +11,8 @@ import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 
 /** Puts a package without `dist/` into the project in `folder`, and returns its `bin/`. */
-async function installUnbuilt(folder: string): Promise<string> {
-  const bin = join(folder, 'node_modules/grapevine/bin');
+async function installUnbuilt(directory: string): Promise<string> {
+  const bin = join(directory, 'node_modules/grapevine/bin');
   for (const file of [
     '../package.json',
     'grapevine.js',
@@ -23,7 +23,7 @@ async function installUnbuilt(folder: string): Promise<string> {
   ]) {
     await cp(join(import.meta.dirname, file), join(bin, file));
   }
-  await writeFile(join(folder, 'package.json'), '{}');
+  await writeFile(join(directory, 'package.json'), '{}');
   return bin;
 }
 
@@ -44,14 +44,14 @@ function runCommand(bin: string, home: string, variables = {}) {
 }
 
 test('a package that was packed without its scripts says how to get a complete one', async () => {
-  await using folder = await temporaryFolder();
-  await assert.rejects(runCommand(await installUnbuilt(folder.path), folder.path), {
+  await using directory = await temporaryFolder();
+  await assert.rejects(runCommand(await installUnbuilt(directory.path), directory.path), {
     code: 1,
     stderr: /^grapevine: this package was not built.*npm pack --ignore-scripts=false/s,
   });
 });
 
-test("the first start asks the project's registry for Node, with its token, from any folder, also with pnpm", async () => {
+test("the first start asks the project's registry for Node, with its token, from any directory, also with pnpm", async () => {
   await using project = await temporaryFolder();
   await using home = await temporaryFolder();
   const requests: string[] = [];
@@ -84,7 +84,7 @@ bin="$3/node_modules/\${last%@*}/bin"
 mkdir -p "$bin" && printf '#!/bin/sh\\necho started\\n' > "$bin/node" && chmod +x "$bin/node"
 `;
 
-/** Returns a function that runs a package under an old Node, in the folder `home` outside its project. */
+/** Returns a function that runs a package under an old Node, in the directory `home` outside its project. */
 async function needingNewerNode(project: string, home: string) {
   const bin = await installUnbuilt(project);
   await writeFile(join(project, 'npm'), fakeNpm, { mode: 0o755 });
@@ -100,7 +100,7 @@ async function needingNewerNode(project: string, home: string) {
   };
 }
 
-test('a relative cache folder is below the current one, and an empty variable names none', async () => {
+test('a relative cache directory is below the current one, and an empty variable names none', async () => {
   await using project = await temporaryFolder();
   await using home = await temporaryFolder();
   const run = await needingNewerNode(project.path, home.path);
@@ -108,7 +108,7 @@ test('a relative cache folder is below the current one, and an empty variable na
   assert.deepEqual((await readdir(home.path)).sort(), ['cache', 'grapevine']);
 });
 
-test('a Node that was removed from the cache without its folders is installed again', async () => {
+test('a Node that was removed from the cache without its directories is installed again', async () => {
   await using project = await temporaryFolder();
   await using home = await temporaryFolder();
   const run = await needingNewerNode(project.path, home.path);
@@ -118,7 +118,7 @@ test('a Node that was removed from the cache without its folders is installed ag
   assert.equal(await run(), 'started\n');
 });
 
-test('a user without a home folder needs a cache folder only to install Node', async () => {
+test('a user without a home directory needs a cache directory only to install Node', async () => {
   await using project = await temporaryFolder();
   await using home = await temporaryFolder();
   const preload = join(home.path, 'no-home.cjs');

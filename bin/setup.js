@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /**
- * Makes this folder ready to run: `node bin/setup.js` brings node_modules in line with package-lock.json and builds the
- * console when its sources have changed, and `--package` also builds what `npm pack` packs. It installs nothing outside
- * this folder. Plain JavaScript without dependencies, because it runs before anything is installed, on whatever Node
- * the machine has.
+ * Makes this directory ready to run: `node bin/setup.js` brings node_modules in line with package-lock.json and builds
+ * the console when its sources have changed, and `--package` also builds what `npm pack` packs. It installs nothing
+ * outside this directory. Plain JavaScript without dependencies, because it runs before anything is installed, on
+ * whatever Node the machine has.
  */
 
 import { spawnSync } from 'node:child_process';

@@ -152,7 +152,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} sees two processes with one name or origin"
-          description: "A data folder was copied, or a node was started twice."
+          description: "A data directory was copied, or a node was started twice."
           runbook_url: '{{ or $externalLabels.runbooks "docs/reference/runbooks.md" }}#grapevinenameconflict'
       - alert: GrapevineCatchUpsBreak
         expr: >-

@@ -81,10 +81,10 @@ function choiceBy(words: readonly string[]): (file: string) => boolean {
   return (file) => affected.has(file) && hasWord(file);
 }
 
-/** Without a choice of files, runs the tests in the folder of the saved file. */
+/** Without a choice of files, runs the tests in the directory of the saved file. */
 async function runAfterEachChange(): Promise<void> {
   if (!isWhole) await run(filters);
   console.log('Waiting for a file to be saved. Ctrl-C ends this.');
-  for await (const folders of changedFolders(root))
-    await run(isWhole ? folders.map((folder) => `${folder}/`) : filters);
+  for await (const directories of changedFolders(root))
+    await run(isWhole ? directories.map((directory) => `${directory}/`) : filters);
 }

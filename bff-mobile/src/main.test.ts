@@ -12,19 +12,19 @@ import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'bff-mobile-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), 'bff-mobile-'));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
-writeFileSync(join(folder, 'edge.key'), 'e'.repeat(40));
-writeFileSync(join(folder, 'cluster.key'), 'c'.repeat(40));
+writeFileSync(join(directory, 'edge.key'), 'e'.repeat(40));
+writeFileSync(join(directory, 'cluster.key'), 'c'.repeat(40));
 
 /** No node is there. The default may be a node of another cluster on this machine. */
 const seeds = [`http://127.0.0.1:${await lastingPort()}`];
 
 /** Starts the process with `options` as its section of the configuration. */
 function start(name: string, bffMobile: Record<string, unknown>, edgeKey = 'edge.key'): ChildProcess {
-  const file = join(folder, `${name}.yaml`);
-  const secrets = { edgeKeyFile: join(folder, edgeKey), clusterKeyFile: join(folder, 'cluster.key') };
+  const file = join(directory, `${name}.yaml`);
+  const secrets = { edgeKeyFile: join(directory, edgeKey), clusterKeyFile: join(directory, 'cluster.key') };
   writeFileSync(file, JSON.stringify({ secrets, bffMobile: { seeds, ...bffMobile } }));
   const main = checkoutProgram('bff-mobile/src/main');
   return spawn(process.execPath, [noGeneratedCode, main, '--config', file], {

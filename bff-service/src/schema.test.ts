@@ -6,13 +6,13 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 
-const folder = resolve(import.meta.dirname, '..');
-const programs = resolve(folder, '../node_modules/.bin');
+const directory = resolve(import.meta.dirname, '..');
+const programs = resolve(directory, '../node_modules/.bin');
 
-/** Runs buf in the folder of the service. */
+/** Runs buf in the directory of the service. */
 function buf(args, input?) {
   const path = `${programs}${delimiter}${process.env['PATH']}`;
-  return spawnSync(join(programs, 'buf'), args, { cwd: folder, input, env: { ...process.env, PATH: path } });
+  return spawnSync(join(programs, 'buf'), args, { cwd: directory, input, env: { ...process.env, PATH: path } });
 }
 
 /** Returns what `schema` breaks for users of the released one. Additions break nothing. */
@@ -41,5 +41,5 @@ test('the generated code is up to date', async () => {
     Object.fromEntries(
       globSync('src/generated/**/*.ts', { cwd: root }).map((file) => [file, readFileSync(join(root, file), 'utf8')]),
     );
-  assert.deepEqual(filesIn(folder), filesIn(output.path), 'run `buf generate` in bff-service');
+  assert.deepEqual(filesIn(directory), filesIn(output.path), 'run `buf generate` in bff-service');
 });

@@ -10,18 +10,18 @@ import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'bff-web-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), 'bff-web-'));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 /** No node is there. The default may be a node of another cluster on this machine. */
 const seeds = [`http://127.0.0.1:${await lastingPort()}`];
 
 /** Starts the process with this section of the configuration. */
 function start(name: string, bffWeb: Record<string, unknown>, edgeKey = 'edge.key'): ChildProcess {
-  writeFileSync(join(folder, 'edge.key'), 'e'.repeat(40));
-  writeFileSync(join(folder, 'cluster.key'), 'c'.repeat(40));
-  const file = join(folder, `${name}.yaml`);
-  const secrets = { edgeKeyFile: join(folder, edgeKey), clusterKeyFile: join(folder, 'cluster.key') };
+  writeFileSync(join(directory, 'edge.key'), 'e'.repeat(40));
+  writeFileSync(join(directory, 'cluster.key'), 'c'.repeat(40));
+  const file = join(directory, `${name}.yaml`);
+  const secrets = { edgeKeyFile: join(directory, edgeKey), clusterKeyFile: join(directory, 'cluster.key') };
   writeFileSync(file, JSON.stringify({ secrets, bffWeb: { seeds, ...bffWeb } }));
   const main = checkoutProgram('bff-web/src/main');
   return spawn(process.execPath, [noGeneratedCode, main, '--config', file], {

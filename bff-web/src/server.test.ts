@@ -338,15 +338,15 @@ test('the service is not ready while no node responds', async () => {
 });
 
 test('the console is static, needs no identity, and may load nothing from other servers', async () => {
-  const folder = `${web.url}/console`;
-  const moved = await fetch(folder, { redirect: 'manual' });
+  const directory = `${web.url}/console`;
+  const moved = await fetch(directory, { redirect: 'manual' });
   assert.deepEqual([moved.status, moved.headers.get('location')], [301, '/console/']);
-  const html = await (await fetch(`${folder}/`)).text();
+  const html = await (await fetch(`${directory}/`)).text();
   const assets = [...html.matchAll(/(?:src|href)="\.\/(assets\/[^"]+)"/g)].map(([, path]) => String(path));
   assert.deepEqual(assets.map((path) => path.split('.').at(-1)).sort(), ['css', 'js']);
   let bytes = 0;
   for (const file of ['', ...assets]) {
-    const response = await fetch(`${folder}/${file}`);
+    const response = await fetch(`${directory}/${file}`);
     assert.equal(response.status, 200, file);
     assert.match(String(response.headers.get('content-security-policy')), /^default-src 'none'; script-src 'self';/);
     bytes += gzipSync(await response.arrayBuffer()).length;
@@ -354,7 +354,7 @@ test('the console is static, needs no identity, and may load nothing from other 
   assert.ok(bytes < maxConsoleBytes, `${bytes} bytes, compressed`);
   assert.doesNotMatch(html, /https?:\/\/|<script>|style="/);
   for (const path of ['../src/main.ts', '..%2fsrc%2fmain.ts', '%2e%2e/package.json', 'none', 'assets?{']) {
-    assert.equal((await fetch(`${folder}/${path}`, { redirect: 'manual' })).status, 404, path);
+    assert.equal((await fetch(`${directory}/${path}`, { redirect: 'manual' })).status, 404, path);
   }
 });
 

@@ -50,7 +50,7 @@ const drainMs = 5_000;
 /** Milliseconds for which idle connections stay open, for requests that gateways send during the shutdown. */
 const idleGraceMs = 2_000;
 
-const consoleFolder = fileURLToPath(new URL('../console/dist', import.meta.url));
+const consoleDirectory = fileURLToPath(new URL('../console/dist', import.meta.url));
 /** The console may load only its own script and style, and send requests only to this server. */
 const consolePolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -120,9 +120,9 @@ function webRouter(options: WebServerOptions, yoga: Yoga, closing: AbortSignal):
 }
 
 function serveConsole(): RequestHandler {
-  return express.static(consoleFolder, {
+  return express.static(consoleDirectory, {
     cacheControl: false,
-    // A redirect to a folder would repeat the query, up to three times as long.
+    // A redirect to a directory would repeat the query, up to three times as long.
     redirect: false,
     setHeaders: (response) => {
       response.setHeader('content-security-policy', consolePolicy);

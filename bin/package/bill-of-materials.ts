@@ -11,7 +11,7 @@ export interface Component {
   readonly isGeneric?: boolean;
   /** Has its licence files. */
   readonly folder?: string;
-  /** Its licence text, if it has no folder. */
+  /** Its licence text, if it has no directory. */
   readonly notice?: string;
 }
 

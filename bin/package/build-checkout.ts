@@ -1,4 +1,4 @@
-/** `node bin/package/build-checkout.ts FOLDER` builds the bundles that `checkout-programs.ts` describes. */
+/** `node bin/package/build-checkout.ts DIRECTORY` builds the bundles that `checkout-programs.ts` describes. */
 import {
   chmodSync,
   existsSync,
@@ -24,8 +24,8 @@ const keptMs = 24 * 3_600_000;
 /** Latest bundles that are kept however old they are, 25 MB each. */
 const keptCount = 8;
 
-const [folder = ''] = process.argv.slice(2);
-const cache = dirname(folder);
+const [directory = ''] = process.argv.slice(2);
+const cache = dirname(directory);
 mkdirSync(cache, { recursive: true });
 const older = readdirSync(cache)
   .map((name) => ({ path: join(cache, name), mtimeMs: statSync(join(cache, name)).mtimeMs }))
@@ -41,7 +41,7 @@ await bundle({
   dir: unfinished,
   platform: 'node',
   shared: 'shared/[name]-[hash].js',
-  define: { GRAPEVINE_PROGRAMS: JSON.stringify(folder) },
+  define: { GRAPEVINE_PROGRAMS: JSON.stringify(directory) },
   relocate: (code, path) =>
     code
       .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path)))
@@ -52,5 +52,5 @@ await bundle({
 writeFileSync(join(unfinished, 'package.json'), '{"type": "module"}');
 // Readable for all users, like the sources.
 chmodSync(unfinished, 0o755);
-if (existsSync(folder)) rmSync(unfinished, { recursive: true });
-else renameSync(unfinished, folder);
+if (existsSync(directory)) rmSync(unfinished, { recursive: true });
+else renameSync(unfinished, directory);

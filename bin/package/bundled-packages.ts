@@ -16,8 +16,8 @@ const packageFolder = /^\/.*\/node_modules\/(?:@[^/]+\/)?[^/]+/;
 
 /** Returns the packages to which `bundledFiles` belong. */
 export function packagesOf(bundledFiles: readonly string[]): InstalledPackage[] {
-  const folders = new Set(bundledFiles.flatMap((path) => packageFolder.exec(path) ?? []));
-  return [...folders].map((folder) => {
+  const directories = new Set(bundledFiles.flatMap((path) => packageFolder.exec(path) ?? []));
+  return [...directories].map((folder) => {
     const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
     return { name, version, license, folder };
   });

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 
 const root = join(import.meta.dirname, '../..');
-/** Files and folders on which the bundles depend. */
+/** Files and directories on which the bundles depend. */
 const sources = [
   'package-lock.json',
   'bin/package',
@@ -33,12 +33,12 @@ const sources = [
 export function checkoutProgram(name: string): string {
   // Coverage is counted for the files that run.
   if (process.env['NODE_V8_COVERAGE']) return join(root, `${name}.ts`);
-  const folder = join(root, 'node_modules/.cache/programs', stampOf(sources.flatMap(filesBelow)));
+  const directory = join(root, 'node_modules/.cache/programs', stampOf(sources.flatMap(filesBelow)));
   try {
     // The build takes 800 MB, so it has its own process.
-    const builder = [join(root, 'bin/package/build-checkout.ts'), folder];
-    if (!existsSync(folder)) execFileSync(process.execPath, builder, { stdio: 'ignore' });
-    return join(folder, `${name}.js`);
+    const builder = [join(root, 'bin/package/build-checkout.ts'), directory];
+    if (!existsSync(directory)) execFileSync(process.execPath, builder, { stdio: 'ignore' });
+    return join(directory, `${name}.js`);
   } catch {
     return join(root, `${name}.ts`);
   }

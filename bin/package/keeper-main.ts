@@ -1,7 +1,7 @@
 /**
- * The keeper: the process between a test and its `grapevine up`. It owns the temporary folder, and removes it with the
- * cluster when its channel to the test closes, which also happens if the test is killed. It signs the tokens too, so
- * that a test's fake clock does not date them. It runs on the application's Node, from version 20 on.
+ * The keeper: the process between a test and its `grapevine up`. It owns the temporary directory, and removes it with
+ * the cluster when its channel to the test closes, which also happens if the test is killed. It signs the tokens too,
+ * so that a test's fake clock does not date them. It runs on the application's Node, from version 20 on.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -37,8 +37,8 @@ const maxAttempts = 20;
 /** Characters of the cluster's last errors that are kept, to say why it did not start. */
 const maxErrorLength = 8_000;
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-test-'));
-const dataDir = join(folder, 'data');
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-test-'));
+const dataDir = join(directory, 'data');
 /** The latest `grapevine up`, and when it and all that it has started have ended. */
 let cluster: { readonly child: ChildProcess; readonly closed: Promise<unknown> } | undefined;
 let operatorToken = '';
@@ -60,7 +60,7 @@ if (!process.connected) await end();
  * that no other test has it, so a cluster that finds one taken starts again elsewhere.
  */
 async function start({ nodes, config }: StartRequest): Promise<Started> {
-  const file = join(folder, 'grapevine.yaml');
+  const file = join(directory, 'grapevine.yaml');
   writeFileSync(file, JSON.stringify(config));
   for (let attempt = 1; ; attempt++) {
     try {
@@ -118,6 +118,6 @@ async function end(): Promise<void> {
     // It has just ended.
   }
   await cluster?.closed;
-  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   process.exit();
 }

@@ -50,7 +50,7 @@ export class Keeper {
     }
   }
 
-  /** Resolves when the cluster has ended and its folder is gone. */
+  /** Resolves when the cluster has ended and its directory is gone. */
   end(): Promise<void> {
     if (this.#child.connected) this.#child.disconnect();
     this.#holdProcess();

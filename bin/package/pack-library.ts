@@ -37,14 +37,14 @@ const documents = {
   LICENSE: 'LICENSE',
 };
 
-using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-library-'));
-const dist = join(folder.path, 'dist');
+using directory = mkdtempDisposableSync(join(tmpdir(), 'grapevine-library-'));
+const dist = join(directory.path, 'dist');
 const bundled = packagesOf(await buildLibraries(dist, manifest.name));
 writeLicenses(dist, bundled);
 writeBillOfMaterials(dist, manifest, bundled);
-for (const [name, source] of Object.entries(documents)) cpSync(join(root, source), join(folder.path, name));
-writeFileSync(join(folder.path, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+for (const [name, source] of Object.entries(documents)) cpSync(join(root, source), join(directory.path, name));
+writeFileSync(join(directory.path, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
 execFileSync('npm', ['pack', '--loglevel=warn', '--pack-destination', resolve(destination)], {
-  cwd: folder.path,
+  cwd: directory.path,
   stdio: 'inherit',
 });

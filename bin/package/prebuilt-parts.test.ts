@@ -15,9 +15,9 @@ const owners = packagesOf(
 );
 
 test('the bill of materials names what is inside GraphiQL, RapiDoc, lmdb and undici', async () => {
-  await using folder = await temporaryFolder();
-  writeBillOfMaterials(folder.path, { name: 'product', version: '1.0.0' }, owners.flatMap(prebuiltPartsOf));
-  const { components } = JSON.parse(readFileSync(join(folder.path, 'sbom.cdx.json'), 'utf8'));
+  await using directory = await temporaryFolder();
+  writeBillOfMaterials(directory.path, { name: 'product', version: '1.0.0' }, owners.flatMap(prebuiltPartsOf));
+  const { components } = JSON.parse(readFileSync(join(directory.path, 'sbom.cdx.json'), 'utf8'));
   const urls = components.map(({ purl }) => purl).join('\n');
   for (const name of [
     'npm/monaco-editor',
@@ -48,11 +48,11 @@ test("the list has the fonts in GraphiQL's page, and the versions that its worke
 });
 
 test('every part has a licence text, and a package without one stops the build', async () => {
-  await using folder = await temporaryFolder();
-  const bare = { name: '@redis/client', version: '1.0.0', folder: folder.path };
-  assert.throws(() => writeLicenses(folder.path, [{ ...bare, name: 'new' }]), /new has no licence file/);
-  writeLicenses(folder.path, [bare, ...owners.flatMap(prebuiltPartsOf)]);
-  const notices = readFileSync(join(folder.path, 'licenses.txt'), 'utf8').split(/\n\n-{80}\n\n/);
+  await using directory = await temporaryFolder();
+  const bare = { name: '@redis/client', version: '1.0.0', folder: directory.path };
+  assert.throws(() => writeLicenses(directory.path, [{ ...bare, name: 'new' }]), /new has no licence file/);
+  writeLicenses(directory.path, [bare, ...owners.flatMap(prebuiltPartsOf)]);
+  const notices = readFileSync(join(directory.path, 'licenses.txt'), 'utf8').split(/\n\n-{80}\n\n/);
   assert.ok(notices.length > 100);
   for (const notice of notices) assert.match(notice, /\n.*(permi|redistribut)/i);
 });

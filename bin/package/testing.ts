@@ -28,7 +28,7 @@ export interface TestServer extends AsyncDisposable {
   readonly url: string;
   /** Opens its console as an operator. */
   readonly consoleUrl: string;
-  /** Its temporary folder, with the logs in `logs/`. Commands take it as `--data-dir`. */
+  /** Its temporary directory, with the logs in `logs/`. Commands take it as `--data-dir`. */
   readonly dataDir: string;
   /**
    * Signs a token. Throws after `stop`.
@@ -48,8 +48,8 @@ export interface TestServer extends AsyncDisposable {
 }
 
 /**
- * Starts Grapevine on free ports and a temporary folder, and resolves when it takes requests. Rejects with the reason,
- * for example an invalid configuration. The server does not keep this process alive.
+ * Starts Grapevine on free ports and a temporary directory, and resolves when it takes requests. Rejects with the
+ * reason, for example an invalid configuration. The server does not keep this process alive.
  *
  * @example
  * await using server = await startGrapevine();

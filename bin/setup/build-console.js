@@ -5,10 +5,10 @@ import { join, relative } from 'node:path';
 import { expectedStamp, readStamp, root, runtime } from './checkout.js';
 import { fail, lastLines } from './failure.js';
 
-const consoleFolder = join(root, 'bff-web/console');
+const consoleDirectory = join(root, 'bff-web/console');
 const consoleStampFile = join(root, 'node_modules/.grapevine-console');
 /** Sources of the console: its own files, the client library, and the verifier that it shares with the services. */
-const consoleSources = [consoleFolder, join(root, 'client/src'), join(root, 'shared/src')];
+const consoleSources = [consoleDirectory, join(root, 'client/src'), join(root, 'shared/src')];
 /** The build converts it to a page. */
 const runbooksFile = join(root, 'docs/reference/runbooks.md');
 
@@ -17,13 +17,13 @@ const runbooksFile = join(root, 'docs/reference/runbooks.md');
  * every checkout.
  */
 export function buildConsole() {
-  if (!existsSync(consoleFolder)) return;
+  if (!existsSync(consoleDirectory)) return;
   const stamp = sourcesStamp();
-  if (existsSync(join(consoleFolder, 'dist/index.html')) && readStamp(consoleStampFile) === stamp) return;
+  if (existsSync(join(consoleDirectory, 'dist/index.html')) && readStamp(consoleStampFile) === stamp) return;
   const vite = join(root, 'node_modules/vite/bin/vite.js');
   const config = join(root, 'bff-web/console/vite.config.ts');
   const result = spawnSync(runtime, [vite, 'build', '--config', config, '--logLevel', 'warn'], {
-    cwd: consoleFolder,
+    cwd: consoleDirectory,
     encoding: 'utf8',
   });
   if (result.status !== 0)
@@ -39,9 +39,9 @@ function sourcesStamp() {
 }
 
 /** Returns the source files in the same order on every machine, without tests and build output. */
-function filesBelow(folder) {
-  return readdirSync(folder, { withFileTypes: true })
+function filesBelow(directory) {
+  return readdirSync(directory, { withFileTypes: true })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .filter(({ name }) => name !== 'dist' && !/\.(test|fixture)\.tsx?$/.test(name))
-    .flatMap((entry) => (entry.isDirectory() ? filesBelow(join(folder, entry.name)) : [join(folder, entry.name)]));
+    .flatMap((entry) => (entry.isDirectory() ? filesBelow(join(directory, entry.name)) : [join(directory, entry.name)]));
 }

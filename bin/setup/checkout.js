@@ -1,4 +1,4 @@
-/** The folder that is set up, and the stamps that record what was done in it. */
+/** The directory that is set up, and the stamps that record what was done in it. */
 
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ export const runtime = join(root, 'node_modules/.bin/node');
 
 /**
  * Identifies the lock file and platform for which node_modules was installed. Optional packages differ between
- * platforms, so a copied folder is not valid.
+ * platforms, so a copied directory is not valid.
  */
 export function expectedStamp() {
   const lock = readFileSync(join(root, 'package-lock.json'));

@@ -50,8 +50,9 @@ export function installPackages({ isPackaging }) {
 }
 
 /**
- * Links the platform's Node to the folder that npm scripts search first. Every platform's package has a program called
- * `node`, and npm 10, which comes with Node 20, links none of them. Returns false if this platform has no such package.
+ * Links the platform's Node to the directory that npm scripts search first. Every platform's package has a program
+ * called `node`, and npm 10, which comes with Node 20, links none of them. Returns false if this platform has no such
+ * package.
  */
 function linkRuntime() {
   if (existsSync(runtime)) return true;

@@ -32,7 +32,7 @@ export interface HostProcess {
   readonly argv: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
   cwd(): string;
-  chdir(folder: string): void;
+  chdir(directory: string): void;
   on(signal: StopSignal, listener: () => void): unknown;
   off(signal: StopSignal, listener: () => void): unknown;
   /** Signal 0 only checks whether the process exists. */
@@ -44,7 +44,7 @@ export interface HostProcess {
 
 /** A command's access to its environment; `main.ts` creates it from `process`. */
 export interface Context {
-  /** The project's folder. */
+  /** The project's directory. */
   readonly root: string;
   readonly host: HostProcess;
   readonly stdin: Input;

@@ -50,14 +50,14 @@ const ways: readonly {
 
 for (const { name, program, args, input, output, outlives } of ways) {
   test(`${name}: a command that runs until Ctrl-C ${outlives ? 'survives' : 'ends with'} its terminal`, async () => {
-    await using folder = await temporaryFolder();
+    await using directory = await temporaryFolder();
     await using gateway = await fakeGateway((_request, response) => {
       sendProblem(response, 503, 'UNAVAILABLE', 'not now');
     });
-    const path = `${folder.path}/${output}`;
+    const path = `${directory.path}/${output}`;
     const files = [openSync('/dev/null', input), openSync(path, 'a')] as const;
     const child = spawn(program, [...args, 'status', '--watch', '0.1', '--json', ...gateway.target], {
-      cwd: folder.path,
+      cwd: directory.path,
       stdio: [...files, 'inherit'],
     });
     for (const file of files) closeSync(file);

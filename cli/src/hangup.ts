@@ -6,11 +6,12 @@ import { isatty } from 'node:tty';
  * JavaScript runs, so `bin/grapevine.js` records it in the environment. If that file did not run as a shell script, as
  * with `npm start`, the function detects nohup by how it changes standard input and output.
  */
-export function isHangupIgnored(env: Readonly<Record<string, string | undefined>>, folder: string): boolean {
+export function isHangupIgnored(env: Readonly<Record<string, string | undefined>>, directory: string): boolean {
   if (env['GRAPEVINE_HANGUP'] === 'ignored') return true;
-  // npm changes the working directory to the package's folder, but scripts that it runs may start nohup in another one.
-  const folders = [folder, env['INIT_CWD'] ?? folder, env['HOME'] ?? folder];
-  return isUnreadableDevice(0) || folders.some((one) => isSameFile(1, `${one}/nohup.out`));
+  // npm changes the working directory to the package's directory, but scripts that it runs may start nohup in another
+  // one.
+  const directories = [directory, env['INIT_CWD'] ?? directory, env['HOME'] ?? directory];
+  return isUnreadableDevice(0) || directories.some((one) => isSameFile(1, `${one}/nohup.out`));
 }
 
 /** GNU nohup replaces a terminal at standard input by `/dev/null`, opened for writing only. */

@@ -37,9 +37,9 @@ test('commands that handle Ctrl-C stop while the gateway hangs', async () => {
 });
 
 test('with a gateway and a token, the file of the local cluster does not matter', async () => {
-  await using folder = await temporaryFolder();
-  await writeFile(`${folder.path}/cluster.json`, '{');
+  await using directory = await temporaryFolder();
+  await writeFile(`${directory.path}/cluster.json`, '{');
   await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, { items: [] }));
-  const { code, stderr } = await runCommand(['schema', 'list', '--data-dir', folder.path, ...gateway.target]);
+  const { code, stderr } = await runCommand(['schema', 'list', '--data-dir', directory.path, ...gateway.target]);
   assert.deepEqual([code, stderr], [0, '']);
 });

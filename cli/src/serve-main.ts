@@ -10,8 +10,8 @@ import { serviceSections, startHost } from './supervisor/start-host.ts';
 forbidGeneratedCode(process);
 
 const context = { root: resolve(import.meta.dirname, '../..'), host: process };
-const crashesCheck = async (folder: string, onProgress: OnProgress) =>
-  (await runTool(context, ['fsck', folder], onProgress)).signal !== null;
+const crashesCheck = async (directory: string, onProgress: OnProgress) =>
+  (await runTool(context, ['fsck', directory], onProgress)).signal !== null;
 const services = { ...allServices, 'cluster-node': guardCrashes(allServices['cluster-node'], crashesCheck) };
 await runService(
   { name: 'serve', optionalSections: serviceSections, start: (...given) => startHost(services, ...given) },

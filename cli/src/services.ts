@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { ServiceName } from './supervisor/plan.ts';
 
-/** The folder of the bundled programs, where this is one of those that start from a checkout. */
+/** The directory of the bundled programs, where this is one of those that start from a checkout. */
 declare const GRAPEVINE_PROGRAMS: string | undefined;
 
 /**

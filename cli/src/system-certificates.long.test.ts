@@ -13,8 +13,8 @@ import { sendJson } from './commands/command.fixture.ts';
 const entry = join(import.meta.dirname, '../../bin/grapevine.js');
 
 test('trusts the authorities that the system trusts', async (t) => {
-  await using folder = await temporaryFolder();
-  const authority = new CertificateAuthority(folder.path, 'company');
+  await using directory = await temporaryFolder();
+  const authority = new CertificateAuthority(directory.path, 'company');
   const { certFile, keyFile } = authority.issue('gateway');
   const published = { id: 'ab'.repeat(32), origin: 'cd'.repeat(16), seq: 7, heldBy: 1, token: 'AQAA' };
   const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, (request, response) => {

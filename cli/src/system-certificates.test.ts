@@ -8,8 +8,8 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { runCommand } from './commands/command.fixture.ts';
 
 test('a certificate that is not trusted is named as the reason', async (t) => {
-  await using folder = await temporaryFolder();
-  const { certFile, keyFile } = new CertificateAuthority(folder.path, 'company').issue('gateway');
+  await using directory = await temporaryFolder();
+  const { certFile, keyFile } = new CertificateAuthority(directory.path, 'company').issue('gateway');
   const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
   t.after(() => server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');

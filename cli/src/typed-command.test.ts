@@ -46,7 +46,7 @@ test('if npm has consumed flags, the error contains the command to type instead'
     [
       ['5', 'x'],
       { npm_config_data_dir: 'true', npm_config_nodes: 'true' },
-      'npm start -- --data-dir FOLDER --nodes COUNT',
+      'npm start -- --data-dir DIRECTORY --nodes COUNT',
     ],
   ] as const;
   for (const [args, env, expected] of cases) {

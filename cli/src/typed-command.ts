@@ -28,7 +28,7 @@ export function asTyped(message: string, host: HostProcess): string {
  * Flags of `up` with placeholders for their values; undefined for flags without one. `--json` is missing, because npm
  * has its own.
  */
-const startFlags = { 'base-port': 'PORT', 'data-dir': 'FOLDER', nodes: 'COUNT', config: 'FILE', single: undefined };
+const startFlags = { 'base-port': 'PORT', 'data-dir': 'DIRECTORY', nodes: 'COUNT', config: 'FILE', single: undefined };
 
 /**
  * Returns the command to type instead if npm has consumed flags of `npm start`; undefined if it has not. npm turns

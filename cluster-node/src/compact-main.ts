@@ -1,10 +1,10 @@
 /**
- * Compacts the data folder that its argument names. Prints its progress and then its result as lines of JSON,
+ * Compacts the data directory that its argument names. Prints its progress and then its result as lines of JSON,
  * or exits with 1 and a message.
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { forbidGeneratedCode } from '@grapevine/shared/process/generated-code.js';
-import { compactFolder } from './store/compaction/compact-folder.ts';
+import { compactDirectory } from './store/compaction/compact-directory.ts';
 
 forbidGeneratedCode(process);
 
@@ -20,7 +20,7 @@ try {
     stopped.signal.throwIfAborted();
     print(progress);
   };
-  print(await compactFolder(process.argv[2] ?? '', { onProgress }));
+  print(await compactDirectory(process.argv[2] ?? '', { onProgress }));
 } catch (error) {
   process.stderr.write(`${error instanceof GrapevineError ? `${error.message} [${error.code}]` : String(error)}\n`);
   process.exitCode = 1;

@@ -1,7 +1,7 @@
 /**
- * Checks one data folder. With `--rebuild`, rebuilds its database first. With `--archive JSON`, also checks the archive
- * with this configuration. Prints JSON, one object per line: its progress, and at the end the report. Exits
- * with 0 if the folder is sound, 1 if not, and 2 after invalid arguments.
+ * Checks one data directory. With `--rebuild`, rebuilds its database first. With `--archive JSON`, also checks the
+ * archive with this configuration. Prints JSON, one object per line: its progress, and at the end the report. Exits
+ * with 0 if the directory is sound, 1 if not, and 2 after invalid arguments.
  *
  * This is a separate process because LMDB trusts the structure of its file: if that is corrupted, a read may crash the
  * process. Callers therefore treat an exit without a report as corruption.
@@ -13,7 +13,7 @@ import type { Archive } from './archive/archive.ts';
 import { openArchive } from './archive/open-archive.ts';
 import { fsck } from './integrity/fsck/fsck.ts';
 import { Problems } from './integrity/fsck/problems.ts';
-import { rebuildFolder } from './integrity/fsck/rebuild-folder.ts';
+import { rebuildDirectory } from './integrity/fsck/rebuild-directory.ts';
 
 forbidGeneratedCode(process);
 
@@ -23,7 +23,7 @@ try {
     options: { rebuild: { type: 'boolean', default: false }, archive: { type: 'string' } },
   });
   const [dataDir, ...rest] = positionals;
-  if (dataDir === undefined || rest.length > 0) throw new TypeError('Expected one data folder.');
+  if (dataDir === undefined || rest.length > 0) throw new TypeError('Expected one data directory.');
   const config = values.archive === undefined ? undefined : archiveSchema.parse(JSON.parse(values.archive));
   await check(dataDir, values.rebuild, config && (await openArchive(config, 'fsck')));
 } catch (error) {
@@ -41,10 +41,10 @@ async function check(dataDir: string, isRebuild: boolean, archive: Archive | und
 }
 
 /** Rebuilds the database. Returns the reason if that fails. */
-async function rebuildAndReport(folder: string): Promise<readonly string[]> {
+async function rebuildAndReport(directory: string): Promise<readonly string[]> {
   const problems = new Problems();
   try {
-    await rebuildFolder(folder, print);
+    await rebuildDirectory(directory, print);
   } catch (error) {
     problems.addError('Not rebuilt', error);
   }

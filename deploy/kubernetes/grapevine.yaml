@@ -1,5 +1,5 @@
 # The configuration of all services, on Kubernetes and with Compose. `nodes`, `bff-web`, `bff-mobile`, `bff-service` and `gateway-metrics` are DNS names of their instances.
-# Paths without a leading slash are relative to this file's folder. Changing this file restarts all pods.
+# Paths without a leading slash are relative to this file's directory. Changing this file restarts all pods.
 secrets:
   clusterKeyFile: cluster.key
   edgeKeyFile: edge.key

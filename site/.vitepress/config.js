@@ -63,7 +63,10 @@ export default defineConfig({
   },
 });
 
-/** The pages are outside this folder, where Vite would not find Vue. The code that renders them runs in this folder. */
+/**
+ * The pages are outside this directory, where Vite would not find Vue. The code that renders them runs in this
+ * directory.
+ */
 function findVue(id, _importer, { ssr }) {
   if (!/^vue(\/|$)/.test(id)) return undefined;
   return ssr ? { id, external: true } : this.resolve(id, import.meta.filename);
@@ -102,7 +105,7 @@ function adaptPages(markdown) {
   rules.code_inline = (...parts) => code(...parts).replace('<code', '<code v-pre');
   rules.link_open = (tokens, index, options, page, renderer) => {
     const token = tokens[index];
-    // The landing page is served one folder above its file.
+    // The landing page is served one directory above its file.
     if (page.relativePath === 'index.md') token.attrSet('href', token.attrGet('href').replace(/^\.\.\//, ''));
     const [target] = token.attrGet('href').split('#');
     if (target === '' || /^[a-z]+:/.test(target)) return link(tokens, index, options, page, renderer);

@@ -7,8 +7,8 @@ import { openNodeStore } from '@grapevine/cluster-node/node/open-node-store.ts';
 import { CommitPipeline } from '@grapevine/cluster-node/replication/core/commits/commit-pipeline.ts';
 import { LogTips } from '@grapevine/cluster-node/replication/core/commits/log-tips.ts';
 import { type PlacedPublish, Writer } from '@grapevine/cluster-node/replication/core/commits/writer.ts';
-import { diskFolder } from '@grapevine/cluster-node/store/data-folder/disk-folder.ts';
-import { readOrCreateOriginKey } from '@grapevine/cluster-node/store/data-folder/origin-key.ts';
+import { diskDirectory } from '@grapevine/cluster-node/store/data-directory/disk-directory.ts';
+import { readOrCreateOriginKey } from '@grapevine/cluster-node/store/data-directory/origin-key.ts';
 import { HybridClock } from '@grapevine/shared/log/hlc.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Appender } from './append.ts';
@@ -38,7 +38,7 @@ export class NodeAppender implements Appender {
 
   static async open(dataDir: string): Promise<NodeAppender> {
     const store = await openNodeStore(dataDir);
-    return new NodeAppender(store, readOrCreateOriginKey(diskFolder(dataDir), systemRandom));
+    return new NodeAppender(store, readOrCreateOriginKey(diskDirectory(dataDir), systemRandom));
   }
 
   append(body: string): Promise<PlacedPublish> {

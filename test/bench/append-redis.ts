@@ -10,8 +10,8 @@ export class RedisAppender implements Appender {
   }
 
   /** `redis-server` must be on PATH. Its data and socket go into `folder`. */
-  static async start(folder: string): Promise<RedisAppender> {
-    return new RedisAppender(await RedisServer.start(folder));
+  static async start(directory: string): Promise<RedisAppender> {
+    return new RedisAppender(await RedisServer.start(directory));
   }
 
   append(body: string): Promise<string> {

@@ -32,16 +32,16 @@ export const append: Benchmark = {
   rounds: 15,
   prepare: async (quick) => {
     installRivals((line) => console.error(line));
-    const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
-    const redis = await RedisAppender.start(folder);
-    const node = await NodeAppender.open(join(folder, 'node'));
+    const directory = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
+    const redis = await RedisAppender.start(directory);
+    const node = await NodeAppender.open(join(directory, 'node'));
     if (!quick) for (const appender of [redis, node]) await appendAll(appender, warmUpMessages);
     return {
       contenders: [contender('grapevine store', node), contender('Redis Streams, appendfsync always', redis)],
       close: async () => {
         await node.close();
         await redis.close();
-        rmSync(folder, { recursive: true });
+        rmSync(directory, { recursive: true });
       },
     };
   },

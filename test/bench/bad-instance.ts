@@ -55,11 +55,11 @@ function benchmarkWith(given: Readonly<Record<string, number>>): Benchmark {
 /** Runs all cases at once through a new process of the proxy, which remembers no earlier fault. */
 async function figuresOf(balancer: Balancer, value: Values): Promise<number[]> {
   await using opened = new AsyncDisposableStack();
-  const folder = opened.use(await temporaryFolder()).path;
+  const directory = opened.use(await temporaryFolder()).path;
   const start = async (one: Case): Promise<Service> => opened.use(await Service.start(one));
   const faulty = await Promise.all(faults(value('failing-share')).map(start));
   const slower = await start(twiceAsSlow);
-  const { port, child } = await balancer.start([...faulty, slower], folder);
+  const { port, child } = await balancer.start([...faulty, slower], directory);
   const ended = once(child, 'exit');
   opened.defer(async () => void (child.kill('SIGKILL') && (await ended)));
   const callers = opened.use(new Callers(port, value('callers'), value('rate')));

@@ -39,7 +39,7 @@ export const chatMix: Benchmark = {
     const { requests, warmUpRequests } = quick ? short : complete;
     installRivals((line) => console.error(line));
     await using resources = new AsyncDisposableStack();
-    const folder = resources.use(await temporaryFolder()).path;
+    const directory = resources.use(await temporaryFolder()).path;
     /** `nodeUrls` is undefined for a stack without a cache. */
     const contenderOf = async (stack: Stack, nodeUrls?: readonly string[]) => {
       resources.defer(() => stack.close());
@@ -63,13 +63,13 @@ export const chatMix: Benchmark = {
     };
     const clusterOf = async (name: string, dataDir: string, checkout?: string) => {
       const environment = { ...withoutRateLimits, ...manySubscribers(users) };
-      const cluster = await startDefaultCluster(name, join(folder, dataDir), checkout, environment);
+      const cluster = await startDefaultCluster(name, join(directory, dataDir), checkout, environment);
       return contenderOf(cluster, cluster.nodeUrls);
     };
     const contenders = [
       await clusterOf('grapevine', 'ours'),
       await clusterOf(release, 'released', releasedCheckout('0.7.0')),
-      await contenderOf(await startUsualStack(folder)),
+      await contenderOf(await startUsualStack(directory)),
     ];
     await warmUp(contenders, ways.length, warmUpRequests);
     const running = resources.move();

@@ -15,11 +15,11 @@ const complete = { runMs: 3_000, warmUpMs: 8_000 };
 const short = { runMs: 1_500, warmUpMs: 4_000 };
 const callerCounts = [20, 100];
 
-const products: Readonly<Record<string, (folder: string) => Promise<JobSystem>>> = {
-  grapevine: (folder) => grapevineSystem(folder, queue),
-  [rabbit]: (folder) => rabbitSystem(folder, queue),
-  'BullMQ, appendfsync always': (folder) => bullSystem(folder, queue),
-  [release]: (folder) => grapevineSystem(folder, queue, releasedCheckout('0.7.0')),
+const products: Readonly<Record<string, (directory: string) => Promise<JobSystem>>> = {
+  grapevine: (directory) => grapevineSystem(directory, queue),
+  [rabbit]: (directory) => rabbitSystem(directory, queue),
+  'BullMQ, appendfsync always': (directory) => bullSystem(directory, queue),
+  [release]: (directory) => grapevineSystem(directory, queue, releasedCheckout('0.7.0')),
 };
 
 /** Jobs as users make them: each with a call of its own to the library, with default settings but no rate limits. */
@@ -44,8 +44,8 @@ export const jobs: Benchmark = {
     await using resources = new AsyncDisposableStack();
     const contenders: Contender[] = [];
     for (const [name, start] of Object.entries(products)) {
-      const folder = resources.use(await temporaryFolder());
-      const system = resources.adopt(await start(folder.path), (started) => started.close());
+      const directory = resources.use(await temporaryFolder());
+      const system = resources.adopt(await start(directory.path), (started) => started.close());
       for (const callers of callerCounts) await processJobs(system, callers, warmUpMs);
       const run = (part: number): Promise<readonly number[]> => {
         const callers = callerCounts[part];

@@ -23,8 +23,8 @@ export const live: Benchmark = {
   rounds: 3,
   quickRounds: 1,
   prepare: async (quick) => {
-    await using folder = await temporaryFolder();
-    const method = findSyncMethod(folder.path);
+    await using directory = await temporaryFolder();
+    const method = findSyncMethod(directory.path);
     if (method === undefined) console.error(`live: NATS is left out, because it needs ${syncNeeds}.`);
     const nats = method === undefined ? [] : [withNats(method)];
     return liveContenders([ours, lingering, release, ...nats, withRedis, socketIo], [measureChat], quick);

@@ -40,8 +40,8 @@ export const pages: Benchmark = {
     const { seconds, warmUpRequests } = quick ? short : complete;
     installRivals((line) => console.error(line));
     await using resources = new AsyncDisposableStack();
-    const folder = resources.use(await temporaryFolder()).path;
-    const load = { clients, seconds, scriptFile: join(folder, 'load.lua') };
+    const directory = resources.use(await temporaryFolder()).path;
+    const load = { clients, seconds, scriptFile: join(directory, 'load.lua') };
     const contenderOf = (stack: Stack, requests: readonly PathRequest[]) => {
       const made = requests.map(() => 0);
       const measure = async (part: number) => {
@@ -60,14 +60,14 @@ export const pages: Benchmark = {
     };
     const startRelease = async (name: string, checkout?: string) => {
       const environment = { ...withoutRateLimits, GRAPEVINE_NODE__RETENTION: JSON.stringify(retention) };
-      const cluster = await startDefaultCluster(name, join(folder, name), checkout, environment);
+      const cluster = await startDefaultCluster(name, join(directory, name), checkout, environment);
       resources.defer(cluster.close);
       const requests = await requestsTo(cluster);
       await untilErased(cluster);
       return contenderOf(cluster, requests);
     };
     const contenders = [await startRelease('grapevine'), await startRelease(release, releasedCheckout('0.7.0'))];
-    const usual = resources.adopt(await startUsualStack(folder), (stack) => stack.close());
+    const usual = resources.adopt(await startUsualStack(directory), (stack) => stack.close());
     contenders.push(contenderOf(usual, await requestsTo(usual)));
     await warmUp(contenders, kinds.length, warmUpRequests);
     const running = resources.move();

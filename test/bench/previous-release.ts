@@ -40,11 +40,11 @@ export const previousRelease: Benchmark = {
   rounds: 6,
   prepare: async (quick) => {
     const { seconds, warmUpRequests } = quick ? short : complete;
-    const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
-    const load = { clients, seconds, scriptFile: join(folder, 'load.lua') };
+    const directory = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
+    const load = { clients, seconds, scriptFile: join(directory, 'load.lua') };
     const clusters = [
-      await startDefaultCluster('grapevine', join(folder, 'ours')),
-      await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.7.0')),
+      await startDefaultCluster('grapevine', join(directory, 'ours')),
+      await startDefaultCluster(release, join(directory, 'released'), releasedCheckout('0.7.0')),
     ];
     const contenderOf = async (cluster: DefaultCluster) => {
       const requests = [...publishes, ...(await historyRequests(cluster))];
@@ -65,7 +65,7 @@ export const previousRelease: Benchmark = {
       contenders,
       close: async () => {
         for (const cluster of clusters) await cluster.close();
-        rmSync(folder, { recursive: true });
+        rmSync(directory, { recursive: true });
       },
     };
   },

@@ -41,9 +41,9 @@ export function privateMegabytes(pid: number): number {
 }
 
 /** Returns the space that the files in `folder` take on the disk, without their hash-only entries. */
-export function diskBytes(folder: string): number {
-  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
-  const blocks = names.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0);
+export function diskBytes(directory: string): number {
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
+  const blocks = names.map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.blocks ?? 0);
   return 512 * blocks.reduce((sum, one) => sum + one, 0);
 }
 

@@ -62,9 +62,9 @@ export const publishPath: Benchmark = {
   prepare: async (quick) => {
     const { seconds, warmUpRequests } = quick ? short : usual;
     installRivals((line) => console.error(line));
-    const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
-    const scriptFile = join(folder, 'load.lua');
-    const stacks = [await startDefaultCluster('grapevine', join(folder, 'ours')), await startUsualStack(folder)];
+    const directory = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
+    const scriptFile = join(directory, 'load.lua');
+    const stacks = [await startDefaultCluster('grapevine', join(directory, 'ours')), await startUsualStack(directory)];
     const contenderOf = async (stack: Stack): Promise<Contender> => {
       const emptyBytes = diskBytes(stack.copyFolder);
       let messages = 0;
@@ -93,7 +93,7 @@ export const publishPath: Benchmark = {
       contenders,
       close: async () => {
         for (const stack of stacks) await stack.close();
-        rmSync(folder, { recursive: true });
+        rmSync(directory, { recursive: true });
       },
     };
   },

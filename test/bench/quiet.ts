@@ -40,12 +40,12 @@ export const quiet: Benchmark = {
   prepare: async (quick) => {
     const { idleSeconds, seconds, warmUpPublishes } = quick ? short : complete;
     await using resources = new AsyncDisposableStack();
-    const folder = resources.use(await temporaryFolder()).path;
+    const directory = resources.use(await temporaryFolder()).path;
     const start = async (name: string, checkout?: string): Promise<Servers> =>
-      resources.adopt(await startDefaultCluster(name, join(folder, name), checkout), (cluster) => cluster.close());
+      resources.adopt(await startDefaultCluster(name, join(directory, name), checkout), (cluster) => cluster.close());
     const clusters = [
       await start('grapevine'),
-      await startFloor(folder, resources),
+      await startFloor(directory, resources),
       await start(release, releasedCheckout('0.7.0')),
     ];
     // One at a time, because publishes that arrive together run other code.

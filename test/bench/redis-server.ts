@@ -35,8 +35,8 @@ export class RedisServer {
   }
 
   /** `redis-server` must be on PATH. Its data and socket go into `folder`. */
-  static async start(folder: string): Promise<RedisServer> {
-    const data = join(folder, 'redis');
+  static async start(directory: string): Promise<RedisServer> {
+    const data = join(directory, 'redis');
     const path = join(data, 'socket');
     mkdirSync(data, { recursive: true });
     const options = {

@@ -7,7 +7,7 @@ import { statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
-const folder = new URL('./rivals/', import.meta.url);
+const directory = new URL('./rivals/', import.meta.url);
 
 /** Deadline for the installation of about a hundred small packages, in milliseconds. */
 const installMs = 120_000;
@@ -17,7 +17,7 @@ export function installRivals(print: (line: string) => void): void {
   if (installedSinceLocked()) return;
   print('Installing the packages to compare with (test/bench/rivals, only once) …');
   const result = spawnSync('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'], {
-    cwd: fileURLToPath(folder),
+    cwd: fileURLToPath(directory),
     encoding: 'utf8',
     timeout: installMs,
   });
@@ -27,8 +27,8 @@ export function installRivals(print: (line: string) => void): void {
 }
 
 function installedSinceLocked(): boolean {
-  const installed = statSync(new URL('node_modules/.package-lock.json', folder), { throwIfNoEntry: false });
-  return installed !== undefined && installed.mtimeMs >= statSync(new URL('package-lock.json', folder)).mtimeMs;
+  const installed = statSync(new URL('node_modules/.package-lock.json', directory), { throwIfNoEntry: false });
+  return installed !== undefined && installed.mtimeMs >= statSync(new URL('package-lock.json', directory)).mtimeMs;
 }
 
 /**
@@ -36,5 +36,5 @@ function installedSinceLocked(): boolean {
  * not part of the project.
  */
 export function rival(name: string): unknown {
-  return createRequire(folder)(name);
+  return createRequire(directory)(name);
 }

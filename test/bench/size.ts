@@ -63,9 +63,9 @@ async function compareSizes(messages: number): Promise<number[]> {
 
 /** Prints each cost at once, so that a run of hours shows its progress, and a failure loses no result. */
 async function costsAt(messages: number): Promise<(name: StepName) => StepCost> {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const costs = new Map<StepName, StepCost>();
-  await runSteps(folder.path, messages, async (name, step) => {
+  await runSteps(directory.path, messages, async (name, step) => {
     const cost = await costOf(step);
     costs.set(name, cost);
     console.error(`size: ${formatted(messages)} messages, ${name}: ${describe(cost)}`);

@@ -33,7 +33,7 @@ export const steady: Benchmark = {
   // Bytes are the same in every round.
   rounds: 1,
   prepare: async (quick) => {
-    const folder = await temporaryFolder();
+    const directory = await temporaryFolder();
     // Whole blocks of the packer and of the archive.
     const [messages, operations] = quick ? [2_048, 300] : [8_192, 10_000];
     const parts = [
@@ -45,12 +45,12 @@ export const steady: Benchmark = {
     const contender = (name: string, checkout?: string) => ({
       name,
       run: async (part: number) =>
-        (await parts[part]?.({ dataDir: join(folder.path, `${name}-${part}`), checkout })) ?? [],
+        (await parts[part]?.({ dataDir: join(directory.path, `${name}-${part}`), checkout })) ?? [],
     });
     return {
       parts: parts.length,
       contenders: [contender('grapevine'), contender('release 0.3.0', releasedCheckout('0.3.0'))],
-      close: async () => await folder[Symbol.asyncDispose](),
+      close: async () => await directory[Symbol.asyncDispose](),
     };
   },
 };

@@ -32,19 +32,19 @@ function memoryStore(memory: MemoryLogStore): StoreUnderTest {
   };
 }
 
-async function lmdbStore(folder: string): Promise<StoreUnderTest> {
-  const store = await openNodeStore(folder);
+async function lmdbStore(directory: string): Promise<StoreUnderTest> {
+  const store = await openNodeStore(directory);
   return {
     log: store.log,
     views: store.views,
     restart: async () => {
       await store.close();
-      assert.deepEqual((await fsck(folder)).problems, []);
-      return lmdbStore(folder);
+      assert.deepEqual((await fsck(directory)).problems, []);
+      return lmdbStore(directory);
     },
     close: async () => {
       await store.close();
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     },
   };
 }

@@ -18,13 +18,13 @@ const search = 'search own.test other.test';
 
 /** Returns what the program prints. Its argument is the file that it sees as /etc/resolv.conf. */
 async function runIsolated(name, { lines = [], hosts = '', host = 'machine', variables = {} } = {}) {
-  await using folder = await temporaryFolder();
-  const resolvConf = join(folder.path, 'resolv.conf');
+  await using directory = await temporaryFolder();
+  const resolvConf = join(directory.path, 'resolv.conf');
   await writeFile(resolvConf, `${['nameserver 127.0.0.1', ...lines].join('\n')}\n`);
-  await writeFile(join(folder.path, 'hosts'), hosts);
+  await writeFile(join(directory.path, 'hosts'), hosts);
   const namespaces = ['--map-root-user', '--mount', '--net', '--uts'];
   const program = [process.execPath, join(import.meta.dirname, name), resolvConf];
-  const command = [...namespaces, 'sh', '-ec', isolate, 'sh', host, folder.path, ...program];
+  const command = [...namespaces, 'sh', '-ec', isolate, 'sh', host, directory.path, ...program];
   const { stdout } = await promisify(execFile)('unshare', command, { env: { ...process.env, ...variables } });
   return JSON.parse(stdout);
 }

@@ -170,9 +170,9 @@ test("the system's search list is the last one in its file", () => {
 });
 
 async function openFile(t: TestContext, peers: readonly string[]): Promise<RegistryFixture> {
-  const folder = await temporaryFolder();
-  t.after(() => folder[Symbol.asyncDispose]());
-  const path = join(folder.path, 'peers');
+  const directory = await temporaryFolder();
+  t.after(() => directory[Symbol.asyncDispose]());
+  const path = join(directory.path, 'peers');
   const text = (lines: readonly string[]): string => lines.map((line) => `${line} # a peer\n`).join('\n');
   const write = async (lines: readonly string[]): Promise<void> => {
     await writeFile(`${path}.new`, text(lines));

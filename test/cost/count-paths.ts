@@ -24,9 +24,9 @@ const countedOperations = 30;
 /** Starts the default cluster of a checkout, and counts each path with one operation at a time. */
 export async function countPaths(checkout?: string): Promise<Cost[]> {
   await using resources = new AsyncDisposableStack();
-  const folder = resources.use(await temporaryFolder()).path;
-  const environment = { ...withoutRateLimits, ...withProbe(folder), ...(await startShop(resources)) };
-  const cluster = await startDefaultCluster('counted', join(folder, 'data'), checkout, environment);
+  const directory = resources.use(await temporaryFolder()).path;
+  const environment = { ...withoutRateLimits, ...withProbe(directory), ...(await startShop(resources)) };
+  const cluster = await startDefaultCluster('counted', join(directory, 'data'), checkout, environment);
   resources.defer(cluster.close);
   await fillRooms(cluster);
   const costs: Cost[] = [];
@@ -35,7 +35,7 @@ export async function countPaths(checkout?: string): Promise<Cost[]> {
     const operation = await prepare(cluster, ofPath);
     const tallies = roles.map((role): Tally => {
       const processes = cluster.processes.filter(({ name }) => name.startsWith(role));
-      return { role, counters: processes.map(({ pid }) => ofPath.use(new Counter(folder, pid))), samples: [] };
+      return { role, counters: processes.map(({ pid }) => ofPath.use(new Counter(directory, pid))), samples: [] };
     });
     await repeat(operation, tallies);
     for (const { role, samples } of tallies) {

@@ -17,8 +17,8 @@ export function countsBy(count: (quantity: Quantity) => number): Counts {
 }
 
 /** The environment with which the processes of a cluster can be counted. */
-export function withProbe(folder: string): Record<string, string> {
-  return { NODE_OPTIONS: `--import=${import.meta.resolve('./probe.ts')}`, COST_PROBE_FOLDER: folder };
+export function withProbe(directory: string): Record<string, string> {
+  return { NODE_OPTIONS: `--import=${import.meta.resolve('./probe.ts')}`, COST_PROBE_FOLDER: directory };
 }
 
 /** A process that has not responded after this time has ended or hangs. */
@@ -31,9 +31,9 @@ export class Counter implements Disposable {
   readonly #lines: Interface;
   #previous = countsBy(() => 0);
 
-  constructor(folder: string, pid: number) {
+  constructor(directory: string, pid: number) {
     this.#pid = pid;
-    this.#socket = connect(join(folder, `${pid}.sock`));
+    this.#socket = connect(join(directory, `${pid}.sock`));
     this.#lines = createInterface(this.#socket);
   }
 

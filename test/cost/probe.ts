@@ -22,8 +22,8 @@ function allocatedBytes(): number {
   return freedBytes + getHeapStatistics().used_heap_size;
 }
 
-const folder = process.env['COST_PROBE_FOLDER'];
-if (isMainThread && folder !== undefined) {
+const directory = process.env['COST_PROBE_FOLDER'];
+if (isMainThread && directory !== undefined) {
   // Optimized code allocates less, and the moment at which it is ready depends on the machine.
   setFlagsFromString('--no-turbofan');
   setFlagsFromString('--no-maglev');
@@ -33,7 +33,7 @@ if (isMainThread && folder !== undefined) {
   promiseHooks.onInit(() => void promises++);
   subscribe('http.server.request.start', () => void requests++);
   const line = (): string => `${allocatedBytes()} ${promises} ${requests}\n`;
-  const path = join(folder, `${process.pid}.sock`);
+  const path = join(directory, `${process.pid}.sock`);
   // A process that has replaced itself has the same id, and its first socket remains.
   rmSync(path, { force: true });
   createServer((socket) => socket.unref().on('data', () => socket.write(line())))

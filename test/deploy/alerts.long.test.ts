@@ -26,10 +26,10 @@ test('Prometheus accepts the configuration and the rules', () => promtool('check
 test('the rules alert when they should, and only then', () => promtool('test', 'rules', 'alerts.test.yml'));
 
 test("the dashboard's expressions are PromQL", async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const rules = dashboardExpressions().map(({ promql }, i) => ({ record: `panel:${i}`, expr: promql }));
   assert.ok(rules.length > 30);
-  const file = join(folder.path, 'panels.yml');
+  const file = join(directory.path, 'panels.yml');
   await writeFile(file, stringify({ groups: [{ name: 'panels', rules }] }));
   promtool('check', 'rules', file);
 });

@@ -24,8 +24,8 @@ const script = `
   until check > /dev/null; do sleep 0.5; done`;
 
 test('the image is unhealthy until every configured service of serve runs', async () => {
-  await using folder = await temporaryFolder();
-  const options = { cwd: folder.path, timeout, killSignal: 'SIGKILL' };
+  await using directory = await temporaryFolder();
+  const options = { cwd: directory.path, timeout, killSignal: 'SIGKILL' };
   const { stdout } = await promisify(execFile)('unshare', [...container, 'sh', '-ec', script], options);
   assert.match(stdout, /^gateway: configured, but does not run\n.*\nunhealthy\n$/s);
 });

@@ -29,7 +29,7 @@ const compose: {
 } = parse(read('deploy/compose.yaml'), { merge: true });
 
 test('Kubernetes knows every field of the manifests', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   // The schemas that Kubernetes publishes allow unknown fields, and servers drop them. The types do not.
   const lines = readResources().flatMap((resource, i) => {
     const [version, group = 'core'] = resource.apiVersion.split('/').reverse();
@@ -39,12 +39,12 @@ test('Kubernetes knows every field of the manifests', async () => {
     ];
   });
   assert.ok(lines.length > 20);
-  await writeFile(join(folder.path, 'manifests.ts'), lines.join('\n'));
-  await symlink(join(root, 'node_modules'), join(folder.path, 'node_modules'));
+  await writeFile(join(directory.path, 'manifests.ts'), lines.join('\n'));
+  await symlink(join(root, 'node_modules'), join(directory.path, 'node_modules'));
   const compiler = join(root, 'node_modules/typescript/bin/tsc');
   const options = ['--noEmit', '--strict', '--module', 'esnext', '--moduleResolution', 'bundler', '--types', ''];
   const { status, stdout } = spawnSync(process.execPath, [compiler, ...options, 'manifests.ts'], {
-    cwd: folder.path,
+    cwd: directory.path,
     encoding: 'utf8',
   });
   assert.equal(status, 0, stdout);
@@ -102,16 +102,16 @@ test('the three nodes are the voters, without which work queues, webhooks and th
 });
 
 test('Compose reads the keys from where the documented command writes them', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const command = /^bin\/grapevine\.js (init .*?) +#/m.exec(read('docs/operate/containers.md'))?.[1] ?? '';
   const program = join(root, 'bin/grapevine.js');
-  const { status, stderr } = spawnSync(program, command.split(' '), { cwd: folder.path, encoding: 'utf8' });
+  const { status, stderr } = spawnSync(program, command.split(' '), { cwd: directory.path, encoding: 'utf8' });
   assert.equal(status, 0, stderr);
   const documented = read('docs/operate/connectors.md');
   for (const { file } of Object.values(compose.secrets)) {
     // The keys of services that not everybody runs have commands of their own.
     const hasCommand = documented.includes(`> ${file.replace('../', '')}`);
-    assert.ok(hasCommand || existsSync(join(folder.path, 'deploy', file)), `${file} from deploy/`);
+    assert.ok(hasCommand || existsSync(join(directory.path, 'deploy', file)), `${file} from deploy/`);
   }
 });
 
@@ -169,9 +169,9 @@ test('liveness probes ask only whether the process runs, and readiness probes wh
   }
 });
 
-test('the context of the image has every folder with sources', () => {
-  const folders = globSync('*/src', { cwd: root }).map(dirname);
-  assert.ok(folders.length > 6);
+test('the context of the image has every directory with sources', () => {
+  const directories = globSync('*/src', { cwd: root }).map(dirname);
+  assert.ok(directories.length > 6);
   const allowed = read('.dockerignore').split('\n');
-  for (const folder of folders) assert.ok(allowed.includes(`!${folder}`), `add !${folder} to .dockerignore`);
+  for (const directory of directories) assert.ok(allowed.includes(`!${directory}`), `add !${directory} to .dockerignore`);
 });

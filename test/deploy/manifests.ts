@@ -5,7 +5,7 @@ import type { Container } from 'kubernetes-types/core/v1.d.ts';
 import { parse, parseAllDocuments } from 'yaml';
 import { root } from '../../tools/runner/test-files.ts';
 
-const folder = join(root, 'deploy/kubernetes');
+const directory = join(root, 'deploy/kubernetes');
 
 /** The part that all resources have. */
 export interface Resource {
@@ -17,9 +17,9 @@ const optional = ['webhooks.yaml', 'bridge.yaml'];
 
 /** Returns the resources that `deploy/kubernetes/kustomization.yaml` lists, and the optional ones. */
 export function readResources(): readonly Resource[] {
-  const { resources }: { resources: string[] } = parse(readFileSync(join(folder, 'kustomization.yaml'), 'utf8'));
+  const { resources }: { resources: string[] } = parse(readFileSync(join(directory, 'kustomization.yaml'), 'utf8'));
   return [...resources, ...optional].flatMap((file) =>
-    parseAllDocuments(readFileSync(join(folder, file), 'utf8')).map((document): Resource => document.toJS()),
+    parseAllDocuments(readFileSync(join(directory, file), 'utf8')).map((document): Resource => document.toJS()),
   );
 }
 

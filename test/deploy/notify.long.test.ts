@@ -16,8 +16,8 @@ const receiver = `
   while (defined recv(S, $_, 4096, 0)) { print "$_\\n" }`;
 
 /** Starts `grapevine` as systemd does, with a socket for its messages. */
-async function startUnder(folder: string, args: readonly string[]) {
-  const socket = join(folder, 'notify');
+async function startUnder(directory: string, args: readonly string[]) {
+  const socket = join(directory, 'notify');
   const systemd = spawn('perl', ['-e', receiver, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
   const messages = createInterface({ input: systemd.stdout })[Symbol.asyncIterator]();
   /** Returns the next message, by default about a state. systemd-notify also sends synchronisation requests. */
@@ -48,16 +48,16 @@ async function startUnder(folder: string, args: readonly string[]) {
 }
 
 test('a service reports its states to systemd once, also with worker processes', async () => {
-  await using folder = await temporaryFolder();
-  await writeFile(join(folder.path, 'key'), 'k'.repeat(40));
+  await using directory = await temporaryFolder();
+  await writeFile(join(directory.path, 'key'), 'k'.repeat(40));
   const key = { kty: 'oct', alg: 'HS256', kid: 'one', k: Buffer.alloc(32, 7).toString('base64url') };
-  await writeFile(join(folder.path, 'jwks.json'), JSON.stringify({ keys: [key] }));
+  await writeFile(join(directory.path, 'jwks.json'), JSON.stringify({ keys: [key] }));
   const settings = {
     secrets: { edgeKeyFile: 'key' },
     gateway: { port: 0, adminPort: 0, workers: 2, auth: { jwksFile: 'jwks.json' } },
   };
-  await writeFile(join(folder.path, 'grapevine.yaml'), JSON.stringify(settings));
-  using service = await startUnder(folder.path, ['gateway', '--config', folder.path]);
+  await writeFile(join(directory.path, 'grapevine.yaml'), JSON.stringify(settings));
+  using service = await startUnder(directory.path, ['gateway', '--config', directory.path]);
   assert.equal(await service.next(), 'READY=1', 'when it listens');
   service.child.kill('SIGHUP');
   assert.equal(await service.next(), 'RELOADING=1');
@@ -69,9 +69,9 @@ test('a service reports its states to systemd once, also with worker processes',
 });
 
 test('a cluster in one process reports its states as well', async () => {
-  await using folder = await temporaryFolder();
-  const args = ['up', '--single', '--data-dir', join(folder.path, 'data'), '--base-port', `${await freeBasePort(1)}`];
-  using cluster = await startUnder(folder.path, args);
+  await using directory = await temporaryFolder();
+  const args = ['up', '--single', '--data-dir', join(directory.path, 'data'), '--base-port', `${await freeBasePort(1)}`];
+  using cluster = await startUnder(directory.path, args);
   assert.equal(await cluster.next(), 'READY=1');
   assert.equal(await cluster.next(/^BARRIER=/), 'WATCHDOG=1');
   cluster.child.kill('SIGTERM');

@@ -29,13 +29,15 @@ export interface ClusterOptions {
   readonly dataDir: string;
   readonly nodes?: number;
   readonly basePort?: number;
-  /** Runs all services in one process. The number of nodes then depends on the data folder, unless `nodes` is given. */
+  /**
+   * Runs all services in one process. The number of nodes then depends on the data directory, unless `nodes` is given.
+   */
   readonly single?: boolean;
   /** Path of a configuration file. */
   readonly config?: string;
   /** Settings, such as `GRAPEVINE_GATEWAY__DRAIN_MS`. */
   readonly environment?: Readonly<Record<string, string>>;
-  /** The folder of the checkout whose programs run. Default: this checkout. */
+  /** The directory of the checkout whose programs run. Default: this checkout. */
   readonly checkout?: string;
 }
 
@@ -208,8 +210,8 @@ export class Cluster {
   }
 
   async logLinesWith(pattern: RegExp): Promise<string[]> {
-    const folder = join(this.dataDir, 'logs');
-    const logs = await Promise.all((await readdir(folder)).map((name) => readFile(join(folder, name), 'utf8')));
+    const directory = join(this.dataDir, 'logs');
+    const logs = await Promise.all((await readdir(directory)).map((name) => readFile(join(directory, name), 'utf8')));
     return logs.flatMap((log) => log.split('\n')).filter((line) => pattern.test(line));
   }
 }

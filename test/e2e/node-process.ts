@@ -25,7 +25,7 @@ const entryPoint = checkoutProgram('cluster-node/src/main');
 const readyMs = 120_000;
 
 export interface NodeFamilyOptions {
-  /** Contains a folder for each node. */
+  /** Contains a directory for each node. */
   readonly dataDir: string;
   /** From `freeBasePort`; `familyPorts` has the ports of each node. */
   readonly basePort: number;
@@ -34,9 +34,10 @@ export interface NodeFamilyOptions {
   /** Further settings, such as `GRAPEVINE_LOG__LEVEL`. */
   readonly environment?: Readonly<Record<string, string>>;
   /**
-   * A command that prepares the environment of the node with this data folder and then executes its further arguments.
+   * A command that prepares the environment of the node with this data directory and then executes its further
+   * arguments.
    */
-  readonly wrapper?: (folder: string) => readonly [string, ...string[]];
+  readonly wrapper?: (directory: string) => readonly [string, ...string[]];
 }
 
 /** Nodes of one cluster without supervisor, BFFs and gateway, so that only the test starts and kills them. */
@@ -111,7 +112,7 @@ export class NodeFamily implements AsyncDisposable {
     return child;
   }
 
-  /** The data folder of node `number`. */
+  /** The data directory of node `number`. */
   folder(number: number): string {
     return join(this.#options.dataDir, `node-${number}`);
   }

@@ -9,16 +9,16 @@ import { signWithHmac } from './support/running-gateway.ts';
 
 test('cells come and go without a restart, and streams end with their cell', async () => {
   await using resources = new AsyncDisposableStack();
-  const { path: folder } = resources.use(await temporaryFolder());
+  const { path: directory } = resources.use(await temporaryFolder());
   const upstream = resources.adopt(await startRecordingUpstream(), (one) => one.stop());
   upstream.respondWith((_request, response) =>
     response.writeHead(200, { 'content-type': 'text/event-stream' }).write(': open\n\n'),
   );
   const cell = async (name, passphrase = name) => {
-    await writeFile(`${folder}/${name}.key`, passphrase.repeat(32));
-    return { edgeKeyFile: `${folder}/${name}.key`, upstreams: { web: [upstream.url], mobile: [upstream.url] } };
+    await writeFile(`${directory}/${name}.key`, passphrase.repeat(32));
+    return { edgeKeyFile: `${directory}/${name}.key`, upstreams: { web: [upstream.url], mobile: [upstream.url] } };
   };
-  const file = `${folder}/grapevine.yaml`;
+  const file = `${directory}/grapevine.yaml`;
   const write = async (section) => {
     await writeFile(`${file}.new`, JSON.stringify({ gateway: section }));
     await rename(`${file}.new`, file);
@@ -48,16 +48,16 @@ test('cells come and go without a restart, and streams end with their cell', asy
 
 test("the gateway's own key file cannot get the passphrase of a cell while a service acts for its callers", async () => {
   await using resources = new AsyncDisposableStack();
-  const { path: folder } = resources.use(await temporaryFolder());
+  const { path: directory } = resources.use(await temporaryFolder());
   const { url } = resources.adopt(await startRecordingUpstream(), (one) => one.stop());
-  for (const name of ['own', 'eu', 'us']) await writeFile(`${folder}/${name}.key`, name.repeat(32));
-  const cell = (name) => ({ edgeKeyFile: `${folder}/${name}.key`, upstreams: { web: [url], mobile: [url] } });
+  for (const name of ['own', 'eu', 'us']) await writeFile(`${directory}/${name}.key`, name.repeat(32));
+  const cell = (name) => ({ edgeKeyFile: `${directory}/${name}.key`, upstreams: { web: [url], mobile: [url] } });
   const upstreams = { web: [url], shop: { instances: [url], actsForCaller: true } };
-  const file = `${folder}/grapevine.yaml`;
+  const file = `${directory}/grapevine.yaml`;
   await writeFile(file, JSON.stringify({ gateway: { upstreams, cells: { eu: cell('eu'), us: cell('us') } } }));
-  const gateway = await startWorkers(1, { GRAPEVINE_SECRETS__EDGE_KEY_FILE: `${folder}/own.key` }, ['--config', file]);
+  const gateway = await startWorkers(1, { GRAPEVINE_SECRETS__EDGE_KEY_FILE: `${directory}/own.key` }, ['--config', file]);
   resources.defer(() => gateway.child.kill() && gateway.exit);
   await readyPorts(gateway);
-  await writeFile(`${folder}/own.key`, 'eu'.repeat(32));
+  await writeFile(`${directory}/own.key`, 'eu'.repeat(32));
   await until('it is refused', () => /the cell eu has the same passphrase/.test(gateway.output() + gateway.errors()));
 });

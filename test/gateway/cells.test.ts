@@ -25,7 +25,7 @@ type Cell = Awaited<ReturnType<typeof startCell>>;
 
 const resources = new AsyncDisposableStack();
 const apiKeys = { eu: makeApiKey(systemRandom), asia: makeApiKey(systemRandom) };
-let folder: TemporaryFolder;
+let directory: TemporaryFolder;
 let eu: Cell;
 let us: Cell;
 let shop: Cell;
@@ -37,7 +37,7 @@ const passphraseOf = (name) => `the edge key of the cell ${name} in these tests`
 async function startCell(name) {
   const upstream = await startRecordingUpstream();
   resources.defer(() => upstream.stop());
-  const edgeKeyFile = `${folder.path}/${name}.key`;
+  const edgeKeyFile = `${directory.path}/${name}.key`;
   await writeFile(edgeKeyFile, `${passphraseOf(name)}\n`);
   const revocations = [];
   upstream.respondWith((request, response) => {
@@ -100,7 +100,7 @@ async function outcome(...call) {
 }
 
 before(async () => {
-  folder = resources.use(await temporaryFolder());
+  directory = resources.use(await temporaryFolder());
   [eu, us, shop] = [await startCell('eu'), await startCell('us'), await startCell('shop')];
   const parts = { topics: { path: '/mobile/v1/topics' }, orders: { path: '/shop/orders' } };
   gateway = await startGateway(
@@ -263,7 +263,7 @@ test('a cell that hangs leaves room for the other, and for its operators', async
 });
 
 test('no service may act for its callers while one of several cells could sign their identities', async () => {
-  const edgeKeyFile = `${folder.path}/adopted.key`;
+  const edgeKeyFile = `${directory.path}/adopted.key`;
   await writeFile(edgeKeyFile, edgePassphrase);
   const adopted = { ...eu.config, edgeKeyFile };
   const start = (cells, actsForCaller) =>
@@ -278,7 +278,7 @@ test('no service may act for its callers while one of several cells could sign t
 });
 
 test('a running gateway refuses a key file that gets the passphrase of another cell, or its own', async () => {
-  const edgeKeyFile = `${folder.path}/rotated.key`;
+  const edgeKeyFile = `${directory.path}/rotated.key`;
   await writeFile(edgeKeyFile, passphraseOf('rotated'));
   const to = await startGateway(
     { eu: eu.config, us: { ...us.config, edgeKeyFile } },

@@ -60,8 +60,8 @@ const withAddresses = (text, first, second) =>
   parse(text.replace('10.0.0.7:3000', first.address).replace('10.0.0.8:3000', second.address)).gateway.upstreams;
 
 test('rolling: a new instance gets requests only after it has passed a check', async (t) => {
-  await using folder = await temporaryFolder();
-  const path = `${folder.path}/shop`;
+  await using directory = await temporaryFolder();
+  const path = `${directory.path}/shop`;
   const list = (...lines) => writeFile(`${path}.new`, `${lines.join('\n')}\n`).then(() => rename(`${path}.new`, path));
   const [old, next] = [await instance(t, 'old'), await instance(t, 'new', { isReady: false })];
   await list(old.address);

@@ -17,8 +17,8 @@ const [anon, admin] = [makeApiKey(systemRandom), makeApiKey(systemRandom)];
 
 /** Both upstreams echo what they get. `send` returns the status, or for a forwarded request the echo. */
 async function start(t: TestContext, yaml: string) {
-  await using folder = await temporaryFolder();
-  const files = { jwksFile: `${folder.path}/jwks.json`, apiKeysFile: `${folder.path}/keys.json` };
+  await using directory = await temporaryFolder();
+  const files = { jwksFile: `${directory.path}/jwks.json`, apiKeysFile: `${directory.path}/keys.json` };
   const entry = ({ id, sha256 }, subject) => ({ id, sha256, subject, scopes: [], ownScopes: [`group:${subject}`] });
   await writeFile(files.apiKeysFile, JSON.stringify({ keys: [entry(anon, 'anon'), entry(admin, 'admin')] }));
   await writeFile(

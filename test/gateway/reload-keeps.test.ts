@@ -16,14 +16,14 @@ import { startRecordingUpstream } from './support/recording-upstream.ts';
 import { edgeKeys, hmacKey, signWithHmac } from './support/running-gateway.ts';
 import { slowPoints } from './support/slow-points.ts';
 
-const folder = await temporaryFolder();
-const fileOf = (name: string) => `${folder.path}/${name}`;
+const directory = await temporaryFolder();
+const fileOf = (name: string) => `${directory.path}/${name}`;
 before(async () => {
   const keys = [{ kty: 'oct', alg: 'HS256', kid: 'hs', k: hmacKey.toString('base64url') }];
   await writeFile(fileOf('jwks.json'), JSON.stringify({ keys }));
   await writeFile(fileOf('eu.key'), 'eu'.repeat(32));
 });
-after(() => folder[Symbol.asyncDispose]());
+after(() => directory[Symbol.asyncDispose]());
 
 const shopRoute = { name: 'shop', path: '/shop/**', upstream: 'shop', scopes: 'authenticated', cache: true };
 const otherRoute = { name: 'other', path: '/other', upstream: 'shop', scopes: 'public' };

@@ -21,9 +21,9 @@ import { signWithHmac } from './support/running-gateway.ts';
 /** Processes start and file changes are noticed in these tests, also on busy machines. */
 const patientMs = 180_000;
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-gateway-reload-'));
-after(() => rmSync(folder, { recursive: true }));
-const file = join(folder, 'grapevine.yaml');
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-gateway-reload-'));
+after(() => rmSync(directory, { recursive: true }));
+const file = join(directory, 'grapevine.yaml');
 
 let upstreams: readonly [RecordingUpstream, RecordingUpstream];
 let gateway: GatewayProcess;
@@ -128,7 +128,7 @@ function testChanges(): void {
 
   test('an issuer can be added and removed', async () => {
     const secret = Buffer.alloc(32, 1);
-    const jwksFile = join(folder, 'partner.json');
+    const jwksFile = join(directory, 'partner.json');
     writeFileSync(
       jwksFile,
       JSON.stringify({ keys: [{ kty: 'oct', alg: 'HS256', kid: 'k', k: secret.toString('base64url') }] }),
@@ -330,7 +330,7 @@ describe('with protections that a reload cannot remove', () => {
         () => {},
       );
     }
-    const revocationsFile = join(folder, 'revoked.json');
+    const revocationsFile = join(directory, 'revoked.json');
     writeFileSync(revocationsFile, '{"subjects":["mallory"]}');
     await add('auth', { revocationsFile });
     await until('the first stream has ended', () => ended.length > 0);

@@ -1,6 +1,6 @@
 /**
  * The exact text of checkpoints, and the hashes of proofs. Go's `sumdb/note` and `sumdb/tlog` accept checkpoints.json:
- * `go run checkpoints.go` in this folder shows it. A failure here means that such tools no longer verify our logs.
+ * `go run checkpoints.go` in this directory shows it. A failure here means that such tools no longer verify our logs.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

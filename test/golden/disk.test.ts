@@ -1,5 +1,5 @@
 /**
- * The exact bytes of segments and of everything that a node keeps. A failure here means that data folders of the
+ * The exact bytes of segments and of everything that a node keeps. A failure here means that data directories of the
  * version before cannot be read any more, or not by each other: raise the version byte or the schema version, or take
  * the change back.
  */

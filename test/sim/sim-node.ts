@@ -1,7 +1,7 @@
 import type { NodeMessage } from '@grapevine/cluster-node/network/wire/messages.ts';
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import type { Replica } from '@grapevine/cluster-node/replication/core/replica.ts';
-import { isCopy } from '@grapevine/cluster-node/store/data-folder/origin-database.ts';
+import { isCopy } from '@grapevine/cluster-node/store/data-directory/origin-database.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Watcher } from './check/watcher.ts';
@@ -35,7 +35,7 @@ export type DiskMaker = (schedule: DiskSchedule) => NodeDisk;
 /** The process of a leaving node ends when no writes are left; this is the interval between checks, in milliseconds. */
 const leaveCheckMs = 10;
 
-/** One node's machine: disk, clocks, data folder and configuration, and the process that runs on it, if any. */
+/** One node's machine: disk, clocks, data directory and configuration, and the process that runs on it, if any. */
 export class SimNode {
   readonly index: number;
   readonly name: string;
@@ -52,7 +52,7 @@ export class SimNode {
   alter: ((message: NodeMessage) => NodeMessage) | undefined;
   #signer: HeadSigner;
   #bootEpoch = 0;
-  /** The identity of the database file, and the one that the data folder has recorded for its origin. */
+  /** The identity of the database file, and the one that the data directory has recorded for its origin. */
   #database = 'original';
   #originDatabase: string | undefined;
   #starts = 0;
@@ -73,12 +73,12 @@ export class SimNode {
     this.disk = makeDisk(this.timing);
   }
 
-  /** Changes when the data folder is lost or copied, and when the clock is set back far. */
+  /** Changes when the data directory is lost or copied, and when the clock is set back far. */
   get signer(): HeadSigner {
     return this.#signer;
   }
 
-  /** Stored in the data folder, and lost with it. */
+  /** Stored in the data directory, and lost with it. */
   get bootEpoch(): number {
     return this.#bootEpoch;
   }
@@ -146,14 +146,14 @@ export class SimNode {
     this.process?.applySeeds();
   }
 
-  /** The data folder is lost: the next process starts as a new origin. Only while no process runs. */
+  /** The data directory is lost: the next process starts as a new origin. Only while no process runs. */
   loseData(): void {
     this.disk.wipe();
     this.#signer = this.#world.signatures.signer(this.#random.bytes(32));
     this.#bootEpoch = 0;
   }
 
-  /** Copies the data folder; calling the result puts the copy in its place, only while no process runs. */
+  /** Copies the data directory; calling the result puts the copy in its place, only while no process runs. */
   copyFolder(): () => void {
     const restore = this.disk.backUp();
     const [signer, bootEpoch, originDatabase] = [this.#signer, this.#bootEpoch, this.#originDatabase];

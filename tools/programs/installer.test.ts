@@ -13,9 +13,9 @@ const store = program('store', { kind: 'conda', package: 'store=4' });
 
 /** A checkout on a machine whose PATH has only these shell scripts. Each of them notes its calls. */
 async function machineWith(t, scripts, isRoot = true) {
-  const folder = await temporaryFolder();
-  t.after(() => folder[Symbol.asyncDispose]());
-  const checkout = folder.path;
+  const directory = await temporaryFolder();
+  t.after(() => directory[Symbol.asyncDispose]());
+  const checkout = directory.path;
   const [path, calls] = [join(checkout, 'path'), join(checkout, 'calls')];
   for (const name of ['path', 'node_modules/.bin']) await mkdir(join(checkout, name), { recursive: true });
   await writeFile(calls, '');
@@ -56,7 +56,7 @@ test('installs packages, and takes only the program out of one that would start 
   assert.equal(await readFile(join(machine.checkout, 'node_modules/.bin/proxy'), 'utf8'), 'from proxy-server_1.deb\n');
 });
 
-test('installs a package of npm into a folder of its own, after what it needs', async (t) => {
+test('installs a package of npm into a directory of its own, after what it needs', async (t) => {
   const npm = 'mkdir -p $3/node_modules/.bin; echo "from $5" > $3/node_modules/.bin/maker';
   const machine = await machineWith(t, { 'apt-get': '', npm });
   await machine.install(program('maker', { kind: 'npm', package: 'maker@5', libraries: browser.source }));
@@ -67,7 +67,7 @@ test('installs a package of npm into a folder of its own, after what it needs', 
   assert.equal(await readFile(join(machine.checkout, 'node_modules/.bin/maker'), 'utf8'), 'from maker@5\n');
 });
 
-test('unpacks the companions of a package into its folder', async (t) => {
+test('unpacks the companions of a package into its directory', async (t) => {
   const machine = await machineWith(t, {
     'apt-get': '[ "$1" != download ] || { : > $2.deb; : > $3.deb; }',
     'dpkg-deb': 'mkdir -p $3/usr/sbin; echo $2 >> $3/usr/sbin/proxy',

@@ -81,10 +81,10 @@ export class Installer {
   }
 
   async #extract(name: string, source: DebianFile): Promise<void> {
-    using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-programs-'));
-    await this.#run('apt-get', ['download', source.package, ...(source.companions ?? [])], folder.path);
+    using directory = mkdtempDisposableSync(join(tmpdir(), 'grapevine-programs-'));
+    await this.#run('apt-get', ['download', source.package, ...(source.companions ?? [])], directory.path);
     await this.#unpack(name, source.path, async (target) => {
-      for (const file of readdirSync(folder.path)) await this.#run('dpkg-deb', ['-x', file, target], folder.path);
+      for (const file of readdirSync(directory.path)) await this.#run('dpkg-deb', ['-x', file, target], directory.path);
     });
   }
 
@@ -101,16 +101,16 @@ export class Installer {
     );
   }
 
-  /** Lets `fill` write a folder below node_modules, and links its file `path` to where npm scripts find programs. */
-  async #unpack(name: string, path: string, fill: (folder: string) => Promise<void>): Promise<void> {
-    const folder = join(this.#options.checkout, 'node_modules/.programs', name);
+  /** Lets `fill` write a directory below node_modules, and links its file `path` to where npm scripts find programs. */
+  async #unpack(name: string, path: string, fill: (directory: string) => Promise<void>): Promise<void> {
+    const directory = join(this.#options.checkout, 'node_modules/.programs', name);
     const link = join(programFolder(this.#options), name);
     // Left by an installation that was interrupted.
-    for (const left of [folder, link]) rmSync(left, { recursive: true, force: true });
-    mkdirSync(dirname(folder), { recursive: true });
-    await fill(folder);
-    chmodSync(join(folder, path), 0o755);
-    symlinkSync(relative(dirname(link), join(folder, path)), link);
+    for (const left of [directory, link]) rmSync(left, { recursive: true, force: true });
+    mkdirSync(dirname(directory), { recursive: true });
+    await fill(directory);
+    chmodSync(join(directory, path), 0o755);
+    symlinkSync(relative(dirname(link), join(directory, path)), link);
   }
 
   /** Runs a package manager, and repeats it while another run of apt-get holds the lock. */

@@ -14,7 +14,7 @@ export interface Workplace {
 
 export const thisWorkplace: Workplace = { checkout: root, path: process.env['PATH'] ?? '' };
 
-/** The folder that npm scripts search before PATH. */
+/** The directory that npm scripts search before PATH. */
 export function programFolder({ checkout }: Workplace): string {
   return join(checkout, 'node_modules/.bin');
 }

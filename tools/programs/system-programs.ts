@@ -24,7 +24,7 @@ export interface DebianFile {
   readonly kind: 'file';
   readonly package: string;
   readonly path: string;
-  /** Packages that are unpacked into the same folder, because installing them would start a server too. */
+  /** Packages that are unpacked into the same directory, because installing them would start a server too. */
   readonly companions?: readonly string[];
   /** What the program needs to start. */
   readonly libraries?: DebianPackages;

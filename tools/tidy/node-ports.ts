@@ -13,7 +13,7 @@ export const nodeAdapters = [
   /^network\/transport\/(advertised-host|default-datagram-bytes|host-lookup|sealing-keys|udp-transport)\.ts$/,
   /^archive\/(call-archive|chunk-window|move-to-s3|open-archive|nats-\w+|s3-\w+)\.ts$/,
   /^store\/compaction\//,
-  /^store\/data-folder\/(database-identity|disk-folder|folder-lock|use-mark)\.ts$/,
+  /^store\/data-directory\/(database-identity|disk-directory|directory-lock|use-mark)\.ts$/,
   /^node\/open-node-store\.ts$/,
   /^store\/(journal\/(?!changes\.ts)|lmdb\/)/,
   /^store\/disk\/(durable-file|file-system-space)\.ts$/,

@@ -9,15 +9,15 @@ import { parse, print } from 'graphql';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 import { PersistedOperations } from './persisted-operations.ts';
 
-let folder: string;
+let directory: string;
 let web: WebUnderTest;
 before(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'grapevine-persisted-'));
+  directory = mkdtempSync(join(tmpdir(), 'grapevine-persisted-'));
   web = await startWeb(1);
 });
 after(async () => {
   await web.stop();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 const text = '{ topics { edges { node { name } } } }';
@@ -64,7 +64,7 @@ test('rejects malformed hashes and hashes of other documents', async () => {
 });
 
 test('if only listed documents are allowed, all but the client library’s are rejected, however they are sent', async () => {
-  const file = join(folder, 'listed.json');
+  const file = join(directory, 'listed.json');
   writeFileSync(file, JSON.stringify({ [sha256(text)]: text }));
   const own = await startWeb(1, { persistedOperationsFile: file, persistedOnly: true });
   try {
@@ -88,12 +88,12 @@ test('if only listed documents are allowed, all but the client library’s are r
 });
 
 test('the service does not start with an invalid file', () => {
-  const file = join(folder, 'bad.json');
+  const file = join(directory, 'bad.json');
   for (const content of ['{', '[]', '{"x":"y"}', JSON.stringify({ [sha256('a')]: 'b' })]) {
     writeFileSync(file, content);
     assert.throws(() => new PersistedOperations({ file, only: false }), { code: 'CONFIG_INVALID' }, content);
   }
-  assert.throws(() => new PersistedOperations({ file: join(folder, 'none'), only: false }), { code: 'CONFIG_INVALID' });
+  assert.throws(() => new PersistedOperations({ file: join(directory, 'none'), only: false }), { code: 'CONFIG_INVALID' });
 });
 
 test('the number of registered documents is limited; the oldest is removed first', () => {

@@ -34,9 +34,9 @@ test('names the port at which a planned process does not respond', async () => {
 });
 
 test('the file names the gateways whose metrics are read, and must be valid', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   await using opened = new AsyncDisposableStack();
-  const file = `${folder.path}/processes.json`;
+  const file = `${directory.path}/processes.json`;
   await writeFile(file, '[{"role": "cook"}]');
   await assert.rejects(openPlan(file, logger, opened), { code: 'CONFIG_INVALID' });
   await writeFile(

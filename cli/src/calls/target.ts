@@ -22,8 +22,8 @@ export interface JsonOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-/** How help texts describe the default data folder. */
-export const defaultDataDir = './grapevine-data; in a checkout, its folder data';
+/** How help texts describe the default data directory. */
+export const defaultDataDir = './grapevine-data; in a checkout, its directory data';
 
 export interface DataDirOptions {
   readonly dataDir?: string;
@@ -31,8 +31,8 @@ export interface DataDirOptions {
 
 export function addDataDirOption(command: Command): Command {
   return command.option(
-    '--data-dir <folder>',
-    `folder of the local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
+    '--data-dir <directory>',
+    `directory of the local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
   );
 }
 
@@ -44,9 +44,9 @@ export function addTargetOptions(command: Command): Command {
 }
 
 /**
- * Returns the absolute path of the data folder. In a checkout, the default is in the project, wherever the command is
- * typed. An installed package uses the current folder, because an update replaces everything in the package's own
- * folder.
+ * Returns the absolute path of the data directory. In a checkout, the default is in the project, wherever the command
+ * is typed. An installed package uses the current directory, because an update replaces everything in the package's own
+ * directory.
  */
 export function dataDirOf({ root, host }: Context, options: DataDirOptions): string {
   const dataDir = options.dataDir ?? host.env['GRAPEVINE_DATA_DIR'];

@@ -9,7 +9,7 @@ import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/targe
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { readGatewayCells, warnOfUnknownCell } from '../deployment/gateway-cells.ts';
-import { enterFolder } from '../files/enter-folder.ts';
+import { enterDirectory } from '../files/enter-directory.ts';
 import { addApiKeyEntry } from '../files/key-files.ts';
 import { apiKeysFile } from '../supervisor/plan.ts';
 import { parseDuration } from '../terminal/duration.ts';
@@ -71,7 +71,7 @@ Examples:
 
 /** Returns the file of API keys that a configuration names. Creates it if it is missing. */
 async function configuredFile({ host }: Context, config: string): Promise<string> {
-  const path = loadConfig({ file: enterFolder(config, host), environment: host.env }).gateway.auth.apiKeysFile;
+  const path = loadConfig({ file: enterDirectory(config, host), environment: host.env }).gateway.auth.apiKeysFile;
   if (path === undefined)
     throw new CommandError(`set gateway.auth.apiKeysFile in ${config}, to api-keys.json for example.`);
   // Adding the key reports a file that cannot be written.

@@ -42,7 +42,7 @@ export async function runCommand(args: readonly string[], options: CommandOption
     argv: [process.execPath, `${process.cwd()}/grapevine`],
     env: { PATH: process.env['PATH'], ...options.env },
     cwd: () => process.cwd(),
-    chdir: (folder) => process.chdir(folder),
+    chdir: (directory) => process.chdir(directory),
     on: (_signal, listener) => stops.add(listener),
     off: (_signal, listener) => stops.delete(listener),
     kill: (pid, signal) => process.kill(pid, signal),

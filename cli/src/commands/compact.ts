@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
-import { stoppedNodeFolders } from '../files/node-folders.ts';
+import { stoppedNodeDirectories } from '../files/node-directories.ts';
 import { runTool } from '../run-tool.ts';
 import { byteSize } from '../terminal/byte-size.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
@@ -14,10 +14,10 @@ export function addCompact(program: Command, context: Context): void {
     .command('compact')
     .description('Shrink the database files of stopped nodes, and return their unused space to the system.')
     .argument(
-      '[folder]',
-      `data folder of one node or of a local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
+      '[directory]',
+      `data directory of one node or of a local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
     )
-    .option('--json', 'print {"folder", "beforeBytes", "afterBytes"} for each node')
+    .option('--json', 'print {"directory", "beforeBytes", "afterBytes"} for each node')
     .addHelpText(
       'after',
       `
@@ -29,7 +29,7 @@ Examples:
     )
     .action(async (named: string | undefined, { json }: { readonly json?: boolean }) => {
       const dataDir = dataDirOf(context, named === undefined ? {} : { dataDir: named });
-      for (const folder of await stoppedNodeFolders(dataDir, context, 'the copy')) {
+      for (const folder of await stoppedNodeDirectories(dataDir, context, 'the copy')) {
         const result = await compact(folder, context);
         context.stdout.write(`${json === true ? printableJson({ folder, ...result }) : describe(folder, result)}\n`);
       }

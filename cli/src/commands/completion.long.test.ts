@@ -9,11 +9,11 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 const entry = resolve(import.meta.dirname, '../../../bin/grapevine.js');
 
 test('bash completes a command at Tab in a terminal', async () => {
-  await using folder = await temporaryFolder();
-  await symlink(entry, join(folder.path, 'grapevine'));
+  await using directory = await temporaryFolder();
+  await symlink(entry, join(directory.path, 'grapevine'));
   const bash = 'bash --noprofile --norc -i';
   const terminal = spawn('script', ['--quiet', '--return', '--command', bash, '/dev/null'], {
-    env: { ...process.env, PATH: `${folder.path}${delimiter}${process.env['PATH']}`, TERM: 'dumb' },
+    env: { ...process.env, PATH: `${directory.path}${delimiter}${process.env['PATH']}`, TERM: 'dumb' },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   terminal.stdin.end(

@@ -34,7 +34,7 @@ test('free text and file names are left to the shell', async () => {
 });
 
 test("completes the names of the local cluster's nodes", async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const http = 'http://127.0.0.1:1';
   const processes = ['node-1', 'node-2'].map((name) => ({ name, pid: 1, http, udp: '127.0.0.1:2' }));
   const tokens = { web: '', mobile: '', operator: '' };
@@ -45,11 +45,11 @@ test("completes the names of the local cluster's nodes", async () => {
     tokens,
     processes: [...processes, { name: 'gateway', pid: 1, http }],
   };
-  await writeFile(join(folder.path, 'cluster.json'), JSON.stringify(content));
-  const env = { GRAPEVINE_DATA_DIR: folder.path };
+  await writeFile(join(directory.path, 'cluster.json'), JSON.stringify(content));
+  const env = { GRAPEVINE_DATA_DIR: directory.path };
   const { stdout } = await runCommand(['complete', '--', 'compare', 'node-1', ''], { env });
   assert.equal(stdout, 'node-1\t\nnode-2\t\n');
-  for (const flag of [['--data-dir', folder.path], [`--data-dir=${folder.path}`]]) {
+  for (const flag of [['--data-dir', directory.path], [`--data-dir=${directory.path}`]]) {
     assert.deepEqual(await wordsAfter('compare', ...flag, ''), ['node-1', 'node-2']);
   }
 });

@@ -7,9 +7,9 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { runCommand } from './command.fixture.ts';
 
 async function warningsOf(text: string, env = {}): Promise<string> {
-  await using folder = await temporaryFolder();
-  await writeFile(`${folder.path}/g.yaml`, text);
-  const { code, stderr } = await runCommand(['config', 'check', `${folder.path}/g.yaml`], { env });
+  await using directory = await temporaryFolder();
+  await writeFile(`${directory.path}/g.yaml`, text);
+  const { code, stderr } = await runCommand(['config', 'check', `${directory.path}/g.yaml`], { env });
   assert.equal(code, 0, stderr);
   return stderr;
 }
@@ -40,28 +40,28 @@ test('warns of the development mode if other machines can reach the web BFF', as
 });
 
 test('warns of a certificate with the key of another one', async () => {
-  await using folder = await temporaryFolder();
-  const authority = new CertificateAuthority(folder.path, 'ca');
+  await using directory = await temporaryFolder();
+  const authority = new CertificateAuthority(directory.path, 'ca');
   const tls = { ...authority.issue('own'), keyFile: authority.issue('other').keyFile };
   assert.match(await warningsOf(JSON.stringify({ node: { tls } })), /own.pem or .*other.key.* does not belong/);
 });
 
-test('checks a folder as services read it, and suggests the folder for a file in it', async () => {
-  await using folder = await temporaryFolder();
-  await runCommand(['init', '--out', folder.path, '--nodes', 'a.test']);
-  const host = `${folder.path}/a.test`;
+test('checks a directory as services read it, and suggests the directory for a file in it', async () => {
+  await using directory = await temporaryFolder();
+  await runCommand(['init', '--out', directory.path, '--nodes', 'a.test']);
+  const host = `${directory.path}/a.test`;
   const { ending, stdout, stderr } = await grapevine('config', 'check', host);
   assert.deepEqual([ending, stdout, stderr], [0, `${host} is valid.\n`, '']);
-  assert.ok((await grapevine('config', 'check', folder.path)).stderr.includes(`${folder.path}/grapevine.yaml`));
+  assert.ok((await grapevine('config', 'check', directory.path)).stderr.includes(`${directory.path}/grapevine.yaml`));
   const ofFile = await runCommand(['config', 'check', `${host}/grapevine.yaml`]);
   assert.ok(ofFile.stderr.includes(`--config ${host}.`), ofFile.stderr);
 });
 
 test('says in one line why a path cannot be opened', async () => {
-  await using folder = await temporaryFolder();
-  await symlink('loop', `${folder.path}/loop`);
-  const { code, stderr } = await runCommand(['config', 'check', `${folder.path}/loop`]);
-  assert.deepEqual([code, stderr], [1, `grapevine: cannot open ${folder.path}/loop (ELOOP).\n`]);
+  await using directory = await temporaryFolder();
+  await symlink('loop', `${directory.path}/loop`);
+  const { code, stderr } = await runCommand(['config', 'check', `${directory.path}/loop`]);
+  assert.deepEqual([code, stderr], [1, `grapevine: cannot open ${directory.path}/loop (ELOOP).\n`]);
 });
 
 async function explained(...args) {
@@ -80,10 +80,10 @@ async function explained(...args) {
     },
     { name: 'api', path: '/api/**', rewrite: '/', upstream: 'app', scopes: 'public', transparent: true },
   ];
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const gateway = { standalone: true, upstreams: { app: ['http://app.test'] }, routes };
-  await writeFile(`${folder.path}/g.yaml`, JSON.stringify({ gateway }));
-  return await runCommand(['config', 'check', `${folder.path}/g.yaml`, ...args]);
+  await writeFile(`${directory.path}/g.yaml`, JSON.stringify({ gateway }));
+  return await runCommand(['config', 'check', `${directory.path}/g.yaml`, ...args]);
 }
 
 test('explains the route, the path at the upstream and the guards of a request', async () => {

@@ -6,7 +6,7 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { enterFolder } from '../files/enter-folder.ts';
+import { enterDirectory } from '../files/enter-directory.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import {
   addRequestHeader,
@@ -29,7 +29,7 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
   config
     .command('check')
     .description('List all problems in a configuration file and in GRAPEVINE_… variables, or explain a request.')
-    .argument('[file]', 'configuration file, or a folder with grapevine.yaml', 'grapevine.yaml')
+    .argument('[file]', 'configuration file, or a directory with grapevine.yaml', 'grapevine.yaml')
     .addHelpText(
       'after',
       '\nExit codes: 0 valid · 1 problems, printed one per line with their position\nExamples:\n  grapevine config check grapevine.yaml\n  grapevine config check grapevine.yaml --json\n  grapevine config check grapevine.yaml --url https://shop.example/users/me --method DELETE',
@@ -43,7 +43,7 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
     )
     .action(async (file: string, { json, url, method, header }: CheckOptions, command: Command) => {
       if (url === undefined && (method ?? header) !== undefined) command.error('--method and --header need --url.');
-      const sources = { file: enterFolder(file, context.host), environment: context.host.env };
+      const sources = { file: enterDirectory(file, context.host), environment: context.host.env };
       const checked = checkConfig(sources);
       const problems =
         checked.config === undefined ? checked.problems : await checkExpressions(checked.config, sources);

@@ -7,7 +7,7 @@ import { dataDirOf, defaultDataDir } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { stoppedNodeFolders } from '../files/node-folders.ts';
+import { stoppedNodeDirectories } from '../files/node-directories.ts';
 import { runTool } from '../run-tool.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
@@ -34,8 +34,8 @@ export function addFsck(program: Command, context: Context, setExitCode: SetExit
       'Check the stored data of stopped nodes: recompute every root from the entries and verify all signatures.',
     )
     .argument(
-      '[folder]',
-      `data folder of one node or of a local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
+      '[directory]',
+      `data directory of one node or of a local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
     )
     .option(
       '--rebuild',
@@ -56,10 +56,10 @@ Examples:
   grapevine fsck --rebuild /srv/grapevine/node-1
   grapevine fsck --archive --config grapevine.yaml /srv/grapevine/node-1`,
     )
-    .action(async (folder: string | undefined, options: Options) => {
+    .action(async (directory: string | undefined, options: Options) => {
       const flags = [...(options.rebuild === true ? ['--rebuild'] : []), ...archiveFlags(context, options)];
-      const dataDir = dataDirOf(context, folder === undefined ? {} : { dataDir: folder });
-      for (const path of await stoppedNodeFolders(dataDir, context, 'the check')) {
+      const dataDir = dataDirOf(context, directory === undefined ? {} : { dataDir: directory });
+      for (const path of await stoppedNodeDirectories(dataDir, context, 'the check')) {
         const report = await check(context, path, flags);
         context.stdout.write(
           options.json === true ? `${printableJson({ folder: path, ...report })}\n` : describe(path, report, context),
@@ -81,24 +81,24 @@ function archiveFlags({ host }: Context, { archive, config }: Options): string[]
 }
 
 /** Runs the check in a separate process, because reading a corrupted store can crash the process that reads it. */
-async function check(context: Context, folder: string, flags: readonly string[]): Promise<Report> {
+async function check(context: Context, directory: string, flags: readonly string[]): Promise<Report> {
   using display = new ProgressDisplay(context.stderr);
-  const { result, code, signal, errors } = await runTool(context, ['fsck', folder, ...flags], display.note);
+  const { result, code, signal, errors } = await runTool(context, ['fsck', directory, ...flags], display.note);
   const report = reportSchema.safeParse(result).data;
   if (report !== undefined) return report;
   const ending = signal ?? `code ${code}`;
   const words = errors.split('\n').at(-1) ?? '';
-  const advice = signal !== null && corruptionSignals.includes(signal) ? [rebuildAdvice(folder)] : [];
+  const advice = signal !== null && corruptionSignals.includes(signal) ? [rebuildAdvice(directory)] : [];
   const failure = `The check failed with ${ending}${words === '' ? '' : `: ${words}`}`;
   return { origins: [], unsigned: 0, problems: [[failure, ...advice].join('. ')] };
 }
 
-function describe(folder: string, { origins, unsigned, problems }: Report, { stdout }: Context): string {
+function describe(directory: string, { origins, unsigned, problems }: Report, { stdout }: Context): string {
   const { green, red } = painter(stdout);
   const entries = origins.reduce((sum, { size }) => sum + size, 0);
   const verdict = problems.length === 0 ? green('sound') : red('not sound');
   const lines = [
-    `${folder}: ${verdict} (origins: ${origins.length}, entries: ${entries}, problems: ${problems.length})`,
+    `${directory}: ${verdict} (origins: ${origins.length}, entries: ${entries}, problems: ${problems.length})`,
   ];
   for (const { origin, size, root, segments } of origins) {
     lines.push(`  origin ${origin}  entries ${size}  segments ${segments}  root ${root}`);

@@ -38,9 +38,9 @@ async function editConfig(out: string, host: string, edit: (document: Document) 
 
 const separate = ['--nodes', 'a.test,b.test,c.test', '--bffs', 'd.test,e.test', '--gateways', 'f.test,10.0.0.7'];
 
-test('writes one private folder per host, with only the keys that its roles need', async () => {
-  await using folder = await temporaryFolder();
-  const out = `${folder.path}/new/deployment`;
+test('writes one private directory per host, with only the keys that its roles need', async () => {
+  await using directory = await temporaryFolder();
+  const out = `${directory.path}/new/deployment`;
   await init(out, ...separate);
   const common = ['ca.pem', 'grapevine.yaml', 'tls.key', 'tls.pem'];
   const expected = {
@@ -59,8 +59,8 @@ test('writes one private folder per host, with only the keys that its roles need
 });
 
 test('each host has a certificate for its own name or address', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, ...separate);
   const authority = new X509Certificate(await readFile(`${out}/secrets/ca.pem`));
   const certificateOf = async (host: string) => new X509Certificate(await readFile(`${out}/${host}/tls.pem`));
@@ -74,42 +74,42 @@ test('each host has a certificate for its own name or address', async () => {
 });
 
 test('two machines have all roles by default', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test,b.test');
-  const { node, bffMobile, gateway } = configOf(folder.path, 'b.test');
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test,b.test');
+  const { node, bffMobile, gateway } = configOf(directory.path, 'b.test');
   assert.deepEqual([gateway.adminHost, gateway.adminLocalOnly], ['0.0.0.0', true]);
-  assert.equal(configOf(folder.path, 'b.test').bffWeb.processesFile, 'processes.json');
+  assert.equal(configOf(directory.path, 'b.test').bffWeb.processesFile, 'processes.json');
   assert.deepEqual(node.seeds, ['a.test:7201', 'b.test:7201']);
   assert.deepEqual(bffMobile.seeds, ['https://a.test:7101', 'https://b.test:7101']);
   assert.deepEqual(gateway.upstreams['mobile'], ['https://a.test:8082', 'https://b.test:8082']);
 });
 
 test('all nodes have the same voters for work queues, even when nodes are added', async () => {
-  await using folder = await temporaryFolder();
-  const votersOf = (host: string) => configOf(folder.path, host).node.queues.voters;
-  await init(folder.path, '--nodes', 'a.test,b.test,c.test,d.test');
-  await init(folder.path, '--nodes', '0.test');
+  await using directory = await temporaryFolder();
+  const votersOf = (host: string) => configOf(directory.path, host).node.queues.voters;
+  await init(directory.path, '--nodes', 'a.test,b.test,c.test,d.test');
+  await init(directory.path, '--nodes', '0.test');
   for (const host of ['a.test', 'd.test', '0.test']) assert.deepEqual(votersOf(host), ['a', 'b', 'c']);
-  const warnings = async () => (await runCommand(['init', '--out', folder.path])).stderr;
+  const warnings = async () => (await runCommand(['init', '--out', directory.path])).stderr;
   assert.equal(await warnings(), '');
-  await rm(`${folder.path}/c.test`, { recursive: true });
+  await rm(`${directory.path}/c.test`, { recursive: true });
   assert.match(await warnings(), /^grapevine: warning: no host has the voter c\. .* node\.name to c /);
 });
 
 test('a new cluster prunes after a week, and added nodes do as the others do', async () => {
-  await using folder = await temporaryFolder();
-  const pruningOf = (host: string) => configOf(folder.path, host).node.pruneAfterSeconds;
-  await init(folder.path, '--nodes', 'a.test');
+  await using directory = await temporaryFolder();
+  const pruningOf = (host: string) => configOf(directory.path, host).node.pruneAfterSeconds;
+  await init(directory.path, '--nodes', 'a.test');
   assert.equal(pruningOf('a.test'), 604_800);
-  const file = `${folder.path}/a.test/grapevine.yaml`;
+  const file = `${directory.path}/a.test/grapevine.yaml`;
   await writeFile(file, (await readFile(file, 'utf8')).replace(/ *pruneAfterSeconds.*\n/, ''));
-  await init(folder.path, '--nodes', 'b.test');
+  await init(directory.path, '--nodes', 'b.test');
   assert.deepEqual(['a.test', 'b.test'].map(pruningOf), [undefined, undefined]);
 });
 
 test('a further node gets the same keys, and only the lists of processes change', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, ...separate);
   await appendFile(`${out}/a.test/grapevine.yaml`, 'log: {level: warn} # quiet\n');
   const written = await init(out, '--nodes', 'a.other');
@@ -124,8 +124,8 @@ test('a further node gets the same keys, and only the lists of processes change'
 });
 
 test('further BFFs, and nodes that replace others, reach the configurations of the other hosts', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, ...separate);
   await appendFile(`${out}/f.test/grapevine.yaml`, 'log: {level: warn} # quiet\n');
   await rm(`${out}/c.test`, { recursive: true });
@@ -139,60 +139,60 @@ test('further BFFs, and nodes that replace others, reach the configurations of t
 });
 
 test('a gateway also gets further BFFs if their upstream has options', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
   const web = { instances: ['https://a.test:8081'], sticky: 'principal' };
-  await editConfig(folder.path, 'a.test', (document) => document.setIn(['gateway', 'upstreams', 'web'], web));
-  await init(folder.path, '--bffs', 'b.test');
+  await editConfig(directory.path, 'a.test', (document) => document.setIn(['gateway', 'upstreams', 'web'], web));
+  await init(directory.path, '--bffs', 'b.test');
   const instances = [...web.instances, 'https://b.test:8081'];
-  assert.deepEqual(configOf(folder.path, 'a.test').gateway.upstreams['web'], { ...web, instances });
+  assert.deepEqual(configOf(directory.path, 'a.test').gateway.upstreams['web'], { ...web, instances });
 });
 
 test('no two nodes get the same name', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const long = 'x'.repeat(63);
   const hosts = ['db.test', 'db', 'a_1', 'a-1', `${long}.a`, `${long}.b`, `${long}.c`];
-  await init(folder.path, '--nodes', hosts.join(), '--bffs', 'db');
-  assert.equal(new Set(hosts.map((host) => configOf(folder.path, host).node.name)).size, hosts.length);
+  await init(directory.path, '--nodes', hosts.join(), '--bffs', 'db');
+  assert.equal(new Set(hosts.map((host) => configOf(directory.path, host).node.name)).size, hosts.length);
 });
 
 test('the URLs of services whose TLS was turned off begin with http', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
-  await editConfig(folder.path, 'a.test', (document) => {
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
+  await editConfig(directory.path, 'a.test', (document) => {
     for (const section of ['gateway', 'node']) document.deleteIn([section, 'tls']);
     for (const section of ['bffWeb', 'bffMobile', 'bffService']) document.deleteIn([section, 'nodeTls']);
   });
-  await init(folder.path);
-  assert.match(await readFile(`${folder.path}/operator.env`, 'utf8'), /GRAPEVINE_URL='http:\/\/a\.test:8443'/);
-  assert.deepEqual(configOf(folder.path, 'a.test').bffWeb.seeds, ['http://a.test:7101']);
+  await init(directory.path);
+  assert.match(await readFile(`${directory.path}/operator.env`, 'utf8'), /GRAPEVINE_URL='http:\/\/a\.test:8443'/);
+  assert.deepEqual(configOf(directory.path, 'a.test').bffWeb.seeds, ['http://a.test:7101']);
 });
 
 test('a list that is updated keeps its anchor and its comment', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
-  await editConfig(folder.path, 'a.test', (document) => {
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
+  await editConfig(directory.path, 'a.test', (document) => {
     const seeds = Object.assign(document.getIn(['bffWeb', 'seeds']), { commentBefore: ' all nodes' });
     document.setIn(['bffMobile', 'seeds'], document.createAlias(seeds, 'nodes'));
   });
-  await init(folder.path, '--nodes', 'b.test');
-  assert.deepEqual(configOf(folder.path, 'a.test').bffMobile.seeds, ['https://a.test:7101', 'https://b.test:7101']);
-  assert.match(await readFile(`${folder.path}/a.test/grapevine.yaml`, 'utf8'), /# all nodes/);
+  await init(directory.path, '--nodes', 'b.test');
+  assert.deepEqual(configOf(directory.path, 'a.test').bffMobile.seeds, ['https://a.test:7101', 'https://b.test:7101']);
+  assert.match(await readFile(`${directory.path}/a.test/grapevine.yaml`, 'utf8'), /# all nodes/);
 });
 
 test('new API keys reach the gateways', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, ...separate);
-  assert.equal((await runCommand(['api-key', '--data-dir', folder.path])).code, 0);
-  const written = await init(folder.path);
+  await using directory = await temporaryFolder();
+  await init(directory.path, ...separate);
+  assert.equal((await runCommand(['api-key', '--data-dir', directory.path])).code, 0);
+  const written = await init(directory.path);
   assert.deepEqual(written['f.test'], ['api-keys.json']);
   assert.deepEqual(written['a.test'], []);
 });
 
-test('an edited copy of a secret is never overwritten, also in a folder of an earlier release', async () => {
+test('an edited copy of a secret is never overwritten, also in a directory of an earlier release', async () => {
   for (const isFromEarlierRelease of [false, true]) {
-    await using folder = await temporaryFolder();
-    const out = folder.path;
+    await using directory = await temporaryFolder();
+    const out = directory.path;
     await init(out, '--nodes', 'a.test,b.test');
     if (isFromEarlierRelease) await rm(`${out}/secrets/last-run.json`);
     const [copy, original] = [`${out}/b.test/jwks.json`, `${out}/secrets/jwks.json`];
@@ -209,8 +209,8 @@ test('an edited copy of a secret is never overwritten, also in a folder of an ea
 });
 
 test("the operator's certificate, addresses and variables stay", async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, '--nodes', 'a.test,b.test');
   const addOwn = () =>
     editConfig(out, 'a.test', (document) => document.addIn(['gateway', 'upstreams', 'web'], 'https://own.test:8081'));
@@ -230,20 +230,20 @@ test("the operator's certificate, addresses and variables stay", async () => {
 });
 
 test('all written configurations are valid, also with IPv6 addresses', async () => {
-  await using folder = await temporaryFolder();
-  const written = await init(folder.path, '--nodes', '[FD00::1],fd00::2');
+  await using directory = await temporaryFolder();
+  const written = await init(directory.path, '--nodes', '[FD00::1],fd00::2');
   assert.deepEqual(Object.keys(written), ['fd00::1', 'fd00::2']);
   for (const host of Object.keys(written)) {
-    const { problems } = checkConfig({ file: `${folder.path}/${host}/grapevine.yaml`, environment: {} });
+    const { problems } = checkConfig({ file: `${directory.path}/${host}/grapevine.yaml`, environment: {} });
     assert.deepEqual(problems, []);
-    assert.doesNotMatch(await readFile(`${folder.path}/${host}/grapevine.yaml`, 'utf8'), /[&*]\w/, 'no anchors');
+    assert.doesNotMatch(await readFile(`${directory.path}/${host}/grapevine.yaml`, 'utf8'), /[&*]\w/, 'no anchors');
   }
-  assert.deepEqual(configOf(folder.path, 'fd00::1').node.seeds, ['[fd00::1]:7201', '[fd00::2]:7201']);
+  assert.deepEqual(configOf(directory.path, 'fd00::1').node.seeds, ['[fd00::1]:7201', '[fd00::2]:7201']);
 });
 
 test('explains wrong hosts and incomplete deployments', async () => {
-  await using folder = await temporaryFolder();
-  const out = `${folder.path}/deployment`;
+  await using directory = await temporaryFolder();
+  const out = `${directory.path}/deployment`;
   const wrong: readonly (readonly [readonly string[], RegExp])[] = [
     [['--nodes', 'a.test:7101'], /without ports, found "a\.test:7101"/],
     [['--nodes', 'a.test,..'], /found "\.\."/],
@@ -270,8 +270,8 @@ test('lost secrets, a copied host and a foreign key of the authority change noth
     [(out) => cp(`${out}/a.test`, `${out}/b.test`, { recursive: true }), /a.test and b.test have the same node.name/],
     [(out) => copyFile(`${out}/a.test/tls.key`, `${out}/secrets/ca.key`), /ca.key.*does not belong/],
   ]) {
-    await using folder = await temporaryFolder();
-    const out = folder.path;
+    await using directory = await temporaryFolder();
+    const out = directory.path;
     await init(out, '--nodes', 'a.test');
     const names = await readdir(`${out}/a.test`);
     const read = () => Promise.all(names.map((name) => readFile(`${out}/a.test/${name}`, 'utf8')));
@@ -284,40 +284,40 @@ test('lost secrets, a copied host and a foreign key of the authority change noth
 });
 
 test('the deployment ignores itself in git', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
-  assert.match(await readFile(`${folder.path}/.gitignore`, 'utf8'), /^\*$/m);
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
+  assert.match(await readFile(`${directory.path}/.gitignore`, 'utf8'), /^\*$/m);
 });
 
 test('invalid lists of keys do not reach the gateways', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
   for (const name of ['api-keys.json', 'revoked.json', 'jwks.json']) {
-    const valid = await readFile(`${folder.path}/secrets/${name}`, 'utf8');
-    await writeFile(`${folder.path}/secrets/${name}`, '{"keys": 1}');
-    const { code, stderr } = await runCommand(['init', '--out', folder.path]);
-    assert.deepEqual([code, await readFile(`${folder.path}/a.test/${name}`, 'utf8')], [1, valid]);
-    assert.ok(stderr.includes(`cannot use ${folder.path}/secrets/${name}`), stderr);
-    await writeFile(`${folder.path}/secrets/${name}`, valid);
+    const valid = await readFile(`${directory.path}/secrets/${name}`, 'utf8');
+    await writeFile(`${directory.path}/secrets/${name}`, '{"keys": 1}');
+    const { code, stderr } = await runCommand(['init', '--out', directory.path]);
+    assert.deepEqual([code, await readFile(`${directory.path}/a.test/${name}`, 'utf8')], [1, valid]);
+    assert.ok(stderr.includes(`cannot use ${directory.path}/secrets/${name}`), stderr);
+    await writeFile(`${directory.path}/secrets/${name}`, valid);
   }
 });
 
 test('reads files as the services do: in UTF-16, and with numbers in quotes', async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
-  for (const path of [`${folder.path}/a.test/grapevine.yaml`, `${folder.path}/secrets/api-keys.json`]) {
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
+  for (const path of [`${directory.path}/a.test/grapevine.yaml`, `${directory.path}/secrets/api-keys.json`]) {
     const text = (await readFile(path, 'utf8')).replace('port: 8443', 'port: "9443"');
     await writeFile(path, `\ufeff${text}`, 'utf16le');
   }
-  await init(folder.path, '--nodes', 'b.test');
-  const { gateway, node } = configOf(folder.path, 'a.test');
+  await init(directory.path, '--nodes', 'b.test');
+  const { gateway, node } = configOf(directory.path, 'a.test');
   assert.deepEqual([gateway.port, node.seeds.length], [9443, 2]);
-  assert.deepEqual(JSON.parse(await readFile(`${folder.path}/a.test/api-keys.json`, 'utf8')), { keys: [] });
+  assert.deepEqual(JSON.parse(await readFile(`${directory.path}/a.test/api-keys.json`, 'utf8')), { keys: [] });
 });
 
 test('cells have their own keys, seeds and voters, and gateways know all of them', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, '--cell', 'eu', '--nodes', 'a.test', '--gateways', 'g.test', '--cell-hosts', 'eu.test');
   const written = await init(out, '--cell', 'us', '--nodes', 'b.test', '--gateways', 'h.test');
   assert.deepEqual([written['a.test'], written['g.test']], [['processes.json'], ['edge-us.key', 'grapevine.yaml']]);
@@ -344,8 +344,8 @@ test('cells have their own keys, seeds and voters, and gateways know all of them
 });
 
 test('an existing cluster becomes the default cell, and keeps its keys', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, '--nodes', 'a.test', '--gateways', 'g.test');
   const early = await runCommand(['init', '--out', out, '--cell', 'us', '--nodes', 'b.test']);
   assert.match(early.stderr, /Give it a name first/);
@@ -356,8 +356,8 @@ test('an existing cluster becomes the default cell, and keeps its keys', async (
 });
 
 test('a cluster that becomes a cell keeps the options and the discovery of its BFFs', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, '--nodes', 'a.test', '--gateways', 'g.test');
   await editConfig(out, 'g.test', (document) => {
     document.setIn(['gateway', 'upstreams', 'web'], { instances: ['https://a.test:8081'], sticky: 'principal' });
@@ -370,8 +370,8 @@ test('a cluster that becomes a cell keeps the options and the discovery of its B
 
 test('a file without its last cell is not the beginning of the one before, which gateways would reject', async () => {
   for (const isFromEarlierRelease of [false, true]) {
-    await using folder = await temporaryFolder();
-    const [out, file] = [folder.path, `${folder.path}/g.test/grapevine.yaml`];
+    await using directory = await temporaryFolder();
+    const [out, file] = [directory.path, `${directory.path}/g.test/grapevine.yaml`];
     await init(out, '--cell', 'eu', '--nodes', 'a.test', '--gateways', 'g.test');
     await init(out, '--cell', 'us', '--nodes', 'b.test');
     if (isFromEarlierRelease) await writeFile(file, (await readFile(file, 'utf8')).replace(/\n#.*\n$/, ''));
@@ -384,8 +384,8 @@ test('a file without its last cell is not the beginning of the one before, which
 });
 
 test('token and api-key warn of a credential that fits no cell of the deployment', async () => {
-  await using folder = await temporaryFolder();
-  const [out, file] = [folder.path, `${folder.path}/g.test/grapevine.yaml`];
+  await using directory = await temporaryFolder();
+  const [out, file] = [directory.path, `${directory.path}/g.test/grapevine.yaml`];
   await init(out, '--cell', 'eu', '--nodes', 'a.test', '--gateways', 'g.test');
   const run = (command: string, ...flags: string[]) => runCommand([command, '--data-dir', out, ...flags]);
   for (const command of ['token', 'api-key']) {
@@ -407,21 +407,21 @@ test('token and api-key warn of a credential that fits no cell of the deployment
 });
 
 test("the operator's token has the issuer and audience that the gateway expects", async () => {
-  await using folder = await temporaryFolder();
-  await init(folder.path, '--nodes', 'a.test');
-  const file = `${folder.path}/a.test/grapevine.yaml`;
+  await using directory = await temporaryFolder();
+  await init(directory.path, '--nodes', 'a.test');
+  const file = `${directory.path}/a.test/grapevine.yaml`;
   const document = parseDocument(await readFile(file, 'utf8'));
   document.setIn(['gateway', 'auth', 'issuer'], 'acme');
   document.setIn(['gateway', 'auth', 'audience'], 'shop');
   await writeFile(file, String(document));
-  await init(folder.path);
-  const [, token] = /GRAPEVINE_TOKEN='(.*)'/.exec(await readFile(`${folder.path}/${operatorFileOf()}`, 'utf8'));
+  await init(directory.path);
+  const [, token] = /GRAPEVINE_TOKEN='(.*)'/.exec(await readFile(`${directory.path}/${operatorFileOf()}`, 'utf8'));
   assert.partialDeepStrictEqual(decodeJwt(token), { iss: 'acme', aud: 'shop' });
 });
 
 test('with domains, all gateways get one account for their certificates, also those that are added later', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   await init(out, '--nodes', 'a.test,b.test', '--domains', 'api.test');
   assert.deepEqual((await init(out, '--gateways', 'g.test'))['a.test'], ['processes.json']);
   await init(out, '--domains', 'api.test,www.test');
@@ -435,8 +435,8 @@ test('with domains, all gateways get one account for their certificates, also th
 });
 
 test('the certificates of gateways name the balancer, also renewed ones and those of later gateways', async () => {
-  await using folder = await temporaryFolder();
-  const out = folder.path;
+  await using directory = await temporaryFolder();
+  const out = directory.path;
   const namesOf = async (host) => new X509Certificate(await readFile(`${out}/${host}/tls.pem`)).subjectAltName;
   await init(out, '--nodes', 'a.test', '--gateways', 'f.test,g.test');
   await init(out, '--balancer', 'api.test,10.0.0.9');

@@ -36,7 +36,7 @@ const tokenSeconds = 2_592_000;
 export function addInit(program: Command, context: Context): void {
   program
     .command('init')
-    .description('Write configuration, keys and certificates for a cluster on several machines: one folder per host.')
+    .description('Write configuration, keys and certificates for a cluster on several machines: one directory per host.')
     .option('--nodes <hosts>', 'hosts that store messages: names or IP addresses, separated by commas', parseHosts)
     .option('--bffs <hosts>', "hosts of the BFFs (default for a new deployment: the nodes' hosts)", parseHosts)
     .option('--gateways <hosts>', "hosts of gateways (default for a new deployment: the BFFs' hosts)", parseHosts)
@@ -48,12 +48,12 @@ export function addInit(program: Command, context: Context): void {
     .option('--cell-hosts <hosts>', 'host names at which gateways serve only this cell', parseHosts)
     .option('--domains <names>', "public names for which gateways get a certificate from Let's Encrypt", parseHosts)
     .option('--balancer <hosts>', "names or addresses of a load balancer, for the gateways' certificates", parseHosts)
-    .option('--out <folder>', 'folder of the deployment', 'deployment')
+    .option('--out <directory>', 'directory of the deployment', 'deployment')
     .option('--json', 'print {"hosts": [{"host", "cell", "roles", "written"}], "gateway"}')
     .addHelpText(
       'after',
       `
-Run it again to add hosts: existing keys and your changes to configurations are kept. To remove a host, delete its folder first.
+Run it again to add hosts: existing keys and your changes to configurations are kept. To remove a host, delete its directory first.
 Examples:
   grapevine init --nodes a.example,b.example
   grapevine init --nodes a.example,b.example,c.example --bffs d.example,e.example --gateways f.example,g.example
@@ -137,7 +137,7 @@ function describe(report: DeploymentReport, out: string, { host, stdout }: Conte
     gateway === undefined ? '' : `\nWhen all run: . ${out}/${operatorFileOf(first)} && ${program} status --check`;
   return `${table([['HOST', ...ifCells('CELL'), 'SERVICES', 'FILES'], ...rows], stdout.columns)}
 
-Copy the files in ${out}/HOST to a folder of each host, and run there: ${program} serve --config FOLDER${check}`;
+Copy the files in ${out}/HOST to a directory of each host, and run there: ${program} serve --config DIRECTORY${check}`;
 }
 
 function changesOf({ written }: HostReport): string {
@@ -157,7 +157,7 @@ function parseHosts(text: string): string[] {
       .replace(/^\[(.*)\]$/, '$1'),
   );
   for (const host of hosts) {
-    // A folder of this name has the secrets of the deployment.
+    // A directory of this name has the secrets of the deployment.
     const isUsable = host !== 'secrets' && host.length <= maxHostLength && (isIP(host) !== 0 || hostName.test(host));
     if (!isUsable)
       throw new InvalidArgumentError(

@@ -50,7 +50,7 @@ export function addLoad(program: Command, context: Context, setExitCode: SetExit
     )
     .option('--max-p99 <ms>', 'highest allowed 99th percentile of latencies, in milliseconds')
     .option('--max-error-rate <share>', 'share of requests that may fail, 0 to 1 (default: 0.01)')
-    .option('--out <folder>', 'folder for load-report.html and load-report.json (default: the current one)')
+    .option('--out <directory>', 'directory for load-report.html and load-report.json (default: the current one)')
     .addHelpText(
       'after',
       `

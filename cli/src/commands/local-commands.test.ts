@@ -7,17 +7,17 @@ import { spawnGrapevine } from '@grapevine/test/e2e/command.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeJwt, decodeProtectedHeader } from 'jose';
-import { stoppedNodeFolders } from '../files/node-folders.ts';
+import { stoppedNodeDirectories } from '../files/node-directories.ts';
 import { lockDataDir } from '../supervisor/instance-lock.ts';
 import { recordProcesses } from '../supervisor/run-record.ts';
 import { makeMissingSecrets } from '../supervisor/secrets.ts';
 import { runCommand } from './command.fixture.ts';
 
 test('token prints only a token, which has the requested claims', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
   const options = ['--scope', 'messages:read,cluster:read', '--subject', 'ada', '--ttl', '2h', '--alg', 'HS256'];
-  const { code, stdout, stderr } = await runCommand(['token', '--data-dir', folder.path, ...options]);
+  const { code, stdout, stderr } = await runCommand(['token', '--data-dir', directory.path, ...options]);
   assert.deepEqual({ code, stderr }, { code: 0, stderr: '' });
   const token = stdout.trimEnd();
   assert.equal(decodeProtectedHeader(token).alg, 'HS256');
@@ -29,11 +29,11 @@ test('token prints only a token, which has the requested claims', async () => {
 });
 
 test('a token for own services has further claims, and no scope of Grapevine unless it is named', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
   const claimsOf = async (...options: string[]) =>
     decodeJwt(
-      (await runCommand(['token', '--data-dir', folder.path, '--own-scope', 'a:read', ...options])).stdout.trim(),
+      (await runCommand(['token', '--data-dir', directory.path, '--own-scope', 'a:read', ...options])).stdout.trim(),
     );
   const { scope, name, sum } = await claimsOf('--claim', 'name=Ada', '--claim', 'sum=1+1=2');
   assert.deepEqual([scope, name, sum], ['a:read', 'Ada', '1+1=2']);
@@ -41,12 +41,12 @@ test('a token for own services has further claims, and no scope of Grapevine unl
 });
 
 test('--json prints tokens and keys with their id and expiry', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
-  const signed = JSON.parse((await runCommand(['token', '--data-dir', folder.path, '--ttl', '2h', '--json'])).stdout);
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
+  const signed = JSON.parse((await runCommand(['token', '--data-dir', directory.path, '--ttl', '2h', '--json'])).stdout);
   assert.equal(decodeJwt(signed.token).sub, 'cli');
   assert.equal(signed.expiresInSeconds, 7_200);
-  const made = JSON.parse((await runCommand(['api-key', '--data-dir', folder.path, '--json'])).stdout);
+  const made = JSON.parse((await runCommand(['api-key', '--data-dir', directory.path, '--json'])).stdout);
   assert.deepEqual([made.id, made.expires], [apiKeyIdOf(made.key), null]);
 });
 
@@ -67,13 +67,13 @@ test('token rejects unknown scopes, lifetimes and algorithms', async () => {
 });
 
 test('api-key prints the key and stores only its hash, after earlier ones', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
   const options = ['--subject', 'ada', '--scope', 'cluster:read', '--rate', '50/200', '--ttl', '2h'];
-  const first = await runCommand(['api-key', '--data-dir', folder.path, ...options]);
-  const second = await runCommand(['api-key', '--data-dir', folder.path]);
+  const first = await runCommand(['api-key', '--data-dir', directory.path, ...options]);
+  const second = await runCommand(['api-key', '--data-dir', directory.path]);
   assert.deepEqual([first.code, first.stderr, second.code], [0, '', 0]);
-  const text = await readFile(`${folder.path}/secrets/api-keys.json`, 'utf8');
+  const text = await readFile(`${directory.path}/secrets/api-keys.json`, 'utf8');
   const { keys } = apiKeyFileSchema.parse(JSON.parse(text));
   for (const [index, key] of [first.stdout.trimEnd(), second.stdout.trimEnd()].entries()) {
     assert.equal(keys[index]?.id, apiKeyIdOf(key));
@@ -85,15 +85,15 @@ test('api-key prints the key and stores only its hash, after earlier ones', asyn
     { subject, scopes, rate },
     { subject: 'ada', scopes: ['cluster:read'], rate: { perSecond: 50, burst: 200 } },
   );
-  const refused = await runCommand(['api-key', '--data-dir', folder.path, '--rate', '5/4']);
+  const refused = await runCommand(['api-key', '--data-dir', directory.path, '--rate', '5/4']);
   assert.deepEqual([refused.code, /at least as large/.test(refused.stderr)], [64, true]);
-  const elsewhere = await runCommand(['api-key', '--data-dir', `${folder.path}/none`]);
+  const elsewhere = await runCommand(['api-key', '--data-dir', `${directory.path}/none`]);
   assert.deepEqual([elsewhere.code, /grapevine up/.test(elsewhere.stderr)], [1, true]);
 });
 
 test('config check finds syntax errors in expressions, with their positions in the file and in the expression', async () => {
-  await using folder = await temporaryFolder();
-  const file = `${folder.path}/grapevine.yaml`;
+  await using directory = await temporaryFolder();
+  const file = `${directory.path}/grapevine.yaml`;
   const route = [
     'direction: out',
     'topics: [a]',
@@ -109,8 +109,8 @@ test('config check finds syntax errors in expressions, with their positions in t
 });
 
 test('config check lists every problem with its position', async () => {
-  await using folder = await temporaryFolder();
-  const file = `${folder.path}/grapevine.yaml`;
+  await using directory = await temporaryFolder();
+  const file = `${directory.path}/grapevine.yaml`;
   await writeFile(file, 'gateway:\n  port: 99999\nnode:\n  nam: x\n');
   const bad = await runCommand(['config', 'check', file], { env: { GRAPEVINE_LOG__LEVEL: 'loud' } });
   assert.equal(bad.code, 1);
@@ -129,8 +129,8 @@ test('config check lists every problem with its position', async () => {
 });
 
 test('config check warns of own services that would get the identity for BFFs', async () => {
-  await using folder = await temporaryFolder();
-  const file = `${folder.path}/grapevine.yaml`;
+  await using directory = await temporaryFolder();
+  const file = `${directory.path}/grapevine.yaml`;
   const upstreams = { shop: ['http://127.0.0.1:1'] };
   const route = (upstream, path) => ({ name: upstream, path, upstream, scopes: 'public' });
   const routes = [route('shop', '/shop/**'), route('mobile', '/mobile/**'), route('web', '/**')];
@@ -147,8 +147,8 @@ test('config check warns of own services that would get the identity for BFFs', 
 });
 
 test('config check warns of refused addresses, missing files and misspelt scopes', async () => {
-  await using folder = await temporaryFolder();
-  const file = `${folder.path}/grapevine.yaml`;
+  await using directory = await temporaryFolder();
+  const file = `${directory.path}/grapevine.yaml`;
   const warningsOf = async (config) => {
     await writeFile(file, JSON.stringify(config));
     const { code, stdout } = await runCommand(['config', 'check', file, '--json']);
@@ -210,8 +210,8 @@ test('a reader that closes the pipe, such as head, causes no failure', async () 
 });
 
 test('without a local cluster, the error says how to start one', async () => {
-  await using folder = await temporaryFolder();
-  const { code, stderr } = await runCommand(['status', '--data-dir', folder.path]);
+  await using directory = await temporaryFolder();
+  const { code, stderr } = await runCommand(['status', '--data-dir', directory.path]);
   assert.equal(code, 2);
   assert.match(
     stderr,
@@ -220,18 +220,18 @@ test('without a local cluster, the error says how to start one', async () => {
 });
 
 test('cluster.json selects the local cluster, and its tokens are sent to no other', async () => {
-  await using folder = await temporaryFolder();
-  await mkdir(folder.path, { recursive: true });
+  await using directory = await temporaryFolder();
+  await mkdir(directory.path, { recursive: true });
   const gateway = `http://127.0.0.1:${await lastingPort()}`;
   const tokens = { web: 'w', mobile: 'm', operator: 'o' };
   const content = { gateway, admin: gateway, console: gateway, tokens, processes: [] };
-  await writeFile(`${folder.path}/cluster.json`, JSON.stringify(content));
-  const local = await runCommand(['status', '--data-dir', folder.path]);
+  await writeFile(`${directory.path}/cluster.json`, JSON.stringify(content));
+  const local = await runCommand(['status', '--data-dir', directory.path]);
   assert.ok(local.stderr.includes(`cannot reach the gateway at ${gateway} `), local.stderr);
   const other = `http://127.0.0.1:${await lastingPort()}`;
-  const elsewhere = await runCommand(['status', '--data-dir', folder.path, '--url', other]);
+  const elsewhere = await runCommand(['status', '--data-dir', directory.path, '--url', other]);
   assert.ok(elsewhere.stderr.includes(`there is no token for ${other}`), elsewhere.stderr);
-  const options = ['status', '--data-dir', folder.path];
+  const options = ['status', '--data-dir', directory.path];
   const wrong = await runCommand([...options, '--url', 'ftp://x']);
   assert.deepEqual([elsewhere.code, wrong.code], [64, 64]);
   assert.match(wrong.stderr, /--url is ftp:\/\/x; expected http/);
@@ -240,21 +240,21 @@ test('cluster.json selects the local cluster, and its tokens are sent to no othe
   assert.match(wrongPort.stderr, /GRAPEVINE_URL is http:\/\/x:99999; expected http/);
 });
 
-test('an unusable data folder is an error of one line', async () => {
-  await using folder = await temporaryFolder();
-  const file = `${folder.path}/file`;
+test('an unusable data directory is an error of one line', async () => {
+  await using directory = await temporaryFolder();
+  const file = `${directory.path}/file`;
   await writeFile(file, '');
   const up = await runCommand(['up', '--data-dir', file]);
   assert.equal(up.code, 1);
   assert.match(
     up.stderr,
-    /^grapevine: cannot create the data folder .*\/file \(EEXIST\); use another one: `grapevine up --data-dir FOLDER`\n$/,
+    /^grapevine: cannot create the data directory .*\/file \(EEXIST\); use another one: `grapevine up --data-dir DIRECTORY`\n$/,
   );
   const fsck = await runCommand(['fsck', file]);
   assert.equal(fsck.code, 1);
-  assert.match(fsck.stderr, /^grapevine: cannot read .*\/file \(ENOTDIR\); name the data folder .*\n$/);
-  await writeFile(`${folder.path}/cluster.json`, '{');
-  const status = await runCommand(['status', '--data-dir', folder.path]);
+  assert.match(fsck.stderr, /^grapevine: cannot read .*\/file \(ENOTDIR\); name the data directory .*\n$/);
+  await writeFile(`${directory.path}/cluster.json`, '{');
+  const status = await runCommand(['status', '--data-dir', directory.path]);
   assert.equal(status.code, 1);
   assert.match(status.stderr, /^grapevine: .*\/cluster\.json is not valid JSON.*\[DATA_DIR_UNUSABLE\]\n$/);
 });
@@ -268,22 +268,22 @@ test('help shows defaults as users type them, and a token needs a scope', async 
   assert.deepEqual([none.code, /at least one of messages:read/.test(none.stderr)], [64, true]);
 });
 
-test('fsck rejects the folder of a running cluster, but not one whose process ids others have now', async () => {
-  await using folder = await temporaryFolder();
+test('fsck rejects the directory of a running cluster, but not one whose process ids others have now', async () => {
+  await using directory = await temporaryFolder();
   const gateway = `http://127.0.0.1:${await lastingPort()}`;
   const tokens = { web: 'w', mobile: 'm', operator: 'o' };
   const processes = [{ name: 'node-1', pid: process.pid, http: gateway }];
   const content = { gateway, admin: gateway, console: gateway, tokens, processes };
-  await writeFile(`${folder.path}/cluster.json`, JSON.stringify(content));
-  recordProcesses(folder.path, [process.pid]);
-  const { code, stderr } = await runCommand(['fsck', folder.path]);
+  await writeFile(`${directory.path}/cluster.json`, JSON.stringify(content));
+  recordProcesses(directory.path, [process.pid]);
+  const { code, stderr } = await runCommand(['fsck', directory.path]);
   assert.equal(code, 1);
   assert.match(stderr, /^grapevine: a cluster runs from .*; stop it first/);
-  await writeFile(`${folder.path}/up.pids`, `${process.pid} 1\n`);
-  assert.deepEqual(await stoppedNodeFolders(folder.path, { host: process }, 'the check'), [folder.path]);
+  await writeFile(`${directory.path}/up.pids`, `${process.pid} 1\n`);
+  assert.deepEqual(await stoppedNodeDirectories(directory.path, { host: process }, 'the check'), [directory.path]);
   // As `up --single` does, which records no processes.
-  await lockDataDir(folder.path, { pid: process.pid, isAlive: () => true });
-  assert.match((await runCommand(['compact', folder.path])).stderr, /a cluster runs from/);
+  await lockDataDir(directory.path, { pid: process.pid, isAlive: () => true });
+  assert.match((await runCommand(['compact', directory.path])).stderr, /a cluster runs from/);
 });
 
 test('the help of every command has examples', async () => {
@@ -317,11 +317,11 @@ test('the help of every command has examples', async () => {
 });
 
 test('api-key and token refuse what the gateway could not read, and change no file', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
-  const path = `${folder.path}/secrets/api-keys.json`;
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
+  const path = `${directory.path}/secrets/api-keys.json`;
   const scopesOf = (length) => Array.from({ length }, (_, i) => `messages:read:customers/${i}/*`);
-  const run = (command, scopes) => runCommand([command, '--data-dir', folder.path, '--scope', scopes.join(' ')]);
+  const run = (command, scopes) => runCommand([command, '--data-dir', directory.path, '--scope', scopes.join(' ')]);
   for (const command of ['api-key', 'token']) {
     const { code, stdout, stderr } = await run(command, scopesOf(300));
     assert.deepEqual([code, stdout], [64, '']);
@@ -337,16 +337,16 @@ test('api-key and token refuse what the gateway could not read, and change no fi
 });
 
 test('api-key stores every key that it prints, even if several commands run at once', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
-  const made = await Promise.all(Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', folder.path])));
-  const { keys } = JSON.parse(await readFile(`${folder.path}/secrets/api-keys.json`, 'utf8'));
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
+  const made = await Promise.all(Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', directory.path])));
+  const { keys } = JSON.parse(await readFile(`${directory.path}/secrets/api-keys.json`, 'utf8'));
   assert.deepEqual(keys.map(({ id }) => id).sort(), made.map(({ stdout }) => apiKeyIdOf(stdout.trim())).sort());
 });
 
-test('the folders of nodes are found in the order of their numbers, also with leading zeros', async () => {
-  await using folder = await temporaryFolder();
-  const nodes = ['node-01', 'node-2', 'node-10'].map((name) => `${folder.path}/${name}`);
-  for (const path of [...nodes, `${folder.path}/logs`]) await mkdir(path);
-  assert.deepEqual(await stoppedNodeFolders(folder.path, { host: process }, 'the check'), nodes);
+test('the directories of nodes are found in the order of their numbers, also with leading zeros', async () => {
+  await using directory = await temporaryFolder();
+  const nodes = ['node-01', 'node-2', 'node-10'].map((name) => `${directory.path}/${name}`);
+  for (const path of [...nodes, `${directory.path}/logs`]) await mkdir(path);
+  assert.deepEqual(await stoppedNodeDirectories(directory.path, { host: process }, 'the check'), nodes);
 });

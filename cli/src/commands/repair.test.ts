@@ -127,7 +127,7 @@ test('--adopt shows the fork, asks for confirmation, and prints what was set asi
     stdout,
     `node-1: the history of 1 log was replaced
 
-${origin} now has the history of node-2. node-1 had different entries 4 to 6; they are kept in its data folder, in set-aside/x:
+${origin} now has the history of node-2. node-1 had different entries 4 to 6; they are kept in its data directory, in set-aside/x:
   4  ${fork.own}  news  ann\\u001b[2J
   and 2 more
 node-1 has written the revocations and erasures among them again, so they stay in force (revocations: 1, erasures: 2).

@@ -15,10 +15,10 @@ import { z } from 'zod';
 const entry = join(import.meta.dirname, '../../../bin/grapevine.js');
 
 /** Writes a configuration for `bff-mobile` on a free port and returns its path. */
-async function configIn(folder: string): Promise<string> {
-  await writeFile(`${folder}/key`, 'k'.repeat(40));
-  const secrets = { edgeKeyFile: `${folder}/key`, clusterKeyFile: `${folder}/key` };
-  const file = `${folder}/grapevine.yaml`;
+async function configIn(directory: string): Promise<string> {
+  await writeFile(`${directory}/key`, 'k'.repeat(40));
+  const secrets = { edgeKeyFile: `${directory}/key`, clusterKeyFile: `${directory}/key` };
+  const file = `${directory}/grapevine.yaml`;
   await writeFile(
     file,
     JSON.stringify({ secrets, bffMobile: { port: 0, seeds: [`http://127.0.0.1:${await lastingPort()}`] } }),
@@ -38,8 +38,8 @@ async function readyLine(output: Readable): Promise<z.infer<typeof readySchema>>
 }
 
 test('a service replaces the process that was started, so killing that process frees its port immediately', async () => {
-  await using folder = await temporaryFolder();
-  const child = spawn(entry, ['bff-mobile', '--config', await configIn(folder.path)], {
+  await using directory = await temporaryFolder();
+  const child = spawn(entry, ['bff-mobile', '--config', await configIn(directory.path)], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ended = new Promise((done) => child.once('exit', (_code, signal) => done(signal)));
@@ -55,9 +55,9 @@ test('a service replaces the process that was started, so killing that process f
   }
 });
 
-test('a service that gets a folder finds the files that its grapevine.yaml names there', async () => {
-  await using folder = await temporaryFolder();
-  const { path } = folder;
+test('a service that gets a directory finds the files that its grapevine.yaml names there', async () => {
+  await using directory = await temporaryFolder();
+  const { path } = directory;
   await writeFile(`${path}/key`, 'k'.repeat(40));
   const seeds = [`http://127.0.0.1:${await lastingPort()}`];
   const config = { secrets: { edgeKeyFile: 'key', clusterKeyFile: 'key' }, bffMobile: { port: 0, seeds } };
@@ -70,13 +70,13 @@ test('a service that gets a folder finds the files that its grapevine.yaml names
   }
 });
 
-test('a service that misses a file beside its grapevine.yaml suggests the folder', async () => {
-  await using folder = await temporaryFolder();
-  await writeFile(`${folder.path}/a.key`, 'k'.repeat(40));
-  await writeFile(`${folder.path}/grapevine.yaml`, 'secrets: {edgeKeyFile: a.key, clusterKeyFile: a.key}');
-  const { ending, stderr } = await grapevine('bff-mobile', '--config', `${folder.path}/grapevine.yaml`);
+test('a service that misses a file beside its grapevine.yaml suggests the directory', async () => {
+  await using directory = await temporaryFolder();
+  await writeFile(`${directory.path}/a.key`, 'k'.repeat(40));
+  await writeFile(`${directory.path}/grapevine.yaml`, 'secrets: {edgeKeyFile: a.key, clusterKeyFile: a.key}');
+  const { ending, stderr } = await grapevine('bff-mobile', '--config', `${directory.path}/grapevine.yaml`);
   assert.equal(ending, 1);
-  assert.ok(stderr.includes(`--config ${folder.path}.`) && !stderr.includes('copy it'), stderr);
+  assert.ok(stderr.includes(`--config ${directory.path}.`) && !stderr.includes('copy it'), stderr);
 });
 
 test('a service that cannot start prints the reason in one line', async () => {
@@ -89,9 +89,9 @@ test('a service that cannot start prints the reason in one line', async () => {
 const launcher = 'GRAPEVINE_PARENT=$$ "$@" & wait';
 
 test('services, and commands that run until Ctrl-C, end when their parent process is killed', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const commands = [
-    ['bff-mobile', '--config', await configIn(folder.path)],
+    ['bff-mobile', '--config', await configIn(directory.path)],
     ['status', '--watch', '0.1', '--json', '--url', `http://127.0.0.1:${await lastingPort()}`, '--token', 'none'],
   ];
   for (const args of commands) {

@@ -2,7 +2,7 @@ import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
-import { enterFolder } from '../files/enter-folder.ts';
+import { enterDirectory } from '../files/enter-directory.ts';
 import { nodeArgumentsOf, type ProgramName, serviceEnvironment } from '../services.ts';
 import type { ServiceName } from '../supervisor/plan.ts';
 import { addGatewayFlags, type GatewayFlags, gatewayVariables } from './gateway-flags.ts';
@@ -25,11 +25,11 @@ export function addServices(program: Command, context: Context): void {
   program
     .command('serve')
     .description('Run all services of this host in one process: those that have a section in its configuration.')
-    .option('--config <path>', 'folder with grapevine.yaml, or a file; paths in it are relative to its folder', '.')
+    .option('--config <path>', 'directory with grapevine.yaml, or a file; paths in it are relative to its directory', '.')
     .addHelpText('after', '\nExample:\n  grapevine serve --config /etc/grapevine')
     .action(({ config }: { config: string }) => {
-      const file = resolve(context.host.cwd(), enterFolder(config, context.host));
-      enterFolder(dirname(file), context.host);
+      const file = resolve(context.host.cwd(), enterDirectory(config, context.host));
+      enterDirectory(dirname(file), context.host);
       become(context, 'serve', file);
     });
   for (const { name, service, description } of services) {
@@ -38,7 +38,7 @@ export function addServices(program: Command, context: Context): void {
       .description(description)
       .option(
         '--config <path>',
-        'configuration file, or a folder with grapevine.yaml, in which the service then runs; GRAPEVINE_… variables override it',
+        'configuration file, or a directory with grapevine.yaml, in which the service then runs; GRAPEVINE_… variables override it',
       )
       .addHelpText(
         'after',
@@ -46,7 +46,7 @@ export function addServices(program: Command, context: Context): void {
       )
       .action(({ config, ...flags }: { config?: string } & GatewayFlags) => {
         Object.assign(context.host.env, gatewayVariables(flags));
-        become(context, service, config === undefined ? undefined : enterFolder(config, context.host));
+        become(context, service, config === undefined ? undefined : enterDirectory(config, context.host));
       });
     if (service === 'gateway') addGatewayFlags(command);
   }

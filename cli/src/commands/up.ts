@@ -35,7 +35,7 @@ export function addUp(program: Command, context: Context): void {
     .description('Run a complete cluster on this machine until Ctrl-C: nodes, BFFs and the gateway.')
     .option(
       '--nodes <count>',
-      `number of nodes (default: ${defaultNodes}; with --single as many as the data folder has, else 1)`,
+      `number of nodes (default: ${defaultNodes}; with --single as many as the data directory has, else 1)`,
       wholeNumber(1, maxNodes),
     )
     .option('--single', 'run everything in one process, which takes less memory')
@@ -47,14 +47,14 @@ export function addUp(program: Command, context: Context): void {
     )
     .option(
       '--config <file>',
-      'configuration file for all processes; this command sets ports, names, folders and seeds itself',
+      'configuration file for all processes; this command sets ports, names, directories and seeds itself',
     )
     .option('--json', 'print one JSON object per line; {"event":"ready", …} has the content of cluster.json')
     .addHelpText(
       'after',
       `
 Ports, for base port 8080: gateway 8080, its admin listener 9080, bff-web 8081, bff-mobile 8082, bff-service 8083, webhooks 8084 (if there are endpoints), bridge 8085 (if there are routes), node i 7100+i (HTTP) and 7200+i (UDP).
-The data folder contains messages, keys, logs and cluster.json. The next start continues with this data.
+The data directory contains messages, keys, logs and cluster.json. The next start continues with this data.
 Examples:
   grapevine up --nodes 5
   grapevine up --single
@@ -105,9 +105,9 @@ function commandOf({ host, root }: Context, configFile: string | undefined) {
 }
 
 /**
- * Returns how many nodes a single process runs: all that the data folder contains, else one. Before they were stopped,
- * one of them may have accepted messages that the others have not copied yet. These messages would be missing without
- * it.
+ * Returns how many nodes a single process runs: all that the data directory contains, else one. Before they were
+ * stopped, one of them may have accepted messages that the others have not copied yet. These messages would be missing
+ * without it.
  */
 async function countNodes(dataDir: string): Promise<number> {
   const names = await readdir(dataDir).catch(() => []);

@@ -7,11 +7,13 @@ import { printableLine } from '../terminal/printable.ts';
 
 type GatewayCells = Pick<GatewayConfig, 'cells' | 'cellClaim'>;
 
-/** Returns the cells of a gateway in a folder of `grapevine init`; undefined if it has none, or is another folder. */
-export function readGatewayCells({ host }: Context, folder: string): GatewayCells | undefined {
-  for (const path of globSync('*/grapevine.yaml', { cwd: folder }).sort()) {
+/**
+ * Returns the cells of a gateway in a directory of `grapevine init`; undefined if it has none, or is another directory.
+ */
+export function readGatewayCells({ host }: Context, directory: string): GatewayCells | undefined {
+  for (const path of globSync('*/grapevine.yaml', { cwd: directory }).sort()) {
     try {
-      const { gateway } = loadConfig({ file: join(folder, path), environment: host.env });
+      const { gateway } = loadConfig({ file: join(directory, path), environment: host.env });
       if (Object.keys(gateway.cells).length > 0) return gateway;
     } catch {
       // `init` reports invalid files. They must not keep an operator from getting a token.

@@ -16,7 +16,7 @@ const sections: Readonly<Record<Role, readonly string[]>> = {
 };
 
 const introduction = ` Written by \`grapevine init\`. Your changes are kept: later runs only update the addresses of other hosts.
- Paths are relative to this folder if a service is started with it, as in \`grapevine serve --config FOLDER\`.`;
+ Paths are relative to this directory if a service is started with it, as in \`grapevine serve --config DIRECTORY\`.`;
 /**
  * A running gateway rejects a file that is the beginning of the one before, as it would be after the removal of its
  * last cell or BFF.

@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { writePrivateFile } from '@grapevine/shared/files/private-file.ts';
 import { newPrivateKey } from '@grapevine/shared/http/pem.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -31,7 +31,7 @@ import {
 import { type LastRun, readLastRun, requireUnedited } from './last-run.ts';
 import { processesText, urlOf } from './planned-processes.ts';
 
-/** Shared secrets that each role needs, copied from the folder `secrets`. */
+/** Shared secrets that each role needs, copied from the directory `secrets`. */
 const secretsOf: Readonly<Record<Role, readonly string[]>> = {
   node: ['cluster.key', 'ca.pem'],
   bff: ['cluster.key', 'edge.key', 'ca.pem'],
@@ -67,10 +67,10 @@ export interface DeploymentReport {
 }
 
 /**
- * Writes one folder for each host, with its configuration and secrets, and the folder `secrets` with those of the whole
- * deployment. Keys that exist are kept. Hosts that have a folder belong to the deployment: deleting one and writing the
- * deployment again removes the host from the configurations of the others. Writes nothing to a host's folder unless all
- * files are valid, and no change of the operator would be lost.
+ * Writes one directory for each host, with its configuration and secrets, and the directory `secrets` with those of the
+ * whole deployment. Keys that exist are kept. Hosts that have a directory belong to the deployment: deleting one and
+ * writing the deployment again removes the host from the configurations of the others. Writes nothing to a host's
+ * directory unless all files are valid, and no change of the operator would be lost.
  */
 export async function writeDeployment(options: DeploymentOptions): Promise<DeploymentReport> {
   const { folder, clock, random } = options;
@@ -92,7 +92,7 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
     if (domains !== undefined) gateway.setDomains(domains);
   }
   for (const { host, text } of configs) loadConfig({ file: `${folder}/${host}/${configFile}`, text, environment: {} });
-  makeFolder(folder);
+  makeDirectory(folder);
   const operatorFiles = [undefined, ...cells].map((cell) => `/${operatorFileOf(cell)}`);
   ignoreInGit(folder, ['/secrets/', ...operatorFiles, ...configs.map(({ host }) => `/${host}/`)]);
   await makeMissingSecrets(secrets, random);
@@ -118,13 +118,13 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   const hosts: HostReport[] = [];
   for (const config of configs) {
     const dir = `${folder}/${config.host}`;
-    makeFolder(dir);
+    makeDirectory(dir);
     const names = [config.host, ...Object.values(config.config.gateway.cells).flatMap((cell) => cell.hosts)];
     if (config.roles.includes('gateway')) names.push(...balancer);
     const written = (await authority.ensureCertificate(dir, names)) ? ['tls.pem', 'tls.key'] : [];
     const files = new Map(Array.from(secretsFor(config, cells), ([name, path]) => [name, texts.get(path) ?? '']));
     if (config.roles.includes('bff')) files.set(processesFile, processesText(config, configs));
-    // Written last: a folder without this file is not a host yet, and the next run completes it.
+    // Written last: a directory without this file is not a host yet, and the next run completes it.
     if (config.isChanged) files.set(configFile, config.text);
     for (const [name, text] of files) if (await writeIfChanged(`${dir}/${name}`, text)) written.push(name);
     hosts.push({ host: config.host, cell: config.cell, roles: config.roles, written });
@@ -143,7 +143,7 @@ function requireSecrets(folder: string, configs: readonly HostConfig[]): void {
 }
 
 function* warningsOf(configs: readonly HostConfig[]): Generator<string> {
-  // As after the folder of a dead host was deleted.
+  // As after the directory of a dead host was deleted.
   for (const name of [...clustersOf(configs).values()].flatMap(missingVotersOf)) {
     yield `no host has the voter ${name}. If a new node replaces it, set its node.name to ${name} before its first start.`;
   }
@@ -152,7 +152,7 @@ function* warningsOf(configs: readonly HostConfig[]): Generator<string> {
   }
 }
 
-/** Returns the secrets that a host needs: their paths in the folder `secrets`, by their names at the host. */
+/** Returns the secrets that a host needs: their paths in the directory `secrets`, by their names at the host. */
 function secretsFor({ roles, cell, domains }: HostConfig, cells: readonly string[]): ReadonlyMap<string, string> {
   const isNeeded = (name: string): boolean => roles.some((role) => secretsOf[role].includes(name));
   const pathOf = (name: string): string =>
@@ -205,7 +205,7 @@ function connectHosts(configs: readonly HostConfig[], gateways: readonly HostCon
   }
 }
 
-/** Returns the configurations of the hosts that have a folder. Throws `CONFIG_INVALID` for an invalid one. */
+/** Returns the configurations of the hosts that have a directory. Throws `CONFIG_INVALID` for an invalid one. */
 async function readConfigs(folder: string, lastRun: LastRun): Promise<HostConfig[]> {
   const configs: HostConfig[] = [];
   const entries = existsSync(folder) ? await readdir(folder, { withFileTypes: true }) : [];
@@ -286,7 +286,7 @@ function nodesOf(configs: readonly HostConfig[]): HostConfig['config']['node'][]
   return configs.filter(({ roles }) => roles.includes('node')).map(({ config }) => config.node);
 }
 
-/** Two nodes get the same name if an operator copies the folder of a host. */
+/** Two nodes get the same name if an operator copies the directory of a host. */
 function requireDistinctNames(members: readonly HostConfig[]): void {
   const nodes = members.filter(({ roles }) => roles.includes('node'));
   for (const [first, second] of Map.groupBy(nodes, ({ config }) => config.node.name).values()) {

@@ -5,8 +5,8 @@ import { writePrivateFile } from '@grapevine/shared/files/private-file.ts';
 import { z } from 'zod';
 
 /**
- * `cluster.json`: how to reach the cluster that runs from this data folder. It contains tokens, so only its owner can
- * read it.
+ * `cluster.json`: how to reach the cluster that runs from this data directory. It contains tokens, so only its owner
+ * can read it.
  */
 const clusterFileSchema = z.object({
   gateway: z.url(),
@@ -32,8 +32,8 @@ function clusterFilePath(dataDir: string): string {
 }
 
 /**
- * Returns the file of the cluster that runs from this folder; `undefined` if none runs. Throws `DATA_DIR_UNUSABLE` for
- * an invalid file.
+ * Returns the file of the cluster that runs from this directory; `undefined` if none runs. Throws `DATA_DIR_UNUSABLE`
+ * for an invalid file.
  */
 export async function readClusterFile(dataDir: string): Promise<ClusterFile | undefined> {
   const path = clusterFilePath(dataDir);

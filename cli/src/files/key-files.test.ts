@@ -5,8 +5,8 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { addApiKeyEntry } from './key-files.ts';
 
 test('the file of API keys keeps its owner, even if root adds a key', async () => {
-  await using folder = await temporaryFolder();
-  const path = `${folder.path}/api-keys.json`;
+  await using directory = await temporaryFolder();
+  const path = `${directory.path}/api-keys.json`;
   await writeFile(path, '{"keys": []}');
   if (process.getuid?.() === 0) await chown(path, 12_345, 12_346);
   const before = await stat(path);

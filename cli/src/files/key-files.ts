@@ -23,7 +23,7 @@ const schemas: Readonly<Record<string, z.ZodType>> = {
   'jwks.json': z.object({ keys: z.array(z.object({ kty: z.string() })).min(1) }),
 };
 
-/** Returns the text of a file in a folder of secrets. Throws `CommandError` if it is invalid. */
+/** Returns the text of a file in a directory of secrets. Throws `CommandError` if it is invalid. */
 export async function readKeyFile(path: string): Promise<string> {
   try {
     const text = decodeText(await readFile(path));
@@ -50,7 +50,7 @@ export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     const remedy =
-      code === 'ENOENT' ? '; `grapevine up` and `grapevine init` create it, --data-dir selects their folder' : '';
+      code === 'ENOENT' ? '; `grapevine up` and `grapevine init` create it, --data-dir selects their directory' : '';
     throw new CommandError(`cannot add an API key to ${path} (${message})${remedy}.`, 1, { cause });
   }
 }

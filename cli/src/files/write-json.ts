@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { writePrivateFile } from '@grapevine/shared/files/private-file.ts';
 import { CommandError } from '../command-error.ts';
 
-/** Writes a file that only its owner can read, and creates its folder. Throws `CommandError`. */
+/** Writes a file that only its owner can read, and creates its directory. Throws `CommandError`. */
 export async function writeJson(path: string, value: unknown): Promise<void> {
   try {
     await mkdir(dirname(path), { recursive: true });

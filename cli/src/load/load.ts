@@ -3,7 +3,7 @@ import { constants as system } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { dataDirOf } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
@@ -62,7 +62,7 @@ async function measure(options: LoadOptions, context: Context): Promise<LoadRepo
   };
   const profile: Profile = options.profile === undefined ? {} : await readProfile(options.profile, context);
   if (profile.bodies !== undefined) say(describeBodies(profile.bodies));
-  const folder = await writableFolder(resolve(host.cwd(), options.out ?? '.'));
+  const directory = await writableDirectory(resolve(host.cwd(), options.out ?? '.'));
   using stop = stopSignal(host);
   await using resources = new AsyncDisposableStack();
   let target = await existingTarget(options, context);
@@ -87,20 +87,20 @@ async function measure(options: LoadOptions, context: Context): Promise<LoadRepo
   progress.clear();
   if (report === undefined) return undefined;
   stdout.write(`${printable(summary(report))}\n`);
-  await writeFile(join(folder, 'load-report.json'), `${JSON.stringify(report, undefined, 2)}\n`);
-  await writeFile(join(folder, 'load-report.html'), reportPage(report));
-  stdout.write(`Written to ${join(folder, 'load-report.html')} and .json.\n`);
+  await writeFile(join(directory, 'load-report.json'), `${JSON.stringify(report, undefined, 2)}\n`);
+  await writeFile(join(directory, 'load-report.html'), reportPage(report));
+  stdout.write(`Written to ${join(directory, 'load-report.html')} and .json.\n`);
   return report;
 }
 
-/** Checked before the load: a folder that is not writable must not cost hours of measurements. */
-async function writableFolder(folder: string): Promise<string> {
+/** Checked before the load: a directory that is not writable must not cost hours of measurements. */
+async function writableDirectory(directory: string): Promise<string> {
   try {
-    makeFolder(folder);
-    await access(folder, constants.W_OK);
-    return folder;
+    makeDirectory(directory);
+    await access(directory, constants.W_OK);
+    return directory;
   } catch (cause) {
-    throw new CommandError(`cannot write the report to ${folder} (${codeOf(cause)}); choose a folder with --out.`);
+    throw new CommandError(`cannot write the report to ${directory} (${codeOf(cause)}); choose a directory with --out.`);
   }
 }
 

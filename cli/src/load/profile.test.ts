@@ -60,13 +60,13 @@ test('each line of a file is a body, and a wrong one is named', () => {
 });
 
 test('the items of a JSON array are the bodies, however an editor has saved the file', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const items = [{ question: 'één' }, 'two', [3]];
   const indented = JSON.stringify(items, undefined, 2);
   const fromWindows = `\uFEFF${indented.replaceAll('\n', '\r\n')}\r\n`;
   for (const content of [JSON.stringify(items), indented, fromWindows, Buffer.from(fromWindows, 'utf16le')]) {
-    await writeFile(join(folder.path, 'a.json'), content);
-    const context = { stdin: [Buffer.from('bodies: a.json')], host: { cwd: () => folder.path } };
+    await writeFile(join(directory.path, 'a.json'), content);
+    const context = { stdin: [Buffer.from('bodies: a.json')], host: { cwd: () => directory.path } };
     const { bodies } = await readProfile('-', context);
     assert.deepEqual(bodies, { texts: ['{"question":"één"}', '"two"', '[3]'], contentType: 'application/json' });
     assert.equal(describeBodies(bodies), 'sending 3 bodies; the first is: {"question":"één"}');

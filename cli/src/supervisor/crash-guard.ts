@@ -15,16 +15,16 @@ const provenMs = 60_000;
  */
 export function guardCrashes(
   start: Service['start'],
-  crashesCheck: (folder: string, onProgress: OnProgress) => Promise<boolean>,
+  crashesCheck: (directory: string, onProgress: OnProgress) => Promise<boolean>,
 ) {
   return async (...[config, logger, sources]: Parameters<Service['start']>): ReturnType<Service['start']> => {
     const { dataDir } = config.node;
     const mark = `${dataDir}/starting`;
     if (existsSync(mark) && (await crashesCheck(dataDir, new ProgressLog(logger, systemClock).note))) {
-      const message = `The database in ${dataDir} crashes the process that reads it. Move the folder away.`;
+      const message = `The database in ${dataDir} crashes the process that reads it. Move the directory away.`;
       throw new GrapevineError('DATA_DAMAGED', message);
     }
-    // A new node has no folder yet, and the node itself reports one that it cannot write to.
+    // A new node has no directory yet, and the node itself reports one that it cannot write to.
     await writeFile(mark, '').catch(() => {});
     const unmark = (): Promise<void> => rm(mark).catch(() => {});
     const node = await start(config, logger, sources).catch((error: unknown) =>

@@ -12,7 +12,7 @@ import type { PartEvent } from './part.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const { path: folder } = resources.use(await temporaryFolder());
+const { path: directory } = resources.use(await temporaryFolder());
 const server = await listen(
   createServer((_request, response) => response.end()),
   { name: 'readiness', host: '127.0.0.1', port: 0, portFlag: '', drainMs: 0 },
@@ -32,7 +32,7 @@ function partOf(startService: () => Promise<StartedService>, stopDeadlineMs = 50
       readiness: `http://127.0.0.1:${server.port}`,
     },
     environment: {},
-    logFile: `${folder}/${name}.log`,
+    logFile: `${directory}/${name}.log`,
     stopDeadlineMs,
     clock: systemClock,
     fetch,
@@ -101,7 +101,7 @@ test('a service that does not stop in time does not hold up the others', async (
   const { part } = partOf(async () => ({ parts: [{ name: 'stuck', stop: () => new Promise(() => {}) }], ports: {} }));
   await part.start();
   await part.stop();
-  assert.match(await readFile(`${folder}/node-1.log`, 'utf8'), /"msg":"did not stop in time"/);
+  assert.match(await readFile(`${directory}/node-1.log`, 'utf8'), /"msg":"did not stop in time"/);
 });
 
 test('the error of a service that cannot start is the error of the start', async () => {

@@ -91,7 +91,7 @@ function requireAbandoned(lock: string, { dataDir, holder }: Claim): void {
   if (!Number.isInteger(pid) || pid <= 0 || !holder.isAlive(pid) || startOf(pid) !== start) return;
   throw new GrapevineError(
     'DATA_DIR_IN_USE',
-    `A cluster already runs from ${dataDir} (process ${pid}); stop it with \`kill ${pid}\`, or start another one beside it: \`grapevine up --data-dir FOLDER --base-port PORT\``,
+    `A cluster already runs from ${dataDir} (process ${pid}); stop it with \`kill ${pid}\`, or start another one beside it: \`grapevine up --data-dir DIRECTORY --base-port PORT\``,
   );
 }
 

@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -82,12 +82,12 @@ export async function runLocalCluster(
 
 function makeDataDir(dataDir: string): void {
   try {
-    makeFolder(dataDir);
+    makeDirectory(dataDir);
     ignoreInGit(dataDir, ['/secrets/', '/cluster.json']);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new CommandError(
-      `cannot create the data folder ${dataDir} (${code}); use another one: \`grapevine up --data-dir FOLDER\``,
+      `cannot create the data directory ${dataDir} (${code}); use another one: \`grapevine up --data-dir DIRECTORY\``,
     );
   }
 }
@@ -204,8 +204,8 @@ function describeCluster(plan: ClusterPlan, tokens: ClusterTokens, processes: Cl
 }
 
 /**
- * After a supervisor was killed, its children use their ports and data folders for some seconds longer. Waits for them,
- * and kills those that do not end.
+ * After a supervisor was killed, its children use their ports and data directories for some seconds longer. Waits for
+ * them, and kills those that do not end.
  */
 async function waitForPredecessor(dataDir: string, host: HostProcess, observer: ClusterObserver): Promise<void> {
   const remaining = (): readonly number[] => remainingProcesses(dataDir).filter((pid) => isAlive(host, pid));

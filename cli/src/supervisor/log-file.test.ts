@@ -6,8 +6,8 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { boundLog, lastPlainLine, openLog } from './log-file.ts';
 
 test('a log over the limit is rotated, and its writer continues in the empty file', async () => {
-  await using folder = await temporaryFolder();
-  const path = `${folder.path}/node-1.log`;
+  await using directory = await temporaryFolder();
+  const path = `${directory.path}/node-1.log`;
   const { descriptor } = openLog(path);
   writeSync(descriptor, 'first life\n');
   await boundLog(path, 1_000);
@@ -20,8 +20,8 @@ test('a log over the limit is rotated, and its writer continues in the empty fil
 });
 
 test('returns the last line of this run that is not a log record', async () => {
-  await using folder = await temporaryFolder();
-  const path = `${folder.path}/node-1.log`;
+  await using directory = await temporaryFolder();
+  const path = `${directory.path}/node-1.log`;
   await writeFile(path, 'node-1: an older error\n');
   const { descriptor, start } = openLog(path);
   closeSync(descriptor);

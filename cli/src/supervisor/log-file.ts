@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs';
 import { copyFile, stat, truncate } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 
 /**
  * Limit of one log file. Each process has the current one and the previous one: enough for an hour of full load, and
@@ -19,8 +19,8 @@ export interface OpenLog {
 }
 
 export function openLog(path: string): OpenLog {
-  // The folder may have been deleted while the cluster runs; a restart must still work.
-  makeFolder(dirname(path));
+  // The directory may have been deleted while the cluster runs; a restart must still work.
+  makeDirectory(dirname(path));
   const descriptor = openSync(path, 'a', 0o600);
   return { descriptor, start: fstatSync(descriptor).size };
 }

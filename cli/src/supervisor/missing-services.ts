@@ -7,8 +7,8 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
  * Tells the health check of the image (`deploy/healthcheck.mts`) which configured services do not run, one name in each
  * line. The check cannot see that at their ports, because the image may run any choice of services.
  *
- * The socket is an abstract one (unix(7)), which needs no writable folder. Its name has the namespace of the process,
- * because several containers may share the machine's network.
+ * The socket is an abstract one (unix(7)), which needs no writable directory. Its name has the namespace of the
+ * process, because several containers may share the machine's network.
  */
 export async function reportMissingServices(missing: () => readonly string[]): Promise<Stoppable> {
   const server = createServer((socket) => {

@@ -30,7 +30,7 @@ test('a layer starts before the layers that call it', () => {
   assert.deepEqual(names, [['node-1', 'node-2', 'node-3'], ['bff-web', 'bff-mobile', 'bff-service'], ['gateway']]);
 });
 
-test("every process reads its settings unchanged, even with special characters in the folder's name", () => {
+test("every process reads its settings unchanged, even with special characters in the directory's name", () => {
   const { node, secrets } = configOf('node-2');
   assert.equal(node.name, 'node-2');
   assert.equal(node.httpPort, 7102);

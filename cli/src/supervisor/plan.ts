@@ -126,7 +126,7 @@ export function planCluster({ nodes, basePort, dataDir, config }: PlanOptions): 
   return { gateway: gateway.http, admin, voters: votersAmong(numbers, config), stages };
 }
 
-/** Returns the numbers of the nodes whose folders are among `names`, the entries of a cluster's data folder. */
+/** Returns the numbers of the nodes whose directories are among `names`, the entries of a cluster's data directory. */
 export function nodeNumbers(names: readonly string[]): number[] {
   return names.flatMap((name) => /^node-(\d+)$/.exec(name)?.[1] ?? []).map(Number);
 }

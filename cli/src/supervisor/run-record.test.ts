@@ -5,12 +5,12 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { recordProcesses, remainingProcesses, removeProcessRecord } from './run-record.ts';
 
 test('returns processes of the last run, but no others that reuse their ids', async () => {
-  await using folder = await temporaryFolder();
-  assert.deepEqual(remainingProcesses(folder.path), []);
-  recordProcesses(folder.path, [process.pid, process.ppid]);
-  assert.deepEqual(remainingProcesses(folder.path), [process.pid, process.ppid]);
-  await writeFile(`${folder.path}/up.pids`, `${process.pid} 1\nnonsense\n`);
-  assert.deepEqual(remainingProcesses(folder.path), []);
-  removeProcessRecord(folder.path);
-  assert.deepEqual(remainingProcesses(folder.path), []);
+  await using directory = await temporaryFolder();
+  assert.deepEqual(remainingProcesses(directory.path), []);
+  recordProcesses(directory.path, [process.pid, process.ppid]);
+  assert.deepEqual(remainingProcesses(directory.path), [process.pid, process.ppid]);
+  await writeFile(`${directory.path}/up.pids`, `${process.pid} 1\nnonsense\n`);
+  assert.deepEqual(remainingProcesses(directory.path), []);
+  removeProcessRecord(directory.path);
+  assert.deepEqual(remainingProcesses(directory.path), []);
 });

@@ -2,8 +2,8 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { readProcessStat } from './process-stat.ts';
 
 /**
- * `up.pids` lists the processes that use a data folder, one `pid start` per line. `cluster.json` lists them only once
- * all are ready, and a supervisor may be killed before that.
+ * `up.pids` lists the processes that use a data directory, one `pid start` per line. `cluster.json` lists them only
+ * once all are ready, and a supervisor may be killed before that.
  */
 function recordPath(dataDir: string): string {
   return `${dataDir}/up.pids`;

@@ -11,8 +11,8 @@ import { readTokenKey, tokenAlgorithms } from '../tokens/token-keys.ts';
 import { makeMissingSecrets } from './secrets.ts';
 
 test('the first start creates all keys, readable only by their owner; later starts keep them', async () => {
-  await using folder = await temporaryFolder();
-  const dir = `${folder.path}/secrets`;
+  await using directory = await temporaryFolder();
+  const dir = `${directory.path}/secrets`;
   await makeMissingSecrets(dir, systemRandom);
   const names = (await readdir(dir)).sort();
   assert.deepEqual(names, ['api-keys.json', 'cluster.key', 'edge.key', 'jwks.json', 'revoked.json', 'token-key.json']);
@@ -34,9 +34,9 @@ test('the first start creates all keys, readable only by their owner; later star
 });
 
 test('tokens of both algorithms are valid for the key set, and have the requested claims', async () => {
-  await using folder = await temporaryFolder();
-  await makeMissingSecrets(folder.path, systemRandom);
-  const keySet = JSON.parse(await readFile(`${folder.path}/jwks.json`, 'utf8'));
+  await using directory = await temporaryFolder();
+  await makeMissingSecrets(directory.path, systemRandom);
+  const keySet = JSON.parse(await readFile(`${directory.path}/jwks.json`, 'utf8'));
   assert.ok(
     keySet.keys.every((key: { d?: unknown }) => key.d === undefined),
     'the key set does not contain the private key',
@@ -46,7 +46,7 @@ test('tokens of both algorithms are valid for the key set, and have the requeste
     const token = await signToken(
       { subject: 'ada', scopes: ['messages:read', 'cluster:read'], ttlSeconds: 60, issuer: 'i', audience: 'a' },
       alg,
-      await readTokenKey(folder.path, alg),
+      await readTokenKey(directory.path, alg),
       clock,
       systemRandom,
     );
@@ -65,9 +65,9 @@ test('tokens of both algorithms are valid for the key set, and have the requeste
 });
 
 test('without keys, the error says how to create them', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   await assert.rejects(
-    readTokenKey(folder.path, 'EdDSA'),
+    readTokenKey(directory.path, 'EdDSA'),
     /cannot read the signing key .*create keys with `grapevine up`/,
   );
 });

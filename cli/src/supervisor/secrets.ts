@@ -1,6 +1,6 @@
 import { chmod } from 'node:fs/promises';
 import { toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { writePrivateFile } from '@grapevine/shared/files/private-file.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { readIfExists } from '../files/read-if-exists.ts';
@@ -31,7 +31,7 @@ export async function makeMissingSecrets(dir: string, random: Random): Promise<v
 
 /** Creates the keys of which each cell has its own. */
 export async function makeMissingSharedKeys(dir: string, random: Random): Promise<void> {
-  makeFolder(dir);
+  makeDirectory(dir);
   await chmod(dir, 0o700);
   for (const name of sharedKeyFiles) {
     if (await isMissing(`${dir}/${name}`)) {

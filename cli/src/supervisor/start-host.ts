@@ -34,7 +34,7 @@ export async function startHost(
   sources: ConfigSources,
 ): Promise<StartedService> {
   const paths = sources.file === undefined ? [] : [sources.file];
-  // Without the environment, because the systemd unit sets the node's data folder on every host.
+  // Without the environment, because the systemd unit sets the node's data directory on every host.
   const parse = ([text = '']: readonly string[]): object => checkConfig({ text, environment: {} }).options ?? {};
   const file = await WatchedFiles.open({ what: 'list of services', paths, parse, logger });
   const hosted = new Map<ServiceName, InProcessService>();

@@ -16,7 +16,7 @@ export interface SlowStart {
 
 export interface SupervisorOptions extends Pick<PartOptions, 'stopDeadlineMs' | 'clock' | 'fetch' | 'onEvent'> {
   readonly plan: ClusterPlan;
-  /** Folder with one log per part. */
+  /** Directory with one log per part. */
   readonly logDir: string;
   readonly createPart: CreatePart;
   /** Environment of every part, in addition to its plan's. */

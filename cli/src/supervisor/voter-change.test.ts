@@ -5,13 +5,13 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { noteVoters } from './voter-change.ts';
 
 test('voters abstain after a change of their list, and only then', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const used = ['node-1', 'node-2'];
-  for (const name of used) mkdirSync(`${folder.path}/${name}`);
+  for (const name of used) mkdirSync(`${directory.path}/${name}`);
   const votesAfter = (voters) => {
-    for (const name of used) writeFileSync(`${folder.path}/${name}/queue-votes`, 'voted');
-    noteVoters(folder.path, voters);
-    return used.map((name) => readFileSync(`${folder.path}/${name}/queue-votes`, 'utf8').trim());
+    for (const name of used) writeFileSync(`${directory.path}/${name}/queue-votes`, 'voted');
+    noteVoters(directory.path, voters);
+    return used.map((name) => readFileSync(`${directory.path}/${name}/queue-votes`, 'utf8').trim());
   };
   assert.deepEqual(votesAfter(['node-1']), ['voted', 'voted']);
   assert.deepEqual(votesAfter(['node-1', 'node-2', 'node-3']), ['lost', 'lost']);

@@ -61,7 +61,7 @@ async function readJson<T>(schema: z.ZodType<T>, path: string): Promise<T> {
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CommandError(
-      `cannot read the signing key ${path} (${reason}); create keys with \`grapevine up\`, or select their folder with --data-dir, such as that of \`grapevine init\`.`,
+      `cannot read the signing key ${path} (${reason}); create keys with \`grapevine up\`, or select their directory with --data-dir, such as that of \`grapevine init\`.`,
       1,
       { cause: error },
     );

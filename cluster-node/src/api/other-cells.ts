@@ -66,7 +66,7 @@ function vectorOfCursor(cursor: string): Vector {
   return new Map(noOrigin.test(origin) ? [] : [[origin, seq + 1]]);
 }
 
-/** For example, a node that has started with an empty folder lacks even the log of its own earlier origin. */
+/** For example, a node that has started with an empty directory lacks even the log of its own earlier origin. */
 function mayLackLogs(service: ClusterNode): boolean {
   const self = service.members().find(({ name }) => name === service.name);
   return service.unready() !== undefined || service.catchUp() !== null || self?.catchingUp === true;

@@ -5,8 +5,8 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { openArchive } from './open-archive.ts';
 
 test('uses certificates and a credentials file', async () => {
-  await using folder = await temporaryFolder();
-  const { server, ...files } = await startSecureNatsServer(folder.path);
+  await using directory = await temporaryFolder();
+  const { server, ...files } = await startSecureNatsServer(directory.path);
   await using _ = server;
   const archive = await openArchive({ servers: [server.address], bucket: 'test', replicas: 1, ...files }, 'test');
   await archive.put('a', Uint8Array.of(1), undefined);

@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { openNodeStore } from '../node/open-node-store.ts';
-import { databaseFolder } from '../store/data-folder/database-identity.ts';
+import { databaseDirectory } from '../store/data-directory/database-identity.ts';
 import { positionChange, readPosition, withNewSalt } from '../store/journal/journal-position.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { LmdbKeyValue } from '../store/lmdb/lmdb-key-value.ts';
@@ -70,10 +70,10 @@ test('builds the states of existing data, with every kind of message', async () 
 });
 
 test('builds them again after release 0.1.0 has used the data', async () => {
-  const folder = join(root, 'returned');
+  const directory = join(root, 'returned');
   const log = new OriginLog('a');
   const open = async (...keys: string[]) => {
-    const store = await openNodeStore(folder);
+    const store = await openNodeStore(directory);
     for (const key of keys) await store.log.commit([log.segment([{ key }])]);
     const states = statesOf(store.log.flushed);
     await store.close();
@@ -82,7 +82,7 @@ test('builds them again after release 0.1.0 has used the data', async () => {
   const before = await open('k');
   const expected = await open('l');
   assert.ok(expected.length > before.length);
-  const database = LmdbKeyValue.open(databaseFolder(folder), { readOnly: false });
+  const database = LmdbKeyValue.open(databaseDirectory(directory), { readOnly: false });
   const position = readPosition(database) ?? assert.fail();
   // What that release leaves: the states are as they were before the last message, and so is the second record of the
   // position.

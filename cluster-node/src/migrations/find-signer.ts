@@ -2,12 +2,12 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { signerFromKey } from '../network/crypto/ed25519.ts';
-import { keyFileBytes, keyIn } from '../store/data-folder/origin-key.ts';
+import { keyFileBytes, keyIn } from '../store/data-directory/origin-key.ts';
 import { unusable } from '../store/disk/disk-trouble.ts';
 
 /**
- * Returns the signer of an origin if its key is in any file of the data folder: the current one, a retired one, or one
- * that an operator has renamed. Throws `DATA_DIR_UNUSABLE` if it could only be in a file that cannot be read.
+ * Returns the signer of an origin if its key is in any file of the data directory: the current one, a retired one, or
+ * one that an operator has renamed. Throws `DATA_DIR_UNUSABLE` if it could only be in a file that cannot be read.
  */
 export function findSigner(dataDir: string, origin: string): HeadSigner | undefined {
   let failure: Error | undefined;

@@ -5,11 +5,11 @@
  */
 import { join } from 'node:path';
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Logger } from 'pino';
-import { messageLine, setAsideFolder } from '../integrity/forks/set-aside.ts';
+import { messageLine, setAsideDirectory } from '../integrity/forks/set-aside.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { LogTips } from '../replication/core/commits/log-tips.ts';
@@ -24,8 +24,8 @@ import { findSigner } from './find-signer.ts';
 
 /**
  * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be
- * appended, their messages are saved in the folder `set-aside`. It can be interrupted and repeated. Throws if the disk
- * fails.
+ * appended, their messages are saved in the directory `set-aside`. It can be interrupted and repeated. Throws if the
+ * disk fails.
  */
 export async function signLastCommit(log: LogStore, dataDir: string, logger: Logger): Promise<void> {
   const entries = unlessCorrupted(() => readUnsigned(log.flushed));
@@ -66,7 +66,7 @@ async function append(
     return entries.every(isStored) ? undefined : `its log has ${size} entries now, without these`;
   }
   const signer = findSigner(dataDir, origin);
-  if (signer === undefined) return 'the key of its origin is not in the data folder';
+  if (signer === undefined) return 'the key of its origin is not in the data directory';
   const tips = new LogTips(nodeTreeHash, nodeHeadVerifier, log, { allows: () => true });
   await log.commit([signSegment(entries, signer, tips)]);
   return undefined;
@@ -74,13 +74,13 @@ async function append(
 
 /** Returns the path of the file. */
 async function setAside(dataDir: string, { origin, seq }: Entry, entries: readonly Entry[]): Promise<string> {
-  const folder = join(dataDir, setAsideFolder);
-  const file = join(folder, `${origin}-${seq}-unsigned.jsonl`);
+  const directory = join(dataDir, setAsideDirectory);
+  const file = join(directory, `${origin}-${seq}-unsigned.jsonl`);
   const lines = entries
     .filter(({ topic }) => !isInternalTopic(topic))
     .map((entry) => messageLine({ id: toHex(idOf(entry)), entry }));
   try {
-    makeFolder(folder);
+    makeDirectory(directory);
     await replaceDurably(file, Buffer.from(lines.join('')));
   } catch (error) {
     throw unusable(`write ${file}`, error);

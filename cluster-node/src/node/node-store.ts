@@ -32,7 +32,7 @@ export interface NodeStore {
   readonly revocations: LoggedRevocations;
   /** Origins whose head or tree was corrupted and has been rebuilt. */
   readonly recovered: readonly string[];
-  /** Waits for pending commits, then releases the folder. */
+  /** Waits for pending commits, then releases the directory. */
   close(): Promise<void>;
 }
 

@@ -35,8 +35,8 @@ function importable(path: string): string {
 }
 
 /** `maxFileKiB` is the system's limit for the size of a file. */
-function runCommitter(folder: string, origin: string, bodyBytes: number, maxFileKiB?: number): ChildProcess {
-  const node = [process.execPath, '--input-type=module', '-e', committer, folder, origin, String(bodyBytes)];
+function runCommitter(directory: string, origin: string, bodyBytes: number, maxFileKiB?: number): ChildProcess {
+  const node = [process.execPath, '--input-type=module', '-e', committer, directory, origin, String(bodyBytes)];
   // `ulimit` counts blocks of 512 bytes.
   const limit = maxFileKiB === undefined ? '' : `ulimit -f ${2 * maxFileKiB}; `;
   return spawn('sh', ['-c', `${limit}exec "$@"`, 'sh', ...node], { stdio: ['ignore', 'pipe', 'pipe'] });
@@ -44,9 +44,9 @@ function runCommitter(folder: string, origin: string, bodyBytes: number, maxFile
 
 describe('a node store', () => {
   test('keeps all acknowledged commits and stays sound after a kill at any moment', async () => {
-    const folder = join(root, 'killed');
+    const directory = join(root, 'killed');
     for (const [i, wanted] of [300, 5_000, 1_000].entries()) {
-      const child = runCommitter(folder, `origin ${i}`, 10);
+      const child = runCommitter(directory, `origin ${i}`, 10);
       let acknowledged = 0;
       assert.ok(child.stdout !== null);
       for await (const line of createInterface(child.stdout)) {
@@ -54,20 +54,20 @@ describe('a node store', () => {
         if (acknowledged >= wanted) child.kill('SIGKILL');
       }
       assert.ok(acknowledged >= wanted);
-      const report = await fsck(folder);
+      const report = await fsck(directory);
       assert.deepEqual(report.problems, []);
       const id = new OriginLog(`origin ${i}`).id;
       assert.ok((report.origins.find(({ origin }) => origin === id)?.size ?? 0) >= acknowledged);
-      const store = await openNodeStore(folder);
+      const store = await openNodeStore(directory);
       assert.ok((store.views.vector().get(id) ?? 0) >= acknowledged);
       await store.close();
     }
   });
 
   test('rejects commits when the disk is full, and keeps acknowledged ones', async () => {
-    const folder = join(root, 'full');
+    const directory = join(root, 'full');
     // Enough for the journal's files, which have a fixed size, but soon too small for the database.
-    const child = runCommitter(folder, 'a', 250, 4200);
+    const child = runCommitter(directory, 'a', 250, 4200);
     let acknowledged = 0;
     let complaint = '';
     child.stderr?.on('data', (chunk: Buffer) => {
@@ -80,41 +80,41 @@ describe('a node store', () => {
     assert.equal(code, 1, complaint);
     assert.match(complaint, /The store accepts no writes/);
     assert.ok(acknowledged > 100);
-    assert.deepEqual((await fsck(folder)).problems, []);
-    const store = await openNodeStore(folder);
+    assert.deepEqual((await fsck(directory)).problems, []);
+    const store = await openNodeStore(directory);
     assert.ok((store.views.vector().get(new OriginLog('a').id) ?? 0) >= acknowledged);
     await store.close();
   });
 
   test('names the rebuild after a crash, before it opens the database, and not after a clean stop', async () => {
-    const folder = join(root, 'crashed');
-    const child = runCommitter(folder, 'a', 10);
+    const directory = join(root, 'crashed');
+    const child = runCommitter(directory, 'a', 10);
     await once(child.stdout, 'data');
     child.kill('SIGKILL');
     await once(child, 'exit');
     const { log: logger, lines } = recordingLog();
-    const opening = openNodeStore(folder, undefined, logger);
-    assert.ok(JSON.stringify(lines).includes(`grapevine fsck --rebuild ${folder}`));
+    const opening = openNodeStore(directory, undefined, logger);
+    assert.ok(JSON.stringify(lines).includes(`grapevine fsck --rebuild ${directory}`));
     await (await opening).close();
-    await (await openNodeStore(folder, undefined, logger)).close();
+    await (await openNodeStore(directory, undefined, logger)).close();
     assert.equal(lines.length, 1);
   });
 
   test('names the rebuild if the pages of its tables are destroyed', async () => {
-    const folder = join(root, 'destroyed');
-    await (await openNodeStore(folder)).close();
-    const file = join(folder, 'db/data.mdb');
+    const directory = join(root, 'destroyed');
+    await (await openNodeStore(directory)).close();
+    const file = join(directory, 'db/data.mdb');
     // The first two pages only point to the others.
     writeFileSync(file, readFileSync(file).fill(0, 2 * 4_096));
-    const { stdout, stderr, status } = spawnSync(process.execPath, ['--input-type=module', '-e', committer, folder]);
-    assert.ok(`${stderr}`.includes(`grapevine fsck --rebuild ${folder}`), `${status} ${stdout} ${stderr}`);
+    const { stdout, stderr, status } = spawnSync(process.execPath, ['--input-type=module', '-e', committer, directory]);
+    assert.ok(`${stderr}`.includes(`grapevine fsck --rebuild ${directory}`), `${status} ${stdout} ${stderr}`);
   });
 
   test('replaces the files of its journal if they are lost while nothing is written', async (t) => {
-    const folder = join(root, 'lost-journal');
+    const directory = join(root, 'lost-journal');
     t.mock.timers.enable({ apis: ['setInterval'] });
-    const store = await openNodeStore(folder);
-    const paths = journalNames.map((name) => join(folder, name));
+    const store = await openNodeStore(directory);
+    const paths = journalNames.map((name) => join(directory, name));
     for (const path of paths) rmSync(path);
     t.mock.timers.tick(10_000);
     await until(() => paths.every((path) => existsSync(path)));
@@ -122,14 +122,14 @@ describe('a node store', () => {
   });
 
   test('rejects a second process', async () => {
-    const folder = join(root, 'shared');
-    const store = await openNodeStore(folder);
-    await assert.rejects(openNodeStore(folder), { code: 'DATA_DIR_IN_USE' });
+    const directory = join(root, 'shared');
+    const store = await openNodeStore(directory);
+    await assert.rejects(openNodeStore(directory), { code: 'DATA_DIR_IN_USE' });
     await store.close();
-    await (await openNodeStore(folder)).close();
+    await (await openNodeStore(directory)).close();
   });
 
-  test('names a folder that it cannot use', async () => {
+  test('names a directory that it cannot use', async () => {
     writeFileSync(join(root, 'file'), '');
     await assert.rejects(openNodeStore(join(root, 'file', 'folder')), isUnusable);
     await assert.rejects(openNodeStore(join(root, 'file')), isUnusable);

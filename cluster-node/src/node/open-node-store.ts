@@ -1,14 +1,14 @@
 import { accessSync, constants } from 'node:fs';
 import { corruptionSignals, rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { flushLog } from '@grapevine/shared/process/logging.ts';
 import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import type { Logger } from 'pino';
-import { databaseFolder } from '../store/data-folder/database-identity.ts';
-import { lockFolder } from '../store/data-folder/folder-lock.ts';
-import { markInUse } from '../store/data-folder/use-mark.ts';
+import { databaseDirectory } from '../store/data-directory/database-identity.ts';
+import { lockDirectory } from '../store/data-directory/directory-lock.ts';
+import { markInUse } from '../store/data-directory/use-mark.ts';
 import { isSystemError, orUnusable, unusable } from '../store/disk/disk-trouble.ts';
 import { JournaledKeyValue } from '../store/journal/journaled-key-value.ts';
 import { explainCorruption } from '../store/lmdb/lmdb-corruption.ts';
@@ -22,9 +22,9 @@ import { type NodeStore, nodeStoreOn } from './node-store.ts';
 const checkFilesMs = 10_000;
 
 /**
- * Opens a node's data folder for this process only. Creates a missing folder. Throws `DATA_DIR_UNUSABLE`,
- * `DATA_DIR_IN_USE` or `DISK_FULL` if the folder cannot be used, `DATA_FORMAT_UNKNOWN` if another version wrote it, and
- * `DATA_DAMAGED` if its data is inconsistent.
+ * Opens a node's data directory for this process only. Creates a missing directory. Throws `DATA_DIR_UNUSABLE`,
+ * `DATA_DIR_IN_USE` or `DISK_FULL` if the directory cannot be used, `DATA_FORMAT_UNKNOWN` if another version wrote it,
+ * and `DATA_DAMAGED` if its data is inconsistent.
  */
 export async function openNodeStore(
   dataDir: string,
@@ -32,15 +32,15 @@ export async function openNodeStore(
   logger?: Logger,
   onProgress = ignoreProgress,
 ): Promise<NodeStore> {
-  orUnusable(`make the folder ${databaseFolder(dataDir)}`, () => makeFolder(databaseFolder(dataDir)));
+  orUnusable(`make the directory ${databaseDirectory(dataDir)}`, () => makeDirectory(databaseDirectory(dataDir)));
   // Reports a read-only file system with a clear error, before a library fails on its first write.
-  orUnusable(`write to the data folder ${dataDir}`, () => accessSync(dataDir, constants.W_OK));
+  orUnusable(`write to the data directory ${dataDir}`, () => accessSync(dataDir, constants.W_OK));
   const held = new DisposableStack();
-  held.adopt(lockFolder(dataDir), (lock) => lock.release());
+  held.adopt(lockDirectory(dataDir), (lock) => lock.release());
   try {
     const { wasLeft } = held.adopt(markInUse(dataDir), (mark) => mark.remove());
     if (wasLeft && logger !== undefined) await warnOfCrash(dataDir, logger);
-    const database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: false });
+    const database = LmdbKeyValue.open(databaseDirectory(dataDir), { readOnly: false });
     const parity = new ParityDatabase(database, onProgress);
     // Check this first: nothing may be written to data with another layout.
     checkSchema(parity);
@@ -50,7 +50,7 @@ export async function openNodeStore(
   } catch (error) {
     held.dispose();
     throw isSystemError(error)
-      ? unusable(`use the data folder ${dataDir}`, error)
+      ? unusable(`use the data directory ${dataDir}`, error)
       : withAdvice(explainCorruption(error), dataDir);
   }
 }
@@ -62,7 +62,7 @@ async function warnOfCrash(dataDir: string, logger: Logger): Promise<void> {
   await flushLog(logger);
 }
 
-/** Gives each kind of corruption the command for this folder. */
+/** Gives each kind of corruption the command for this directory. */
 function withAdvice(error: unknown, dataDir: string): unknown {
   if (!(error instanceof GrapevineError) || error.code !== 'DATA_DAMAGED') return error;
   const finding = error.message.replace(` ${rebuildAdvice()}`, '');

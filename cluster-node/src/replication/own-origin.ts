@@ -4,18 +4,18 @@ import { hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import { signerFromKey } from '../network/crypto/ed25519.ts';
-import type { DataFolder } from '../store/data-folder/data-folder.ts';
-import { isCopy, originDatabaseFile, readOriginDatabase } from '../store/data-folder/origin-database.ts';
-import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../store/data-folder/origin-key.ts';
+import type { DataDirectory } from '../store/data-directory/data-directory.ts';
+import { isCopy, originDatabaseFile, readOriginDatabase } from '../store/data-directory/origin-database.ts';
+import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../store/data-directory/origin-key.ts';
 
 /**
- * A data folder that has abandoned this many origins, for any reason, abandons no more because of its clock. Each
+ * A data directory that has abandoned this many origins, for any reason, abandons no more because of its clock. Each
  * leaves a log on all nodes, so a clock that keeps jumping must not create them without a limit.
  */
 const maxAbandonedOrigins = 8;
 
 export interface OriginParts {
-  readonly folder: DataFolder;
+  readonly directory: DataDirectory;
   readonly random: Random;
   readonly logger: Logger;
 }
@@ -32,9 +32,9 @@ export interface OwnOrigin {
  * errors of `readOrCreateOriginKey`.
  */
 export function openOwnOrigin(parts: OriginParts, heads: readonly SignedHead[], wallMs: number): OwnOrigin {
-  const { folder, random, logger } = parts;
-  const signer = signerFromKey(readOrCreateOriginKey(folder, random));
-  const keepsOrigin = countRetiredKeys(folder) >= maxAbandonedOrigins;
+  const { directory, random, logger } = parts;
+  const signer = signerFromKey(readOrCreateOriginKey(directory, random));
+  const keepsOrigin = countRetiredKeys(directory) >= maxAbandonedOrigins;
   const { origin } = signer;
   const last = heads.find((head) => head.origin === origin)?.hlc ?? 0n;
   if (!isFarAhead(last, wallMs)) return { signer, keepsOrigin };
@@ -43,30 +43,30 @@ export function openOwnOrigin(parts: OriginParts, heads: readonly SignedHead[], 
     logger.error(found, 'messages are dated in the future: the clock was ahead too often for another new origin');
     return { signer, keepsOrigin };
   }
-  retireOriginKey(folder, origin);
+  retireOriginKey(directory, origin);
   logger.error(found, 'the clock of this machine was ahead at an earlier start; continuing with a new origin');
   return {
-    signer: signerFromKey(readOrCreateOriginKey(folder, random)),
-    keepsOrigin: countRetiredKeys(folder) >= maxAbandonedOrigins,
+    signer: signerFromKey(readOrCreateOriginKey(directory, random)),
+    keepsOrigin: countRetiredKeys(directory) >= maxAbandonedOrigins,
   };
 }
 
 /**
- * Retires the origin of a data folder that was copied, such as a restored backup. The original may have written more,
- * and the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
+ * Retires the origin of a data directory that was copied, such as a restored backup. The original may have written
+ * more, and the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
  * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
  */
-export function retireCopiedOrigin({ folder, random, logger }: OriginParts): void {
-  const recorded = readOriginDatabase(folder);
-  const identity = folder.databaseIdentity();
+export function retireCopiedOrigin({ directory, random, logger }: OriginParts): void {
+  const recorded = readOriginDatabase(directory);
+  const identity = directory.databaseIdentity();
   if (recorded === identity) return;
   if (isCopy(recorded, identity)) {
-    const { origin } = signerFromKey(readOrCreateOriginKey(folder, random));
-    retireOriginKey(folder, origin);
+    const { origin } = signerFromKey(readOrCreateOriginKey(directory, random));
+    retireOriginKey(directory, origin);
     logger.warn({ origin }, 'the database is a copy; continuing with a new origin');
   }
   try {
-    folder.write(originDatabaseFile, identity);
+    directory.write(originDatabaseFile, identity);
   } catch (error) {
     // Serving reads matters more than the record, which the next start writes.
     if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;

@@ -10,7 +10,7 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.t
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { openNodeStore } from '../node/open-node-store.ts';
 import type { DataCorruption } from '../store/corruption.ts';
-import { databaseFolder } from '../store/data-folder/database-identity.ts';
+import { databaseDirectory } from '../store/data-directory/database-identity.ts';
 import { everything as allKeys, postingKey, seqKey, topicKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
@@ -213,8 +213,8 @@ describe('retention and corruption', () => {
 });
 
 test('the space of erased bodies is reused: under steady publishing the file only grows by hashes', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'grapevine-retention-'));
-  const store = await openNodeStore(folder);
+  const directory = mkdtempSync(join(tmpdir(), 'grapevine-retention-'));
+  const store = await openNodeStore(directory);
   const origin = new OriginLog('a');
   const body = 'x'.repeat(4_000);
   const { run } = retentionOf(store.log, [{ topics: '*', maxBytes: 2 * 1024 * 1024 }]);
@@ -224,7 +224,7 @@ test('the space of erased bodies is reused: under steady publishing the file onl
       await store.log.commit([origin.segment(messages)]);
       if (i % 5 === 0) await run();
     }
-    return statSync(join(databaseFolder(folder), 'data.mdb')).size;
+    return statSync(join(databaseDirectory(directory), 'data.mdb')).size;
   };
   // The initial growth depends on how much is committed at once, which increases with the load on the machine.
   const before = await publish(300);
@@ -232,7 +232,7 @@ test('the space of erased bodies is reused: under steady publishing the file onl
   const published = 400 * messages.length * body.length;
   assert.ok(after - before < published / 8, `${published} bytes were published, the file grew by ${after - before}`);
   await store.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 test('what was checked once is not read again, however much later', async () => {

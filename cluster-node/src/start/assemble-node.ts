@@ -6,7 +6,7 @@ import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
-import { retireOriginKey } from '../store/data-folder/origin-key.ts';
+import { retireOriginKey } from '../store/data-directory/origin-key.ts';
 import { createNode } from './create-node.ts';
 import { createQueues, factsOf } from './create-queues.ts';
 import { joinNetwork, type NodeNetwork } from './join-network.ts';
@@ -72,10 +72,10 @@ export async function assembleNode(config: Config, ports: NodePorts): Promise<As
  * All state of a process belongs to its origin, so a restart is the simplest way to a new one. Resolves with the reason
  * for it.
  */
-function endWhenRetired({ folder, logger }: Startup, node: ClusterNode): Promise<string> {
+function endWhenRetired({ directory, logger }: Startup, node: ClusterNode): Promise<string> {
   return new Promise((end) => {
     node.driver.events.once('retired', (reason) => {
-      retireOriginKey(folder, node.origin);
+      retireOriginKey(directory, node.origin);
       logger.error({ origin: node.origin, reason }, 'retired this origin; restarting with a new one');
       end(`moving to a new origin: ${reason}`);
     });

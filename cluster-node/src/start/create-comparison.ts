@@ -19,13 +19,13 @@ const pauseMs = 2;
 
 /** Creates what compares this node's messages with those of the other members. */
 export function createComparison(
-  { folder, clock, logger, metrics }: Omit<Startup, 'config'>,
+  { directory, clock, logger, metrics }: Omit<Startup, 'config'>,
   { store, reserve, archived }: NodeData,
   driver: ReplicaDriver,
   members: Members,
 ): Comparison {
   const { own, rules } = members.settings;
-  const file = new StaleMessageFile({ folder, reserve, logger }, clock.wallMs());
+  const file = new StaleMessageFile({ directory, reserve, logger }, clock.wallMs());
   let fetched = 0;
   const comparison = new Comparison({
     pruneAfterSeconds: own.pruneAfterSeconds,

@@ -6,7 +6,7 @@ import { timeArrivals } from '../replication/arrival-times.ts';
 import { reportClockDifferences } from '../replication/clock-differences.ts';
 import type { Replica } from '../replication/core/replica.ts';
 import { httpUrl } from '../replication/membership-report.ts';
-import { raiseBootEpoch } from '../store/data-folder/boot-epoch.ts';
+import { raiseBootEpoch } from '../store/data-directory/boot-epoch.ts';
 import { safeTimeMs } from './create-members.ts';
 import type { NodeNetwork } from './join-network.ts';
 import type { NodeData } from './open-data.ts';
@@ -20,7 +20,7 @@ interface DrivenParts {
 
 /** Creates what connects the replica to the store, the network and the clock. Gossip begins with `start`. */
 export function createDriver(
-  { config, folder, verifier, clock, logger, metrics }: Startup,
+  { config, directory, verifier, clock, logger, metrics }: Startup,
   { store, signer, disk, reserve }: NodeData,
   { access, transport }: NodeNetwork,
   { replica, members, schemas }: DrivenParts,
@@ -39,7 +39,7 @@ export function createDriver(
     clock,
     safeTimeMs: () => (gossip.insecure ? undefined : safeTimeMs(members, replica)),
     logger,
-    raiseBootEpoch: (epoch) => raiseBootEpoch(folder, epoch),
+    raiseBootEpoch: (epoch) => raiseBootEpoch(directory, epoch),
   });
   driver.events.on('committed', timeArrivals(metrics, clock, signer.origin));
   driver.events.on('committed', reportClockDifferences(clock, logger));

@@ -27,7 +27,7 @@ const comparisonMs = 30_000;
 
 /** Creates what finds and repairs corruption and forks. `stopping` ends its requests. */
 export function createIntegrity(
-  { config, folder, clock, random, logger, progress }: Startup,
+  { config, directory, clock, random, logger, progress }: Startup,
   { store, bodies, signer }: NodeData,
   { access }: NodeNetwork,
   { driver, roster }: { readonly driver: ReplicaDriver; readonly roster: Roster },
@@ -93,7 +93,7 @@ export function createIntegrity(
         driver.resumeLog(origin, adopted);
       },
     },
-    folder,
+    directory,
     ownOrigin: signer.origin,
     // These records keep bans and erasures in force, so a full disk takes them like a revocation.
     write: (record) => driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }, 'revocation'),

@@ -20,8 +20,8 @@ export function createQueues(
   node: ClusterNode,
   members: Members,
 ): LimitedQueues | undefined {
-  const { config, folder, clock, random, cpu, logger, metrics } = startup;
-  const ports = { folder, clock: startup.lastingClock, random, cpu, logger };
+  const { config, directory, clock, random, cpu, logger, metrics } = startup;
+  const ports = { directory, clock: startup.lastingClock, random, cpu, logger };
   const agreedClock = members.clock;
   const queues = openQueues({ ...ports, agreedClock, settings: config.node, node, store, bootEpoch, access });
   if (queues === undefined) return undefined;

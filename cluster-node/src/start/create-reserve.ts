@@ -7,7 +7,7 @@ import type { Startup } from './startup.ts';
 
 /** Measures the room for new messages whenever the database has been written. */
 export async function createReserve(
-  { config, folder, logger, metrics }: Startup,
+  { config, directory, logger, metrics }: Startup,
   store: NodeStore,
   disk: StoreHealth,
 ): Promise<DiskReserve> {
@@ -20,7 +20,7 @@ export async function createReserve(
     }
   };
   const measure = async (): Promise<MeasuredSpace | undefined> => {
-    const space = await folder.space();
+    const space = await directory.space();
     return space && { ...space, ...pages() };
   };
   const reserve = new DiskReserve({ measure, written: store.space, logger }, config.node.reserveBytes);

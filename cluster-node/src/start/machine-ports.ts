@@ -7,13 +7,13 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Environment } from '@grapevine/shared/registry/resolver-rules.ts';
 import type { Logger } from 'pino';
 import { openArchive } from '../archive/open-archive.ts';
-import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-folder.ts';
+import { removeUnfinishedRebuild } from '../integrity/fsck/rebuild-directory.ts';
 import { signLastCommit } from '../migrations/unsigned-commit.ts';
 import { AheadVerifier } from '../network/crypto/ahead-verifier.ts';
 import { openNodeStore } from '../node/open-node-store.ts';
 import { countSuspensions } from '../queues/driver/suspension-clock.ts';
 import { finishCompaction } from '../store/compaction/replace-database.ts';
-import { diskFolder } from '../store/data-folder/disk-folder.ts';
+import { diskDirectory } from '../store/data-directory/disk-directory.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { openMachineNetwork } from './machine-network.ts';
 import type { NodePorts } from './node-ports.ts';
@@ -32,7 +32,7 @@ export function machinePorts(
     random: systemRandom,
     cpu: new BusyMeter(systemClock),
     verifier: new AheadVerifier(),
-    folder: diskFolder(dataDir),
+    directory: diskDirectory(dataDir),
     openStore: (observer, onProgress) => openNodeStore(dataDir, observer, observers.logger, onProgress),
     finishLeftWork: (log) => finishLeftWork(dataDir, log, observers.logger),
     openArchive: () => openArchive(config.archive, name),
@@ -52,7 +52,7 @@ async function finishLeftWork(dataDir: string, log: LogStore, logger: Logger): P
   attempt('cannot remove the copy that an interrupted rebuild has left', () => removeUnfinishedRebuild(dataDir));
   await finishCompaction(dataDir);
   await signLastCommit(log, dataDir, logger);
-  attempt('cannot write the .gitignore of the data folder', () =>
+  attempt('cannot write the .gitignore of the data directory', () =>
     ignoreInGit(dataDir, ['/origin.key', '/retired-*.key']),
   );
 }

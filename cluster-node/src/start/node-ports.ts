@@ -16,7 +16,7 @@ import type { Transport } from '../network/transport/transport.ts';
 import type { UdpCounts } from '../network/transport/udp-transport.ts';
 import type { Opener, Sealer } from '../network/wire/seal.ts';
 import type { NodeStore } from '../node/node-store.ts';
-import type { DataFolder } from '../store/data-folder/data-folder.ts';
+import type { DataDirectory } from '../store/data-directory/data-directory.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { StoreObserver } from '../store/store-observer.ts';
 
@@ -28,7 +28,7 @@ export interface NodePorts {
   readonly random: Random;
   readonly cpu: Cpu;
   readonly verifier: EarlyVerifier;
-  readonly folder: DataFolder;
+  readonly directory: DataDirectory;
   readonly logger: Logger;
   readonly metrics: Registry;
   readonly tracing?: Tracing | undefined;
@@ -36,7 +36,7 @@ export interface NodePorts {
   readonly archiveExpiryPauseMs?: number | undefined;
   /** Opens the database, for this process only. */
   openStore(observer: StoreObserver, onProgress: OnProgress): Promise<NodeStore>;
-  /** Completes what commands and earlier releases have left in the folder. It is repeated after `DISK_FULL`. */
+  /** Completes what commands and earlier releases have left in the directory. It is repeated after `DISK_FULL`. */
   finishLeftWork(log: LogStore): Promise<void>;
   /** Resolves with undefined if there is no archive. */
   openArchive(): Promise<Archive | undefined>;

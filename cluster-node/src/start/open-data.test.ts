@@ -6,7 +6,7 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { ignoreProgress } from '@grapevine/shared/progress/progress.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { Registry } from '@prometheus-io/client';
-import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
+import { rebuildDirectory } from '../integrity/fsck/rebuild-directory.ts';
 import { machinePorts } from './machine-ports.ts';
 import { openData } from './open-data.ts';
 
@@ -23,11 +23,11 @@ async function startAndStop(dataDir: string): Promise<void> {
 }
 
 test('a start removes the copy that an interrupted rebuild has left, also one of an earlier release', async () => {
-  await using folder = await temporaryFolder();
-  const [dataDir, left] = [join(folder.path, 'node-1'), join(folder.path, 'left')];
+  await using directory = await temporaryFolder();
+  const [dataDir, left] = [join(directory.path, 'node-1'), join(directory.path, 'left')];
   const databases = () => readdirSync(left, { recursive: true }).filter((path) => basename(path) === 'data.mdb');
   await startAndStop(dataDir);
-  await rebuildFolder(dataDir, () => cpSync(dataDir, left, { recursive: true }));
+  await rebuildDirectory(dataDir, () => cpSync(dataDir, left, { recursive: true }));
   assert.equal(databases().length, 2);
   cpSync(join(dataDir, 'db'), join(left, 'db-rebuild'), { recursive: true });
   await startAndStop(left);
@@ -35,7 +35,7 @@ test('a start removes the copy that an interrupted rebuild has left, also one of
 });
 
 test('the keys of origins are kept out of git', async () => {
-  await using folder = await temporaryFolder();
-  await startAndStop(folder.path);
-  assert.match(readFileSync(join(folder.path, '.gitignore'), 'utf8'), /^\*$/m);
+  await using directory = await temporaryFolder();
+  await startAndStop(directory.path);
+  assert.match(readFileSync(join(directory.path, '.gitignore'), 'utf8'), /^\*$/m);
 });

@@ -9,8 +9,8 @@ import type { NodeStore } from '../node/node-store.ts';
 import { StoreHealth } from '../node/store-health.ts';
 import { waitForRoom } from '../node/wait-for-room.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
-import { claimBootEpoch } from '../store/data-folder/boot-epoch.ts';
-import { claimFolder } from '../store/data-folder/folder-owner.ts';
+import { claimBootEpoch } from '../store/data-directory/boot-epoch.ts';
+import { claimDirectory } from '../store/data-directory/directory-owner.ts';
 import { observeDiskSpace } from '../store/disk/disk-metrics.ts';
 import type { DiskReserve } from '../store/disk/disk-reserve.ts';
 import { createReserve } from './create-reserve.ts';
@@ -29,23 +29,25 @@ export interface NodeData extends OwnOrigin {
     | undefined;
 }
 
-/** Opens the data folder and the archive. Throws the errors of its ports, of `claimFolder` and of `Archive.check`. */
+/**
+ * Opens the data directory and the archive. Throws the errors of its ports, of `claimDirectory` and of `Archive.check`.
+ */
 export async function openData(startup: Startup): Promise<NodeData> {
-  const { config, folder, clock, logger, metrics, opened } = startup;
+  const { config, directory, clock, logger, metrics, opened } = startup;
   const disk = new StoreHealth(metrics, logger, clock);
   const store = await startup.openStore(disk, startup.progress.note);
   opened.defer(() => store.close());
-  claimFolder(folder, config.node.name);
+  claimDirectory(directory, config.node.name);
   observeUsedBytes(metrics, () => store.database.usedBytes);
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt corrupted trees or heads');
 
   const identity = await waitForRoom(async () => {
     await startup.finishLeftWork(store.log);
     retireCopiedOrigin(startup);
-    return { ...openOwnOrigin(startup, store.log.heads(), clock.wallMs()), bootEpoch: claimBootEpoch(folder, clock) };
+    return { ...openOwnOrigin(startup, store.log.heads(), clock.wallMs()), bootEpoch: claimBootEpoch(directory, clock) };
   }, startup);
 
-  await observeDiskSpace(metrics, () => folder.space());
+  await observeDiskSpace(metrics, () => directory.space());
   const reserve = await createReserve(startup, store, disk);
   const archive = await startup.openArchive();
   if (archive === undefined) return { ...identity, store, disk, reserve, bodies: localBodies, archived: undefined };

@@ -14,12 +14,12 @@ import { LmdbKeyValue } from './lmdb/lmdb-key-value.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { ParityDatabase } from './parity/parity-database.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-kv-'));
-after(() => rmSync(folder, { recursive: true }));
-let folders = 0;
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-kv-'));
+after(() => rmSync(directory, { recursive: true }));
+let directories = 0;
 
 function newFolder(): string {
-  const path = join(folder, String(folders++));
+  const path = join(directory, String(directories++));
   mkdirSync(path);
   return path;
 }
@@ -130,14 +130,14 @@ describe('reopening LMDB', () => {
   });
 
   test('fails if its file is missing or was replaced', async () => {
-    const folder = newFolder();
-    const store = LmdbKeyValue.open(folder, { readOnly: false });
+    const directory = newFolder();
+    const store = LmdbKeyValue.open(directory, { readOnly: false });
     await store.write([change(1)]);
-    renameSync(join(folder, 'data.mdb'), join(folder, 'away'));
+    renameSync(join(directory, 'data.mdb'), join(directory, 'away'));
     await assert.rejects(store.reopen(), { code: 'DISK_FAILED' });
     await assert.rejects(store.write([change(2)]), { code: 'DISK_FAILED' });
     assert.equal(store.get('topics', Uint8Array.of(1))?.[0], 1, 'the open database can still be read');
-    renameSync(join(folder, 'away'), join(folder, 'data.mdb'));
+    renameSync(join(directory, 'away'), join(directory, 'data.mdb'));
     await store.reopen();
     await store.write([change(2)]);
     await store.close();

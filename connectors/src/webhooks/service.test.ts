@@ -24,7 +24,7 @@ const settled: string[] = [];
 const received: unknown[] = [];
 let isAway = false;
 let url: string;
-let folder: string;
+let directory: string;
 let receiver: string;
 
 async function serve(listener: RequestListener): Promise<string> {
@@ -72,8 +72,8 @@ const gateway: RequestListener = async (request, response) => {
 const configure = (...names: string[]): Promise<void> => {
   const endpoint = { url: `${receiver}/secret`, topics: ['a'], secrets: [`whsec_${'a'.repeat(32)}`] };
   const endpoints = Object.fromEntries(names.map((name) => [name, endpoint]));
-  const webhooks = { port: 0, gateway: url, tokenFile: `${folder}/token`, allowedAddresses: ['127.0.0.1'], endpoints };
-  return writeFile(`${folder}/grapevine.yaml`, JSON.stringify({ webhooks }));
+  const webhooks = { port: 0, gateway: url, tokenFile: `${directory}/token`, allowedAddresses: ['127.0.0.1'], endpoints };
+  return writeFile(`${directory}/grapevine.yaml`, JSON.stringify({ webhooks }));
 };
 
 before(async () => {
@@ -82,13 +82,13 @@ before(async () => {
     received.push(request.headers['webhook-id']);
     response.end();
   });
-  folder = resources.use(await temporaryFolder()).path;
-  await writeFile(`${folder}/token`, `${key}\n`);
+  directory = resources.use(await temporaryFolder()).path;
+  await writeFile(`${directory}/token`, `${key}\n`);
 });
 
 test('sends webhooks with an API key, follows changes of the configuration, and reports its state', async (t) => {
   await configure('first');
-  const sources = { file: `${folder}/grapevine.yaml`, environment: {} };
+  const sources = { file: `${directory}/grapevine.yaml`, environment: {} };
   const service = await startWebhooks(loadConfig(sources), recordingLog().log, sources);
   const stop = async () => void (await Promise.all(service.parts.map((part) => part.stop())));
   resources.defer(stop);
@@ -132,7 +132,7 @@ test('sends webhooks with an API key, follows changes of the configuration, and 
 test('a change of the configuration during the start applies', async () => {
   isAway = false;
   await configure('old');
-  const sources = { file: `${folder}/grapevine.yaml`, environment: {} };
+  const sources = { file: `${directory}/grapevine.yaml`, environment: {} };
   const config = loadConfig(sources);
   await configure('new');
   const service = await startWebhooks(config, recordingLog().log, sources);

@@ -7,8 +7,8 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { connectToGateway } from './connect-to-gateway.ts';
 
 test('a service names its cell, and reads its token again after one of another cell', async () => {
-  await using folder = await temporaryFolder();
-  const tokenFile = `${folder.path}/token`;
+  await using directory = await temporaryFolder();
+  const tokenFile = `${directory.path}/token`;
   await writeFile(tokenFile, 'of-us');
   const seen = [];
   await using server = createServer(async ({ headers }, response) => {

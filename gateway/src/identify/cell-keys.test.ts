@@ -10,9 +10,9 @@ import { edgeKeys } from '@grapevine/test/gateway/support/running-gateway.ts';
 import { CellKeys } from './cell-keys.ts';
 
 test("a file that was refused for another cell's passphrase applies once that cell has given it up", async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   using resources = new DisposableStack();
-  const cells = { eu: { edgeKeyFile: `${folder.path}/eu.key` }, us: { edgeKeyFile: `${folder.path}/us.key` } };
+  const cells = { eu: { edgeKeyFile: `${directory.path}/eu.key` }, us: { edgeKeyFile: `${directory.path}/us.key` } };
   const write = (cell, word) => writeFile(cells[cell].edgeKeyFile, word.repeat(32));
   await Promise.all([write('eu', 'eu'), write('us', 'us')]);
   const { log, lines } = recordingLog();

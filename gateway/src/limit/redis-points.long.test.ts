@@ -60,16 +60,16 @@ test('the log says why a Redis that responds cannot be used', async () => {
 });
 
 test('a user of Redis needs few permissions, and signs in with the name in the URL and the password in the file', async () => {
-  await using folder = await temporaryFolder();
-  const passwordFile = join(folder.path, 'password');
+  await using directory = await temporaryFolder();
+  const passwordFile = join(directory.path, 'password');
   await writeFile(passwordFile, 'secret\r\n');
   const permissions = ['~grapevine:*', '+ping', '+eval', '+set', '+incrby', '+pttl', '+expire'];
   await countedIn('redis', ['--user', 'edge', 'on', '>secret', ...permissions], { user: 'edge', passwordFile });
 });
 
 test('connects with certificates; without one, the log says what is missing', async () => {
-  await using folder = await temporaryFolder();
-  const authority = new CertificateAuthority(folder.path, 'authority');
+  await using directory = await temporaryFolder();
+  const authority = new CertificateAuthority(directory.path, 'authority');
   const { caFile } = authority;
   const port = await lastingPort();
   const settings = ['--tls-port', String(port), ...tlsArguments(authority.issue('redis'))];
@@ -100,9 +100,9 @@ for (const fate of ['a replica', 'silent']) {
 }
 
 test('a lost connection is opened again with the current certificates', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const renew = (): { readonly server: TlsFiles; readonly tls: TlsFiles } => {
-    const authority = new CertificateAuthority(folder.path, 'authority');
+    const authority = new CertificateAuthority(directory.path, 'authority');
     return { server: authority.issue('redis'), tls: authority.issue('gateway') };
   };
   const { server, tls } = renew();

@@ -11,10 +11,10 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { gatewayService } from '../service.ts';
 
 test('the warnings and opened paths are written before a start or a reload ends', async () => {
-  await using folder = await temporaryFolder();
-  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
+  await using directory = await temporaryFolder();
+  const sources = { file: join(directory.path, 'grapevine.yaml'), environment: {} };
   const upstreams = { app: { instances: [`http://127.0.0.1:${await lastingPort()}`], healthCheck: 'none' } };
-  const jwksFile = join(folder.path, 'jwks.json');
+  const jwksFile = join(directory.path, 'jwks.json');
   writeFileSync(jwksFile, JSON.stringify({ keys: [{ kty: 'oct', alg: 'HS256', kid: 'hs', k: 'a'.repeat(43) }] }));
   const settings = { standalone: true, host: '127.0.0.1', port: 0, adminPort: 0, workers: 1, auth: { jwksFile } };
   const write = (...routes) =>
@@ -22,9 +22,9 @@ test('the warnings and opened paths are written before a start or a reload ends'
   const admin = { name: 'admin', path: '/admin/**', upstream: 'app', scopes: 'admin' };
   const shop = { name: 'shop', path: '/shop/**', rewrite: '/', upstream: 'app', scopes: 'public' };
   write(admin, shop);
-  await using logFile = await open(join(folder.path, 'log'), 'w');
+  await using logFile = await open(join(directory.path, 'log'), 'w');
   const logger = createLogger({ name: 'gateway', level: 'warn', destination: new LogOutput(logFile.fd) });
-  const written = () => readFileSync(join(folder.path, 'log'), 'utf8');
+  const written = () => readFileSync(join(directory.path, 'log'), 'utf8');
 
   const { parts, reload } = await gatewayService().start(loadConfig(sources), logger, sources);
   await using running = new AsyncDisposableStack();

@@ -10,9 +10,9 @@ import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { Registry } from '@prometheus-io/client';
 import { ConfigReload } from './config-reload.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-lost-options-'));
-after(() => rmSync(folder, { recursive: true }));
-const file = join(folder, 'grapevine.yaml');
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-lost-options-'));
+after(() => rmSync(directory, { recursive: true }));
+const file = join(directory, 'grapevine.yaml');
 
 const text = `gateway:
   upstreams: {web: ['http://10.0.0.1:81']}

@@ -12,8 +12,8 @@ import { ConfigReload } from './config-reload.ts';
 import { watchConfig } from './watch-config.ts';
 
 test('a file that has changed while the gateway started is reloaded', async (t) => {
-  await using folder = await temporaryFolder();
-  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
+  await using directory = await temporaryFolder();
+  const sources = { file: join(directory.path, 'grapevine.yaml'), environment: {} };
   writeFileSync(sources.file, 'gateway: {maxBodyBytes: 2000}');
   const config = loadConfig(sources);
   writeFileSync(sources.file, 'gateway: {maxBodyBytes: 3000}');
@@ -27,8 +27,8 @@ test('a file that has changed while the gateway started is reloaded', async (t) 
 });
 
 test('a valid file that could not be applied is tried again, and its rejection is logged once', async (t) => {
-  await using folder = await temporaryFolder();
-  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
+  await using directory = await temporaryFolder();
+  const sources = { file: join(directory.path, 'grapevine.yaml'), environment: {} };
   writeFileSync(sources.file, 'gateway: {maxBodyBytes: 2000}');
   const config = loadConfig(sources);
   writeFileSync(sources.file, 'gateway: {maxBodyBytes: 3000}');
@@ -46,8 +46,8 @@ test('a valid file that could not be applied is tried again, and its rejection i
 });
 
 test('a file that was missing is no longer rejected when it returns unchanged', async (t) => {
-  await using folder = await temporaryFolder();
-  const sources = { file: join(folder.path, 'grapevine.yaml'), environment: {} };
+  await using directory = await temporaryFolder();
+  const sources = { file: join(directory.path, 'grapevine.yaml'), environment: {} };
   writeFileSync(sources.file, 'gateway: {maxBodyBytes: 2000}');
   const config = loadConfig(sources);
   const { log: logger } = recordingLog();

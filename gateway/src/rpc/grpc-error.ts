@@ -73,7 +73,9 @@ export function grpcTrailers(error: GrapevineError, context: RequestContext): st
   ];
 }
 
-/** Fields of protocol buffers. A library for these two short messages would be larger than the rest of this folder. */
+/**
+ * Fields of protocol buffers. A library for these two short messages would be larger than the rest of this directory.
+ */
 function numberField(field: number, value: number): Buffer {
   return Buffer.from([field << 3, ...varint(value)]);
 }

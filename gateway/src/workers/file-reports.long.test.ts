@@ -10,9 +10,9 @@ import { readyPorts, startWorkers } from '@grapevine/test/gateway/support/gatewa
 const patientMs = 60_000;
 
 test('a gateway reports a file that only its workers read, and that they reject it', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   await using running = new AsyncDisposableStack();
-  const path = `${folder.path}/edge.key`;
+  const path = `${directory.path}/edge.key`;
   const passphrase = 'a passphrase of more than thirty-two characters';
   await writeFile(path, passphrase);
   const gateway = await startWorkers(2, { GRAPEVINE_SECRETS__EDGE_KEY_FILE: path });

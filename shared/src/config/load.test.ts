@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { checkConfig } from './load.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-config-'));
-after(() => rmSync(folder, { recursive: true }));
-const file = join(folder, 'grapevine.yaml');
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-config-'));
+after(() => rmSync(directory, { recursive: true }));
+const file = join(directory, 'grapevine.yaml');
 
 /** The problems of a file, each as `line:column message`. */
 function problemsOf(text: string): string[] {

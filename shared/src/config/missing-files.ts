@@ -30,8 +30,8 @@ export function missingFiles(options: unknown): NamedFile[] {
 /** Says what to do if a missing file is beside the configuration file; undefined if it is not there either. */
 export function describeMisplaced({ option, path }: NamedFile, configFile: string | undefined): string | undefined {
   if (configFile === undefined) return undefined;
-  const folder = dirname(configFile);
-  if (!existsSync(resolve(folder, path))) return undefined;
-  const alternative = basename(configFile) === 'grapevine.yaml' ? `, or start services with --config ${folder}` : '';
-  return `${option}: ${path} is in ${folder}, but paths are relative to the working directory. Change to that folder${alternative}.`;
+  const directory = dirname(configFile);
+  if (!existsSync(resolve(directory, path))) return undefined;
+  const alternative = basename(configFile) === 'grapevine.yaml' ? `, or start services with --config ${directory}` : '';
+  return `${option}: ${path} is in ${directory}, but paths are relative to the working directory. Change to that directory${alternative}.`;
 }

@@ -154,7 +154,7 @@ export const node = z
     ),
     dataDir: file
       .default('data/node-1')
-      .describe('Folder for the logs, views and key of this node. Nodes cannot share a folder.'),
+      .describe('Directory for the logs, views and key of this node. Nodes cannot share a directory.'),
     seeds: z
       .array(hostPort)
       .max(1_024)

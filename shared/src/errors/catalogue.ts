@@ -377,7 +377,7 @@ export const catalogue = {
     status: 503,
     title: 'The disk of this node is full',
     remedy:
-      "Free space on the data folder's disk, or shorten retention; the node then accepts writes again by itself. Other nodes accept writes meanwhile.",
+      "Free space on the data directory's disk, or shorten retention; the node then accepts writes again by itself. Other nodes accept writes meanwhile.",
     retryable: true,
   },
   DISK_FAILED: {
@@ -420,32 +420,32 @@ export const catalogue = {
   DATA_DAMAGED: {
     status: 500,
     title: 'Stored data failed verification',
-    remedy: 'Stop the node and run `grapevine fsck` on its data folder; it lists what is corrupted.',
+    remedy: 'Stop the node and run `grapevine fsck` on its data directory; it lists what is corrupted.',
     retryable: false,
   },
   DATA_DIR_UNUSABLE: {
     status: 500,
-    title: 'The data folder cannot be used',
+    title: 'The data directory cannot be used',
     remedy: 'Check that it exists and that this process may write to it, as the detail says.',
     retryable: false,
   },
   DATA_DIR_IN_USE: {
     status: 500,
-    title: 'Another process uses the data folder',
-    remedy: 'Stop the other process, or use another data folder for this one.',
+    title: 'Another process uses the data directory',
+    remedy: 'Stop the other process, or use another data directory for this one.',
     retryable: true,
   },
   DATA_DIR_FOREIGN: {
     status: 500,
-    title: 'The data folder belongs to another node',
+    title: 'The data directory belongs to another node',
     remedy:
-      'Use a separate folder for each node. If the node was renamed, write its new name into the file that the detail names.',
+      'Use a separate directory for each node. If the node was renamed, write its new name into the file that the detail names.',
     retryable: false,
   },
   DATA_FORMAT_UNKNOWN: {
     status: 500,
     title: 'The data was written by an incompatible version',
-    remedy: 'Start the version that wrote it, or use an empty folder: the node then fetches everything from its peers.',
+    remedy: 'Start the version that wrote it, or use an empty directory: the node then fetches everything from its peers.',
     retryable: false,
   },
 } as const satisfies Record<string, ErrorDefinition>;

@@ -2,16 +2,16 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Keeps the secrets in `folder` out of git, by its `.gitignore`. The folder ignores itself completely, unless it is the
- * top of a repository or has rules of its own: then it has the user's files too, and only the patterns in `secrets` are
- * added. Throws the error of the system.
+ * Keeps the secrets in `folder` out of git, by its `.gitignore`. The directory ignores itself completely, unless it is
+ * the top of a repository or has rules of its own: then it has the user's files too, and only the patterns in `secrets`
+ * are added. Throws the error of the system.
  */
-export function ignoreInGit(folder: string, secrets: readonly string[]): void {
-  const path = join(folder, '.gitignore');
+export function ignoreInGit(directory: string, secrets: readonly string[]): void {
+  const path = join(directory, '.gitignore');
   const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
   const rules = text.split(/\r?\n/);
   if (rules.includes('*')) return;
-  const isShared = text !== '' || existsSync(join(folder, '.git'));
+  const isShared = text !== '' || existsSync(join(directory, '.git'));
   const missing = isShared ? secrets.filter((pattern) => !rules.includes(pattern)) : ['*'];
   if (missing.length === 0) return;
   const lines = [...(text === '' ? [] : ['']), '# Written by Grapevine: keys and tokens.', ...missing];

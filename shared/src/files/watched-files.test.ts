@@ -11,9 +11,9 @@ import { WatchedFiles } from './watched-files.ts';
  * Opens a file whose value is its text. "bad" is invalid. `atFirst` runs after the file was read for the first time.
  */
 async function opened(t, atFirst = async () => {}, decode = undefined) {
-  const folder = await temporaryFolder();
-  t.after(() => folder[Symbol.asyncDispose]());
-  const path = join(folder.path, 'watched');
+  const directory = await temporaryFolder();
+  t.after(() => directory[Symbol.asyncDispose]());
+  const path = join(directory.path, 'watched');
   await writeFile(path, 'one');
   const { log, lines } = recordingLog();
   const parse = async ([text], before) => {

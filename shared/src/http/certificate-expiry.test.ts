@@ -13,8 +13,8 @@ import { MutualTls } from './mutual-tls.ts';
 const dayMs = 86_400_000;
 
 test('a certificate that ends soon, or has ended, is in a metric, the report of files and the log', async (t) => {
-  await using folder = await temporaryFolder();
-  const files = new CertificateAuthority(folder.path, 'ours').issue('node');
+  await using directory = await temporaryFolder();
+  const files = new CertificateAuthority(directory.path, 'ours').issue('node');
   const expiresMs = expiryOf(await readFile(files.certFile, 'utf8'));
   const { log, lines } = recordingLog();
   const tls = await MutualTls.open({ files, logger: log });

@@ -33,8 +33,8 @@ test('a client that half-closes after its request gets the response', async () =
 });
 
 test('a client that half-closes a TLS connection gets the response', async () => {
-  await using folder = await temporaryFolder();
-  const { certFile, keyFile, caFile } = new CertificateAuthority(folder.path, 'authority').issue('server');
+  await using directory = await temporaryFolder();
+  const { certFile, keyFile, caFile } = new CertificateAuthority(directory.path, 'authority').issue('server');
   const respond: RequestListener = ({ socket }, response) => void socket.once('end', () => response.end('one'));
   const credentials = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
   const server = await listen(createTlsServer(credentials, respond), address);

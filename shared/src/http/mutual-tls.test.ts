@@ -14,14 +14,14 @@ import { MutualTls, type TlsFiles } from './mutual-tls.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-let folder: string;
+let directory: string;
 let ours: CertificateAuthority;
 let foreign: CertificateAuthority;
 
 before(async () => {
-  folder = resources.use(await temporaryFolder()).path;
-  ours = new CertificateAuthority(folder, 'ours');
-  foreign = new CertificateAuthority(folder, 'foreign');
+  directory = resources.use(await temporaryFolder()).path;
+  ours = new CertificateAuthority(directory, 'ours');
+  foreign = new CertificateAuthority(directory, 'foreign');
 });
 
 async function opened(t: TestContext, files: TlsFiles) {
@@ -67,7 +67,7 @@ test('clients and servers with certificates of another authority are rejected', 
 
 test('an empty or truncated file of authorities changes nothing', async (t) => {
   const files = ours.issue('server');
-  const caFile = join(folder, 'changing-ca.pem');
+  const caFile = join(directory, 'changing-ca.pem');
   await copyFile(files.caFile, caFile);
   const { tls, lines } = await opened(t, { ...files, caFile });
   const { ca } = tls.credentials;
@@ -124,7 +124,7 @@ test('certificates that do not match change nothing, and a process does not star
   assert.equal(tls.credentials, credentials);
   const { log } = recordingLog();
   await assert.rejects(MutualTls.open({ files, logger: log }));
-  await assert.rejects(MutualTls.open({ files: { ...files, caFile: join(folder, 'absent') }, logger: log }), {
+  await assert.rejects(MutualTls.open({ files: { ...files, caFile: join(directory, 'absent') }, logger: log }), {
     code: 'CONFIG_INVALID',
   });
 });

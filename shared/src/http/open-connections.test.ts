@@ -19,8 +19,8 @@ const credentials = await newCredentials();
 const get = 'GET / HTTP/1.1\r\nHost: test\r\n';
 
 async function newCredentials() {
-  await using folder = await temporaryFolder();
-  const { certFile, keyFile } = new CertificateAuthority(folder.path, 'ours').issue('server');
+  await using directory = await temporaryFolder();
+  const { certFile, keyFile } = new CertificateAuthority(directory.path, 'ours').issue('server');
   return { cert: readFileSync(certFile), key: readFileSync(keyFile), ALPNProtocols: ['h2', 'http/1.1'] };
 }
 

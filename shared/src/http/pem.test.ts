@@ -7,9 +7,9 @@ import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodePem, requireKeyPair } from './pem.ts';
 
-const folder = await temporaryFolder();
-after(() => folder[Symbol.asyncDispose]());
-const authority = new CertificateAuthority(folder.path, 'authority');
+const directory = await temporaryFolder();
+after(() => directory[Symbol.asyncDispose]());
+const authority = new CertificateAuthority(directory.path, 'authority');
 const read = ({ certFile, keyFile }) => [certFile, keyFile].map((file) => decodePem(readFileSync(file)));
 const [cert = '', key = ''] = read(authority.issue('ours'));
 const [otherCert = ''] = read(authority.issue('other'));

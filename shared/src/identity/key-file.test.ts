@@ -16,9 +16,9 @@ const [a = '', b = ''] = ['a', 'b'].map((letter) => letter.repeat(40));
 const deadlineMs = 30_000;
 
 async function opened(t: TestContext, rotateAfterMs: number) {
-  const folder = await temporaryFolder();
-  t.after(() => folder[Symbol.asyncDispose]());
-  const path = join(folder.path, 'cluster.key');
+  const directory = await temporaryFolder();
+  t.after(() => directory[Symbol.asyncDispose]());
+  const path = join(directory.path, 'cluster.key');
   await writeFile(path, `${a}\n`);
   const { log, lines } = recordingLog();
   const file = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, logger: log, pollMs: 20 });

@@ -8,14 +8,14 @@ import { createLogger } from './logging.ts';
 
 /** Logs a line at each level, and two of a worker. Returns what stands before the JSON of these lines. */
 async function prefixesWith(journalStreamOf) {
-  await using folder = await temporaryFolder();
-  await using file = await open(`${folder.path}/log`, 'w');
+  await using directory = await temporaryFolder();
+  await using file = await open(`${directory.path}/log`, 'w');
   const destination = new LogOutput(file.fd, journalStreamOf(await file.stat({ bigint: true })));
   const logger = createLogger({ name: 'test', level: 'trace', destination });
   for (const level of ['fatal', 'error', 'warn', 'info', 'debug', 'trace']) logger[level]('\n{"level":"fatal"}');
   destination.write('{"level":"info"}\n{"level":"error"}\n');
   await until('all lines are written', () => destination.end());
-  return (await readFile(`${folder.path}/log`, 'utf8')).replaceAll(/\{.*\n/g, '');
+  return (await readFile(`${directory.path}/log`, 'utf8')).replaceAll(/\{.*\n/g, '');
 }
 
 test('each line for the journal has its priority', async () => {

@@ -1,6 +1,6 @@
 /**
  * A process that receives numbers as messages. For a positive number, it logs that many lines of a kilobyte and
- * replies. 0 ends the process, -1 fills the disk of the folder in its argument, and -2 frees the space.
+ * replies. 0 ends the process, -1 fills the disk of the directory in its argument, and -2 frees the space.
  */
 import { appendFileSync, rmSync } from 'node:fs';
 import { exitAfterLog } from './lifecycle.ts';

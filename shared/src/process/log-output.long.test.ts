@@ -12,15 +12,15 @@ async function log(child: ChildProcess, count: number): Promise<void> {
 }
 
 test('while the disk is full, lines wait in memory; they are written once there is space', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const program = new URL('./log-output.fixture.ts', import.meta.url).pathname;
   const prepare = 'mount -t tmpfs -o size=1m none "$1" && exec "$2" "$3" "$1" > "$1/log"';
   const child = spawn(
     'unshare',
-    ['--map-root-user', '--mount', 'sh', '-c', prepare, 'sh', folder.path, process.execPath, program],
+    ['--map-root-user', '--mount', 'sh', '-c', prepare, 'sh', directory.path, process.execPath, program],
     { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] },
   );
-  const path = `/proc/${child.pid}/root${folder.path}/log`;
+  const path = `/proc/${child.pid}/root${directory.path}/log`;
   const written = async (): Promise<number[]> =>
     (await readFile(path, 'utf8')).split('\n').flatMap((line) => {
       // The full disk may truncate the last line.

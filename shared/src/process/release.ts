@@ -38,7 +38,7 @@ export function commitOf(root: string): string {
     }).trim();
     return commitPattern.test(commit) ? commit : 'unknown';
   } catch {
-    // There is no git, or the folder is not a checkout.
+    // There is no git, or the directory is not a checkout.
     return 'unknown';
   }
 }

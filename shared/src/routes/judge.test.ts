@@ -487,7 +487,7 @@ test('where nothing is protected, a destination can have any form', () => {
   expectOutcomes([open('/**', { methods: dav })], [['COPY /db/old', 'open', { destination: 'new?rev=1-a' }]]);
 });
 
-test('a route for WebDAV that opens a name does not open a protected folder with that name', () => {
+test('a route for WebDAV that opens a name does not open a protected directory with that name', () => {
   expectOutcomes(
     [open('/pub/**', { methods: dav }), open('/{file}', { methods: dav }), needs('admin', '/**')],
     [

@@ -66,7 +66,7 @@ export class Judge {
   readonly #route: Route;
   readonly #reader: PathReader;
   readonly #routeOf: (config: GatewayRouteConfig) => Route;
-  /** The reaches on its upstream that forward WebDAV. Where they lead, a DELETE can remove a whole folder. */
+  /** The reaches on its upstream that forward WebDAV. Where they lead, a DELETE can remove a whole directory. */
   readonly #webDav: readonly Reach[];
   /** The prefixes that its upstream may remove from a path, such as `/api/**`; see `prefixesOf`. */
   readonly #prefixes: readonly PathPattern[];

@@ -13,9 +13,9 @@ import { nextStartReader } from './next-start.ts';
 const logger = createLogger({ name: 'test', level: 'silent' });
 
 test('a process reports each file that would stop its next start, until it is restored', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   await using opened = new AsyncDisposableStack();
-  const [file, watched, unwatched, other] = ['grapevine.yaml', 'a', 'b', 'c'].map((name) => `${folder.path}/${name}`);
+  const [file, watched, unwatched, other] = ['grapevine.yaml', 'a', 'b', 'c'].map((name) => `${directory.path}/${name}`);
   const naming = (path) =>
     `gateway: {auth: {jwksFile: ${watched}}}\nbffWeb: {persistedOperationsFile: ${path}}\nnode: {name: own}`;
   const texts = { [file]: naming(unwatched), [watched]: '{}', [unwatched]: '{}' };
@@ -33,7 +33,7 @@ test('a process reports each file that would stop its next start, until it is re
     return fileInventory.report();
   };
 
-  const authority = new CertificateAuthority(folder.path, 'ca');
+  const authority = new CertificateAuthority(directory.path, 'ca');
   const [{ certFile, keyFile }, { keyFile: wrongKey }] = [authority.issue('own'), authority.issue('other')];
   const withKey = (path) => texts[file].replace('auth:', `tls: {certFile: ${certFile}, keyFile: ${path}}, auth:`);
   assert.deepEqual((await reportWith(file, withKey(keyFile))).rejected, []);
@@ -73,8 +73,8 @@ test('a process reports each file that would stop its next start, until it is re
 });
 
 test('the default files of a removed section count only if its service would still start', async () => {
-  await using folder = await temporaryFolder();
-  const [file, token] = [`${folder.path}/grapevine.yaml`, `${folder.path}/webhooks.key`];
+  await using directory = await temporaryFolder();
+  const [file, token] = [`${directory.path}/grapevine.yaml`, `${directory.path}/webhooks.key`];
   await writeFile(token, 'secret');
   await writeFile(file, `node: {}\nwebhooks: {tokenFile: ${token}}`);
   const sources = { file, environment: {} };
@@ -91,10 +91,10 @@ test('the default files of a removed section count only if its service would sti
 });
 
 test('a certificate that was renewed without its key is reported once, although nothing watches it', async () => {
-  await using folder = await temporaryFolder();
-  const authority = new CertificateAuthority(folder.path, 'ca');
+  await using directory = await temporaryFolder();
+  const authority = new CertificateAuthority(directory.path, 'ca');
   const [{ certFile, keyFile }, renewed] = [authority.issue('own'), authority.issue('renewed')];
-  const file = `${folder.path}/grapevine.yaml`;
+  const file = `${directory.path}/grapevine.yaml`;
   const redis = { url: 'rediss://127.0.0.1:1', tls: { certFile, keyFile } };
   await writeFile(file, JSON.stringify({ gateway: { rateLimit: { redis } } }));
   const sources = { file, environment: {} };
@@ -106,8 +106,8 @@ test('a certificate that was renewed without its key is reported once, although 
 });
 
 test('a file that names its first node is meant for another host only if a node of another name runs', async (t) => {
-  await using folder = await temporaryFolder();
-  const file = `${folder.path}/grapevine.yaml`;
+  await using directory = await temporaryFolder();
+  const file = `${directory.path}/grapevine.yaml`;
   await writeFile(file, 'gateway: {}');
   const sources = { file, environment: {} };
   const read = await nextStartReader(loadConfig(sources), sources);

@@ -3,7 +3,7 @@ import { safeParse } from '../contracts/input/safe-parse.ts';
 import { DecodeError } from '../encoding/decode-error.ts';
 import type { Refused, Step } from './refused.ts';
 
-/** Ends a verification. Only used within this folder: callers get `Refused` values. */
+/** Ends a verification. Only used within this directory: callers get `Refused` values. */
 export class Refusal extends Error {
   readonly step: Step;
 

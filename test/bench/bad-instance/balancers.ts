@@ -9,7 +9,7 @@ import { healthPath, type Service } from './service.ts';
 
 export interface Balancer {
   readonly name: string;
-  start(services: readonly Service[], folder: string): Promise<ProxyProcess>;
+  start(services: readonly Service[], directory: string): Promise<ProxyProcess>;
 }
 
 /** Above what the highest rate keeps open at instances that hang. */
@@ -18,14 +18,14 @@ const connections = 4_096;
 /** Has its default settings for the health of instances. */
 const grapevine: Balancer = {
   name: 'grapevine gateway',
-  async start(services, folder) {
+  async start(services, directory) {
     const nowhere = `http://127.0.0.1:${await lastingPort()}`;
     const upstreams = services.map(({ name, addresses }) => [
       `GRAPEVINE_GATEWAY__UPSTREAMS__${name.toUpperCase()}`,
       JSON.stringify({ instances: addresses.map((address) => `http://${address}`), healthCheck: { path: healthPath } }),
     ]);
     const routes = services.map(({ name }) => ({ name, path: `/${name}`, upstream: name, scopes: 'authenticated' }));
-    return startGateway(nowhere, folder, {
+    return startGateway(nowhere, directory, {
       ...Object.fromEntries(upstreams),
       GRAPEVINE_GATEWAY__UPSTREAMS__SERVICE: JSON.stringify([nowhere]),
       GRAPEVINE_GATEWAY__EXTRA_ROUTES: JSON.stringify(routes),
@@ -37,7 +37,7 @@ const grapevine: Balancer = {
 /** Takes an instance out after three errors in a row, until it has passed five health checks. */
 const haproxy: Balancer = {
   name: 'HAProxy, leastconn, observe layer7',
-  async start(services, folder) {
+  async start(services, directory) {
     const port = await lastingPort();
     const config = [
       'global',
@@ -59,7 +59,7 @@ const haproxy: Balancer = {
         ...addresses.map((address, number) => `  server instance-${number} ${address}`),
       ]),
     ];
-    const file = join(folder, 'haproxy.cfg');
+    const file = join(directory, 'haproxy.cfg');
     writeFileSync(file, `${config.join('\n')}\n`);
     // In the foreground, and without a message for each instance that it takes out.
     return { name: this.name, port, child: await startListener('haproxy', ['-db', '-q', '-f', file], port) };
@@ -69,7 +69,7 @@ const haproxy: Balancer = {
 /** Takes an instance out for 10 s after three errors. Its free version has no health checks. */
 const nginx: Balancer = {
   name: 'nginx, least_conn, max_fails=3',
-  start(services, folder) {
+  start(services, directory) {
     const lines = (port: number): string[] => [
       'proxy_next_upstream error timeout http_500;',
       ...services.flatMap(({ name, addresses }) => [
@@ -81,7 +81,7 @@ const nginx: Balancer = {
       ...services.map(({ name }) => `  location = /${name} { proxy_pass http://${name}; }`),
       '}',
     ];
-    return startNginx(this.name, folder, lines, { connections });
+    return startNginx(this.name, directory, lines, { connections });
   },
 };
 

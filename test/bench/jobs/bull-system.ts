@@ -4,9 +4,9 @@ import { RedisServer } from '../redis-server.ts';
 import type { JobSystem } from './loads.ts';
 
 /** BullMQ on one Redis server, whose data goes into `folder`. */
-export async function bullSystem(folder: string, name: string): Promise<JobSystem> {
+export async function bullSystem(directory: string, name: string): Promise<JobSystem> {
   const { Queue, Worker } = bullmq();
-  const server = await RedisServer.start(folder);
+  const server = await RedisServer.start(directory);
   const connection = { path: server.path, maxRetriesPerRequest: null };
   const queue = new Queue(name, { connection });
   return {

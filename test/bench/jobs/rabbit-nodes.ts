@@ -23,21 +23,21 @@ export interface RabbitNodes<Connection> {
 
 /** The nodes form one cluster, keep their files in `folder`, and stop with `resources`. */
 export async function startRabbitNodes<Connection>(
-  folder: string,
+  directory: string,
   count: number,
   resources: AsyncDisposableStack,
   connect: (url: string) => Promise<Connection>,
 ): Promise<RabbitNodes<Connection>> {
-  mkdirSync(folder);
-  const environment = await startErlang(folder, resources);
-  const pluginsFile = join(folder, 'plugins');
+  mkdirSync(directory);
+  const environment = await startErlang(directory, resources);
+  const pluginsFile = join(directory, 'plugins');
   writeFileSync(pluginsFile, '[].');
   const pids: number[] = [];
   const connections: Connection[] = [];
   // One after the other, because nodes that start together may each form a cluster of their own.
   for (let index = 0; index < count; index++) {
     const port = await lastingPort();
-    const configFile = join(folder, `${index}.conf`);
+    const configFile = join(directory, `${index}.conf`);
     const config = [
       `listeners.tcp.default = 127.0.0.1:${port}`,
       'cluster_formation.peer_discovery_backend = classic_config',
@@ -50,15 +50,15 @@ export async function startRabbitNodes<Connection>(
       RABBITMQ_DIST_PORT: String(await lastingPort()),
       RABBITMQ_CONFIG_FILE: configFile,
       RABBITMQ_ENABLED_PLUGINS_FILE: pluginsFile,
-      RABBITMQ_MNESIA_BASE: folder,
-      RABBITMQ_LOG_BASE: folder,
+      RABBITMQ_MNESIA_BASE: directory,
+      RABBITMQ_LOG_BASE: directory,
     };
     const node = spawn(join(prefix, 'usr/lib/rabbitmq/bin/rabbitmq-server'), { env, stdio: 'ignore' });
     const pid = await running(node, resources);
     connections.push(await until('RabbitMQ accepts connections', () => connect(`amqp://127.0.0.1:${port}`), startMs));
     pids.push(...processTree(pid));
   }
-  return { pids, connections, copies: () => globSync('*/quorum/*/*/config', { cwd: folder }).length };
+  return { pids, connections, copies: () => globSync('*/quorum/*/*/config', { cwd: directory }).length };
 }
 
 function nameOf(index: number): string {
@@ -66,15 +66,15 @@ function nameOf(index: number): string {
 }
 
 /** Starts the name server, and returns the environment in which nodes find it and Erlang. */
-async function startErlang(folder: string, resources: AsyncDisposableStack): Promise<Record<string, string>> {
+async function startErlang(directory: string, resources: AsyncDisposableStack): Promise<Record<string, string>> {
   const erlang = join(prefix, 'usr/lib/erlang');
   const [programs] = globSync(join(erlang, 'erts-*/bin'));
   if (programs === undefined) throw new Error(`Expected Erlang in ${erlang}. Run: npm run install:programs -- --bench`);
   // Debian's script of this name only works in /usr/lib.
-  writeFileSync(join(folder, 'erl'), '#!/bin/sh\nexec "$BINDIR/erlexec" "$@"\n', { mode: 0o755 });
+  writeFileSync(join(directory, 'erl'), '#!/bin/sh\nexec "$BINDIR/erlexec" "$@"\n', { mode: 0o755 });
   const env = {
-    PATH: [folder, process.env['PATH']].join(delimiter),
-    HOME: folder,
+    PATH: [directory, process.env['PATH']].join(delimiter),
+    HOME: directory,
     ROOTDIR: erlang,
     BINDIR: programs,
     EMU: 'beam',

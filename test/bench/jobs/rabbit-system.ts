@@ -26,11 +26,11 @@ interface Channel {
 const nodeCount = 3;
 
 /** A quorum queue on three nodes, each of which flushes every job. The client is connected to the queue's leader. */
-export async function rabbitSystem(folder: string, queue: string): Promise<JobSystem> {
+export async function rabbitSystem(directory: string, queue: string): Promise<JobSystem> {
   const amqp = rival('amqplib') as Amqp;
   await using resources = new AsyncDisposableStack();
   const connect = (url: string): Promise<Connection> => amqp.connect(url, { noDelay: true });
-  const { pids, connections, copies } = await startRabbitNodes(join(folder, 'rabbit'), nodeCount, resources, connect);
+  const { pids, connections, copies } = await startRabbitNodes(join(directory, 'rabbit'), nodeCount, resources, connect);
   for (const one of connections) resources.defer(() => one.close());
   const [connection] = connections;
   if (connection === undefined) throw new Error('Expected a connection to RabbitMQ.');

@@ -21,29 +21,29 @@ type Part = (start: (sockets: number) => Promise<LiveServer>, quick: boolean) =>
 export const ours: Product = { name: 'grapevine', detail: 'gateway, BFFs and three nodes', start: startGrapevine };
 export const lingering: Product = {
   name: 'grapevine with lingerMs 25',
-  start: (folder, sockets) =>
-    startGrapevine(folder, sockets, { environment: { GRAPEVINE_BFF_MOBILE__LINGER_MS: '25' } }),
+  start: (directory, sockets) =>
+    startGrapevine(directory, sockets, { environment: { GRAPEVINE_BFF_MOBILE__LINGER_MS: '25' } }),
 };
 export function released(release: Release): Product {
-  const start: StartLiveServer = (folder, sockets) =>
-    startGrapevine(folder, sockets, { checkout: releasedCheckout(release) });
+  const start: StartLiveServer = (directory, sockets) =>
+    startGrapevine(directory, sockets, { checkout: releasedCheckout(release) });
   return { name: `release ${release}`, start };
 }
 export const socketIo: Product = {
   name: 'socket.io',
   detail: 'stores nothing',
-  start: (folder) => startSocketIo(folder),
+  start: (directory) => startSocketIo(directory),
 };
 export const withRedis: Product = {
   name: 'socket.io and three Redis servers',
   detail: 'every message flushed',
-  start: async (folder) => startSocketIo(folder, await startRedisCopies()),
+  start: async (directory) => startSocketIo(directory, await startRedisCopies()),
 };
 export function withNats(method: SyncMethod): Product {
   return {
     name: 'socket.io and three NATS servers',
     detail: 'every message flushed',
-    start: async (folder) => startSocketIo(folder, await startNatsCopies(method)),
+    start: async (directory) => startSocketIo(directory, await startNatsCopies(method)),
   };
 }
 export const nchan: Product = { name: 'Nchan', detail: 'checks no tokens, stores in memory', start: startNchan };
@@ -56,8 +56,8 @@ export function liveContenders(products: readonly Product[], parts: readonly Par
     contenders: products.map(({ start, ...names }) => ({
       ...names,
       run: async (part) => {
-        await using folder = await temporaryFolder();
-        return (await parts[part]?.((sockets) => start(folder.path, sockets), quick)) ?? [];
+        await using directory = await temporaryFolder();
+        return (await parts[part]?.((sockets) => start(directory.path, sockets), quick)) ?? [];
       },
     })),
   };

@@ -18,7 +18,7 @@ export interface LiveServer extends AsyncDisposable {
 }
 
 /** Starts a server for this many WebSockets, with its files in `folder`. */
-export type StartLiveServer = (folder: string, sockets: number) => Promise<LiveServer>;
+export type StartLiveServer = (directory: string, sockets: number) => Promise<LiveServer>;
 
 /** Connections that are opened at the same time. */
 const openedAtOnce = 50;

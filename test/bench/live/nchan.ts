@@ -10,7 +10,7 @@ const extracted = fileURLToPath(new URL('../../../node_modules/.bin/ngx_nchan_mo
 const installed = '/usr/lib/nginx/modules/ngx_nchan_module.so';
 
 /** nginx with Nchan, one channel for each topic. */
-export const startNchan: StartLiveServer = async (folder, sockets) => {
+export const startNchan: StartLiveServer = async (directory, sockets) => {
   const lines = (port: number): string[] => [
     `server { listen 127.0.0.1:${port};`,
     '  location ~ ^/publish/(.+)$ { nchan_publisher; nchan_channel_id $1; }',
@@ -19,7 +19,7 @@ export const startNchan: StartLiveServer = async (folder, sockets) => {
     '}',
   ];
   const modules = [existsSync(extracted) ? extracted : installed];
-  const { port, child } = await startNginx('Nchan', folder, lines, { modules, connections: sockets + 1_024 });
+  const { port, child } = await startNginx('Nchan', directory, lines, { modules, connections: sockets + 1_024 });
   return {
     ...childServer(child),
     async subscribe(_user, topics) {

@@ -13,12 +13,12 @@ const program = new URL('./socket-io-server.ts', import.meta.url);
 const packets = { open: '0', ping: '2', pong: '3', connect: '40', eventWithAck: '420', ack: '430' };
 
 /** Its clients are bare WebSockets, as those of the others are. It stops `store` when it ends. */
-export async function startSocketIo(folder: string, store?: StoreServers): Promise<LiveServer> {
+export async function startSocketIo(directory: string, store?: StoreServers): Promise<LiveServer> {
   await using resources = new AsyncDisposableStack();
   resources.use(store);
   const secret = randomBytes(32);
   const args = [secret.toString('hex'), ...(store === undefined ? [] : [store.url])];
-  const { port, child } = await startNode('socket.io', program, args, join(folder, 'log'), {});
+  const { port, child } = await startNode('socket.io', program, args, join(directory, 'log'), {});
   const { pids } = resources.use(childServer(child));
   const tokenOf = (sub: string, scope: string): Promise<string> =>
     new SignJWT({ sub, scope }).setProtectedHeader({ alg: 'HS256' }).sign(secret);

@@ -18,7 +18,7 @@ export interface StoreServers extends AsyncDisposable {
 /** A publish waits for two copies. The client is connected to the stream's leader, which is the best case for NATS. */
 export async function startNatsCopies(method: SyncMethod): Promise<StoreServers> {
   await using resources = new AsyncDisposableStack();
-  const servers = await NatsServer.startCluster(copies, (folder) => applySyncMethod(method, folder));
+  const servers = await NatsServer.startCluster(copies, (directory) => applySyncMethod(method, directory));
   for (const server of servers) resources.use(server);
   const leader = await until('the stream has all its copies', async () => {
     await using connection = await connect({ servers: servers.map(({ url }) => url) });

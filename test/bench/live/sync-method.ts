@@ -4,14 +4,14 @@ import { join } from 'node:path';
 
 /**
  * How a JetStream server flushes each message before it acknowledges it. Since release 2.10, it has an option. Debian
- * 12 has an earlier one; there, the file system does it: with the attribute `S` on a folder of ext4, every write to its
- * new files is synchronous.
+ * 12 has an earlier one; there, the file system does it: with the attribute `S` on a directory of ext4, every write to
+ * its new files is synchronous.
  */
 export type SyncMethod = 'option' | 'file attribute';
 
 /** For a message if there is no method. */
 export const syncNeeds =
-  'nats-server 2.10 or newer on PATH, or a folder for temporary files on ext4 and the permission for chattr +S';
+  'nats-server 2.10 or newer on PATH, or a directory for temporary files on ext4 and the permission for chattr +S';
 
 /**
  * Synchronous writes take this many times as long as others, or the attribute has no effect. With it, they wait for the
@@ -21,11 +21,11 @@ const minSlowdown = 10;
 const sampleWrites = 20;
 
 /** Returns the method that works here, or undefined. `folder` must exist. */
-export function findSyncMethod(folder: string): SyncMethod | undefined {
-  const config = join(folder, 'sync.conf');
+export function findSyncMethod(directory: string): SyncMethod | undefined {
+  const config = join(directory, 'sync.conf');
   writeFileSync(config, 'jetstream { sync_interval: always }\n');
   if (spawnSync('nats-server', ['-t', '-c', config], { stdio: 'ignore' }).status === 0) return 'option';
-  const sample = join(folder, 'sample');
+  const sample = join(directory, 'sample');
   mkdirSync(sample);
   try {
     const usualMs = writeMs(join(sample, 'usual'));
@@ -39,19 +39,19 @@ export function findSyncMethod(folder: string): SyncMethod | undefined {
   }
 }
 
-/** Prepares the folder of a server for `method`. Returns what the server needs in its `jetstream` settings. */
-export function applySyncMethod(method: SyncMethod, folder: string): string {
+/** Prepares the directory of a server for `method`. Returns what the server needs in its `jetstream` settings. */
+export function applySyncMethod(method: SyncMethod, directory: string): string {
   if (method === 'option') return 'sync_interval: always';
-  makeSynchronous(folder);
+  makeSynchronous(directory);
   return '';
 }
 
 /**
- * Makes all writes to files synchronous that are created in this folder from now on. Throws if the file system cannot
- * do that.
+ * Makes all writes to files synchronous that are created in this directory from now on. Throws if the file system
+ * cannot do that.
  */
-function makeSynchronous(folder: string): void {
-  const { status, stderr, error } = spawnSync('chattr', ['+S', folder], { encoding: 'utf8' });
+function makeSynchronous(directory: string): void {
+  const { status, stderr, error } = spawnSync('chattr', ['+S', directory], { encoding: 'utf8' });
   if (status !== 0) throw error ?? new Error(stderr);
 }
 

@@ -31,8 +31,8 @@ export function bearerToken(sub: string, scope: string, { kid, secret }: TokenKe
 }
 
 /** Writes the key files and returns the settings that refer to them. */
-export function keyFiles(folder: string): Readonly<Record<string, string>> {
-  const [jwks, edgeKey] = [join(folder, 'jwks.json'), join(folder, 'edge.key')];
+export function keyFiles(directory: string): Readonly<Record<string, string>> {
+  const [jwks, edgeKey] = [join(directory, 'jwks.json'), join(directory, 'edge.key')];
   const key = { kty: 'oct', alg: 'HS256', kid: benchKey.kid, k: benchKey.secret.toString('base64url') };
   writeFileSync(jwks, JSON.stringify({ keys: [key] }));
   writeFileSync(edgeKey, randomBytes(32).toString('hex'));

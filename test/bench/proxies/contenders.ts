@@ -24,14 +24,14 @@ const readySchema = z.object({ ports: z.object({ http: z.int() }) });
  */
 export function startGateway(
   upstream: string,
-  folder: string,
+  directory: string,
   settings: Readonly<Record<string, string>> = {},
 ): Promise<ProxyProcess> {
   const rate = JSON.stringify({ perSecond: 10_000_000, burst: 10_000_000 });
-  return startNode('grapevine gateway', gatewayMain, [], join(folder, 'gateway.log'), {
+  return startNode('grapevine gateway', gatewayMain, [], join(directory, 'gateway.log'), {
     // Without it, the gateway would start again and lose the channel on which it reports its port.
     NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${noGeneratedCode}`,
-    ...keyFiles(folder),
+    ...keyFiles(directory),
     GRAPEVINE_GATEWAY__PORT: '0',
     GRAPEVINE_GATEWAY__ADMIN_PORT: '0',
     GRAPEVINE_GATEWAY__WORKERS: '1',

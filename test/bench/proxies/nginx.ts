@@ -10,12 +10,12 @@ import { startListener } from './listener.ts';
  */
 export async function startNginx(
   name: string,
-  folder: string,
+  directory: string,
   lines: (port: number) => readonly string[],
   { modules = [], connections = 1_024 }: { readonly modules?: readonly string[]; readonly connections?: number } = {},
 ): Promise<ProxyProcess> {
   const port = await lastingPort();
-  const own = join(folder, `nginx-${port}`);
+  const own = join(directory, `nginx-${port}`);
   mkdirSync(own);
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((use) => `${use}_temp_path ${use};`);
   const config = [

@@ -10,10 +10,10 @@ export interface Callers {
 }
 
 /** Returns callers with RS256 tokens, as an identity provider issues them. */
-export function createCallers(count: number, folder: string): Callers {
+export function createCallers(count: number, directory: string): Callers {
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const key = { alg: 'RS256', kid: 'bench' };
-  const [jwksFile, pemFile] = [join(folder, 'jwks.json'), join(folder, 'public.pem')];
+  const [jwksFile, pemFile] = [join(directory, 'jwks.json'), join(directory, 'public.pem')];
   writeFileSync(jwksFile, JSON.stringify({ keys: [{ ...publicKey.export({ format: 'jwk' }), ...key }] }));
   writeFileSync(pemFile, publicKey.export({ format: 'pem', type: 'spki' }));
   const exp = Math.floor(Date.now() / 1_000) + 3_600;

@@ -26,24 +26,24 @@ const { values } = parseArgs({
   },
 });
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
 const stacks: Stack[] = [];
 try {
-  stacks.push(await startDefaultCluster('grapevine', join(folder, 'ours')));
+  stacks.push(await startDefaultCluster('grapevine', join(directory, 'ours')));
   if (values.rival) {
     installRivals(console.error);
-    stacks.push(await startUsualStack(folder));
+    stacks.push(await startUsualStack(directory));
   }
   for (let round = 0; round <= Number(values.rounds); round++)
     await measureAll(round === 0 ? 'warm-up' : `round ${round}`);
 } finally {
   for (const stack of stacks) await stack.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 }
 
 async function measureAll(heading: string): Promise<void> {
   const requests = apis.flatMap((api) => [publishRequest(api, 1), publishRequest(api, 2), pageRequest(api)]);
-  const load = { seconds: Number(values.seconds), scriptFile: join(folder, 'load.lua') };
+  const load = { seconds: Number(values.seconds), scriptFile: join(directory, 'load.lua') };
   for (const clients of values.clients.split(',').map(Number)) {
     for (const request of requests.filter(({ name }) => name.includes(values.only))) {
       for (const stack of stacks) {

@@ -13,24 +13,24 @@ export const usualStack = 'express and Redis Streams';
  * Starts the stack that teams usually build for this task: an express gateway and an express BFF in front of Redis
  * Streams, with one primary and two replicas that sync every write.
  */
-export async function startUsualStack(folder: string): Promise<Stack> {
-  const primary = await startRedis(join(folder, 'redis-1'));
+export async function startUsualStack(directory: string): Promise<Stack> {
+  const primary = await startRedis(join(directory, 'redis-1'));
   const replicas = [
-    await startRedis(join(folder, 'redis-2'), primary.port),
-    await startRedis(join(folder, 'redis-3'), primary.port),
+    await startRedis(join(directory, 'redis-2'), primary.port),
+    await startRedis(join(directory, 'redis-3'), primary.port),
   ];
   const bff = await startNode(
     'express BFF',
     new URL('./usual-bff.ts', import.meta.url),
     [`${primary.port}`],
-    join(folder, 'usual-bff.log'),
+    join(directory, 'usual-bff.log'),
     {},
   );
   const gateway = await startNode(
     'express gateway',
     new URL('./usual-gateway.ts', import.meta.url),
     [`http://127.0.0.1:${bff.port}`, benchKey.secret.toString('base64url')],
-    join(folder, 'usual-gateway.log'),
+    join(directory, 'usual-gateway.log'),
     {},
   );
   const servers = [primary, ...replicas];
@@ -38,7 +38,7 @@ export async function startUsualStack(folder: string): Promise<Stack> {
     name: usualStack,
     port: gateway.port,
     tokenKey: benchKey,
-    copyFolder: join(folder, 'redis-1'),
+    copyFolder: join(directory, 'redis-1'),
     processes: [
       ...[gateway, bff].map(({ name, child }) => ({ name, pid: child.pid ?? 0 })),
       ...servers.map(({ child }, i) => ({ name: `redis-${i + 1}`, pid: child.pid ?? 0 })),
@@ -61,13 +61,13 @@ interface RedisServer {
   readonly child: ChildProcess;
 }
 
-async function startRedis(folder: string, primaryPort?: number): Promise<RedisServer> {
-  mkdirSync(folder);
+async function startRedis(directory: string, primaryPort?: number): Promise<RedisServer> {
+  mkdirSync(directory);
   const port = await freePort();
   const options = {
     port: `${port}`,
     bind: '127.0.0.1',
-    dir: folder,
+    dir: directory,
     save: '',
     appendonly: 'yes',
     appendfsync: 'always',

@@ -15,11 +15,11 @@ const program = new URL('./floor-process.ts', import.meta.url);
  * Starts the floor of a publish: two HTTP hops, one signature, three flushes, two verifications and four encrypted
  * datagrams. It has no tokens, limits or indexes, and handles no failures. It stops with `resources`.
  */
-export async function startFloor(folder: string, resources: AsyncDisposableStack): Promise<Servers> {
+export async function startFloor(directory: string, resources: AsyncDisposableStack): Promise<Servers> {
   const KEY = String(generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
   const processes: StackProcess[] = [];
   const start = async (role: string, ...nextPorts: readonly number[]): Promise<number> => {
-    const file = join(folder, `floor-${processes.length}`);
+    const file = join(directory, `floor-${processes.length}`);
     const { port, child } = await startNode(role, program, [role, file, ...nextPorts.map(String)], `${file}.log`, {
       KEY,
     });

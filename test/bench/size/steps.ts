@@ -38,13 +38,13 @@ export type Measure = (name: StepName, step: () => Promise<unknown>) => Promise<
 /** Deadline of a step, in milliseconds: enough for millions of messages on a busy machine. */
 const stepMs = 4 * 3_600_000;
 
-export async function runSteps(folder: string, messages: number, measure: Measure): Promise<void> {
-  const dataDir = join(folder, 'data');
+export async function runSteps(directory: string, messages: number, measure: Measure): Promise<void> {
+  const dataDir = join(directory, 'data');
   const nodeDir = join(dataDir, 'node-1');
   await withCluster(dataDir, (cluster) => measure('publishing', () => fill(firstNode(cluster), messages)));
   await measure('start', () => withCluster(dataDir));
   await withCluster(dataDir, (cluster) => runOnRunningNode(cluster, measure));
-  await runOnCopy(nodeDir, join(folder, 'copies'), measure);
+  await runOnCopy(nodeDir, join(directory, 'copies'), measure);
   await measure('`fsck`', () => run('fsck', nodeDir));
   await measure('`compact`', () => run('compact', nodeDir));
   await measure('`fsck --rebuild`', () => run('fsck', '--rebuild', nodeDir));
@@ -68,10 +68,10 @@ async function runOnRunningNode(cluster: Cluster, measure: Measure): Promise<voi
 }
 
 /** The new node joins a restored copy, so that the other steps have one node only. */
-async function runOnCopy(nodeDir: string, folder: string, measure: Measure): Promise<void> {
+async function runOnCopy(nodeDir: string, directory: string, measure: Measure): Promise<void> {
   const copy = (from: string, to: string) => promisify(execFile)('cp', ['-a', from, to]);
-  const backup = join(folder, 'backup');
-  const dataDir = join(folder, 'restored');
+  const backup = join(directory, 'backup');
+  const dataDir = join(directory, 'restored');
   await mkdir(dataDir, { recursive: true });
   await measure('backup', () => copy(nodeDir, backup));
   await measure('restore and start', async () => {
@@ -82,7 +82,7 @@ async function runOnCopy(nodeDir: string, folder: string, measure: Measure): Pro
   await measure('a new node’s copy', () =>
     withCluster(dataDir, (cluster) => untilRootsEqual(nodeApis(cluster), stepMs), { nodes: 2 }),
   );
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 }
 
 /** Runs all services in one process, as `serve` does. */

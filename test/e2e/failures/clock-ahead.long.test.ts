@@ -56,11 +56,11 @@ test('after one start with the clock far ahead, new messages have the right date
 });
 
 test('a node whose clock is set back while it runs continues with a new origin', async () => {
-  await using folder = await temporaryFolder();
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(1) });
-  const setBack = join(folder.path, 'set-back');
+  await using directory = await temporaryFolder();
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(1) });
+  const setBack = join(directory.path, 'set-back');
   const wrong = await family.start(1, { ...ahead, CLOCK_SET_BACK: setBack });
-  const key = readIdentityKey(join(folder.path, 'cluster.key'), 'node-identity');
+  const key = readIdentityKey(join(directory.path, 'cluster.key'), 'node-identity');
   const future = new NodeApi('node-1', wrong.api.url, new IdentitySigner(key, 'node', clockAhead));
   await future.publish({ messages: [{ topic, body: 'wrong' }] });
   await writeFile(setBack, '');

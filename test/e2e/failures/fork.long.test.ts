@@ -37,7 +37,7 @@ function publish(node: NodeApi, ...bodies: readonly string[]) {
 
 test('a node that wrote alone after a restored backup reports its fork, continues under a new origin, and adopts the other history on request', async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
-  const [folder, backup] = [join(dataDir, 'node-1'), join(dataDir, 'backup')];
+  const [directory, backup] = [join(dataDir, 'node-1'), join(dataDir, 'backup')];
   let secret = '';
   const oldOrigin = await withCluster(dataDir, { nodes: 2 }, async (first, all) => {
     await publish(first, 'one', 'two');
@@ -46,13 +46,13 @@ test('a node that wrote alone after a restored backup reports its fork, continue
     await untilRootsEqual(all);
     return (await first.root()).origin;
   });
-  await snapshotFolder(folder, backup);
+  await snapshotFolder(directory, backup);
   await withCluster(dataDir, { nodes: 2 }, async (first, all) => {
     await publish(first, 'three');
     await untilRootsEqual(all);
   });
-  await rm(folder, { recursive: true });
-  await cp(backup, folder, { recursive: true });
+  await rm(directory, { recursive: true });
+  await cp(backup, directory, { recursive: true });
   await withCluster(dataDir, { nodes: 1 }, async (alone) => {
     await publish(alone, 'another three');
     await alone.erase([secret]);
@@ -69,7 +69,7 @@ test('a node that wrote alone after a restored backup reports its fork, continue
     }
     const bodies = (await first.topic('fork')).map(({ body }) => body);
     assert.ok(bodies.includes('another three'), 'what was acknowledged is still there');
-    assert.ok((await readdir(folder)).includes(`retired-${oldOrigin}.key`));
+    assert.ok((await readdir(directory)).includes(`retired-${oldOrigin}.key`));
     const status = await grapevine('status', '--data-dir', dataDir);
     assert.equal(status.ending, 1, status.stdout);
     assert.match(status.stdout, /^forked: /);
@@ -82,12 +82,12 @@ test('a node that wrote alone after a restored backup reports its fork, continue
     const adopted = await grapevine('repair', 'node-1', '--adopt', 'node-2', '--yes', '--data-dir', dataDir);
     assert.equal(adopted.ending, 0, adopted.stdout + adopted.stderr);
     assert.match(adopted.stdout, /the history of 1 log was replaced/);
-    const [setAside] = await readdir(join(folder, 'set-aside'));
+    const [setAside] = await readdir(join(directory, 'set-aside'));
     assert.match(
       adopted.stdout,
-      new RegExp(`had different entries 2 to 3; they are kept in its data folder, in set-aside/${setAside}`),
+      new RegExp(`had different entries 2 to 3; they are kept in its data directory, in set-aside/${setAside}`),
     );
-    const kept = await readFile(join(folder, 'set-aside', setAside ?? '', 'messages.jsonl'), 'utf8');
+    const kept = await readFile(join(directory, 'set-aside', setAside ?? '', 'messages.jsonl'), 'utf8');
     assert.partialDeepStrictEqual(JSON.parse(kept.split('\n')[0]), { seq: 2, body: 'another three' });
     assert.match(adopted.stdout, /stay in force \(revocations: 0, erasures: 1\)/);
     await untilRootsEqual(all);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { databaseFolder } from '@grapevine/cluster-node/store/data-folder/database-identity.ts';
+import { databaseDirectory } from '@grapevine/cluster-node/store/data-directory/database-identity.ts';
 import { everything } from '@grapevine/cluster-node/store/keys.ts';
 import { LmdbKeyValue } from '@grapevine/cluster-node/store/lmdb/lmdb-key-value.ts';
 import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
@@ -91,7 +91,7 @@ test('a node that is restored from an old backup continues without a fork', asyn
 });
 
 test('a node rebuilds lost views and trees from its own segments', async () => {
-  const database = LmdbKeyValue.open(databaseFolder(join(dataDir, 'node-1')), { readOnly: false });
+  const database = LmdbKeyValue.open(databaseDirectory(join(dataDir, 'node-1')), { readOnly: false });
   const lost = (['tiles', 'topics', 'postings'] as const).flatMap((table) =>
     Array.from(database.range(table, everything), ([key]) => ({ table, key: key.slice(), value: undefined })),
   );

@@ -22,13 +22,13 @@ const examples = join(root, 'docs/examples/own-services');
 /** Free ports, by the ports of the page. */
 const ports = { 3000: await lastingPort(), 4001: await lastingPort(), 4002: await lastingPort() };
 let cluster: Cluster;
-let folder: string;
+let directory: string;
 let shell: Shell;
 
 /** Copies the examples into a project of their own. Users install the package; here, its sources take its place. */
 async function copyExamples(): Promise<void> {
-  await writeFile(join(folder, 'package.json'), '{"type": "module"}');
-  await symlink(join(root, 'node_modules'), join(folder, 'node_modules'));
+  await writeFile(join(directory, 'package.json'), '{"type": "module"}');
+  await symlink(join(root, 'node_modules'), join(directory, 'node_modules'));
   const server = pathToFileURL(join(root, 'bin/package/server.ts')).href;
   for (const name of await readdir(examples)) {
     const text = (await readFile(join(examples, name), 'utf8'))
@@ -36,13 +36,13 @@ async function copyExamples(): Promise<void> {
       // Tests share the machine with other programs.
       .replace('deadlineMs: 2000', 'deadlineMs: 60000')
       .replace(/\b(3000|4001|4002)\b/g, (port) => ports[port]);
-    await writeFile(join(folder, name), text);
+    await writeFile(join(directory, name), text);
   }
 }
 
 async function startProgram(name: string, port: number): Promise<void> {
   const env = { ...process.env, GATEWAY: cluster.gateway, PORT: String(port) };
-  const child = spawn(process.execPath, [name], { cwd: folder, env });
+  const child = spawn(process.execPath, [name], { cwd: directory, env });
   resources.defer(() => void child.kill());
   let printed = '';
   for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
@@ -51,9 +51,9 @@ async function startProgram(name: string, port: number): Promise<void> {
 }
 
 before(async () => {
-  folder = resources.use(await temporaryFolder()).path;
+  directory = resources.use(await temporaryFolder()).path;
   await copyExamples();
-  const options = { dataDir: join(folder, 'data'), single: true, config: join(folder, 'grapevine.yaml') };
+  const options = { dataDir: join(directory, 'data'), single: true, config: join(directory, 'grapevine.yaml') };
   cluster = resources.adopt(await startCluster(options), stopCluster);
   const programs = [...page.matchAll(/^PORT=(\d+) node (\S+)$/gm)];
   assert.equal(programs.length, 3);
@@ -65,7 +65,7 @@ before(async () => {
     GATEWAY: cluster.gateway,
     GRAPEVINE_DATA_DIR: options.dataDir,
   };
-  shell = resources.adopt(new Shell(folder, environment), (one) => one.end());
+  shell = resources.adopt(new Shell(directory, environment), (one) => one.end());
   await shell.run(`npx() { shift; node ${join(root, 'bin/grapevine.js')} "$@"; }`);
 });
 
@@ -109,7 +109,7 @@ test('the shop does not count as another version of Grapevine', async () => {
 
 test('a route that is added to the file works without a restart', async () => {
   assert.equal(await statusOf('/sale'), 404);
-  const file = join(folder, 'grapevine.yaml');
+  const file = join(directory, 'grapevine.yaml');
   const route = '    - {name: sale, path: /sale, redirect: /, scopes: public}\n';
   await writeFile(file, (await readFile(file, 'utf8')).replace('  extraRoutes:\n', `$&${route}`));
   await until('the route redirects', async () => (await statusOf('/sale')) === 302, 60_000);

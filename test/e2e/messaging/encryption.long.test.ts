@@ -282,8 +282,8 @@ test('the schema of the manual keeps out plain text', async (t) => {
   const schema = /The schema `(.*?)`/.exec(
     await readFile(new URL('../../../docs/build/encryption.md', import.meta.url), 'utf8'),
   )[1];
-  await using folder = await temporaryFolder();
-  const file = join(folder.path, 'sealed.json');
+  await using directory = await temporaryFolder();
+  const file = join(directory.path, 'sealed.json');
   await writeFile(file, schema);
   await command('schema', 'set', 'secret/checked', file, '--data-dir', server.dataDir);
   await client(t).publish('secret/checked', secret);
@@ -310,8 +310,8 @@ test('the proof of an encrypted message is valid, also for the command line and 
   const [message, proof] = [await ada.message(id), await ada.proof(id)];
   assert.equal(verifyMessageProof(proof, { message: message.sealed }).valid, true);
 
-  await using folder = await temporaryFolder();
-  const receipt = join(folder.path, 'receipt.json');
+  await using directory = await temporaryFolder();
+  const receipt = join(directory.path, 'receipt.json');
   for (const flag of ['--save', '--receipt']) {
     assert.equal((await command('verify', id, flag, receipt, '--data-dir', server.dataDir)).ending, 0);
   }

@@ -9,15 +9,15 @@ import { type Cluster, startCluster } from '../cluster.ts';
  * client library expects has to come through the gateway as well.
  */
 describe('GraphQL over HTTP through the gateway', () => {
-  let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+  let directory: Awaited<ReturnType<typeof temporaryFolder>>;
   let cluster: Cluster;
   before(async () => {
-    folder = await temporaryFolder();
-    cluster = await startCluster({ dataDir: folder.path, nodes: 1, single: true });
+    directory = await temporaryFolder();
+    cluster = await startCluster({ dataDir: directory.path, nodes: 1, single: true });
   });
   after(async () => {
     await cluster.stop();
-    await folder[Symbol.asyncDispose]();
+    await directory[Symbol.asyncDispose]();
   });
 
   const audits = serverAudits({

@@ -41,8 +41,8 @@ const keyScopes = {
 };
 
 test('the services on Kubernetes form a cluster with the keys of `grapevine init`, and pass the check', async () => {
-  await using folder = await temporaryFolder();
-  const deployment = join(folder.path, 'deployment');
+  await using directory = await temporaryFolder();
+  const deployment = join(directory.path, 'deployment');
   const { stderr } = await grapevine('init', '--nodes', 'localhost', '--out', deployment);
   assert.equal(stderr, '');
   for (const [name, scope] of Object.entries(keyScopes)) {
@@ -68,7 +68,7 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
     GRAPEVINE_NODE__HOST: '127.0.0.1',
     GRAPEVINE_NODE__HTTP_PORT: `${ports.node}`,
     GRAPEVINE_NODE__UDP_PORT: `${await lastingPort()}`,
-    GRAPEVINE_NODE__DATA_DIR: join(folder.path, 'data'),
+    GRAPEVINE_NODE__DATA_DIR: join(directory.path, 'data'),
     GRAPEVINE_NODE__REGISTRY__SERVERS: servers,
     GRAPEVINE_NODE__QUEUES__VOTERS: '[node-0]',
     GRAPEVINE_BFF_WEB__GATEWAY_METRICS__PORT: `${admin}`,
@@ -102,7 +102,7 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
   const services = [];
   try {
     for (const { name, args = [], env = [], files, probes, livenessProbe } of readContainers()) {
-      const config = join(folder.path, name);
+      const config = join(directory.path, name);
       await mkdir(config);
       await copyFile(join(root, 'deploy/kubernetes/grapevine.yaml'), join(config, 'grapevine.yaml'));
       for (const file of files) await copyFile(join(deployment, 'secrets', file), join(config, file));

@@ -108,8 +108,8 @@ describe('instances are discovered', () => {
   });
 
   test('by a file', async () => {
-    await using folder = await temporaryFolder();
-    const path = `${folder.path}/web`;
+    await using directory = await temporaryFolder();
+    const path = `${directory.path}/web`;
     const change = async (addresses: readonly string[]): Promise<void> => {
       await writeFile(`${path}.new`, `${addresses.join('\n')}\n`);
       await rename(`${path}.new`, path);

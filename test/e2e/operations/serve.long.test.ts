@@ -15,7 +15,7 @@ import { grapevine, spawnGrapevine } from '../command.ts';
 /** Time for a start on a busy machine, which may have to build the bundles. */
 const startMs = 120_000;
 
-/** Writes the folder of a host with all roles, on reserved ports. */
+/** Writes the directory of a host with all roles, on reserved ports. */
 async function initHost(out: string, base: number): Promise<string> {
   const file = `${out}/127.0.0.1/grapevine.yaml`;
   await grapevine('init', '--out', out, '--nodes', '127.0.0.1');
@@ -52,17 +52,17 @@ function start(...args: string[]) {
 }
 
 test('serve continues with the data of separate services, survives failing roles, and stops in order', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const base = await freeBasePort(1);
-  const file = await initHost(folder.path, base);
-  const host = `${folder.path}/127.0.0.1`;
+  const file = await initHost(directory.path, base);
+  const host = `${directory.path}/127.0.0.1`;
   await using dispatcher = Object.assign(new Agent({ connect: { ca: await readFile(`${host}/ca.pem`) } }), {
     [Symbol.asyncDispose]: () => dispatcher.destroy(),
   });
   const key = async () => {
     const scope = ['--scope', 'messages:read messages:write'];
-    const { stdout } = await grapevine('api-key', '--data-dir', folder.path, ...scope);
-    await grapevine('init', '--out', folder.path);
+    const { stdout } = await grapevine('api-key', '--data-dir', directory.path, ...scope);
+    await grapevine('init', '--out', directory.path);
     return { 'x-api-key': stdout.trim(), 'content-type': 'application/json' };
   };
   const call = async (port: number, path: string, init = {}) => {
@@ -117,9 +117,9 @@ test('serve continues with the data of separate services, survives failing roles
 });
 
 test('a host that gets its node while it runs rejects only a configuration with another name', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const base = await freeBasePort(1);
-  const file = await initHost(folder.path, base);
+  const file = await initHost(directory.path, base);
   const complete = await readFile(file, 'utf8');
   const withoutNode = parseDocument(complete);
   withoutNode.delete('node');
@@ -141,13 +141,13 @@ test('a host that gets its node while it runs rejects only a configuration with 
 });
 
 test('serve fails if its configuration has no service, or none can start', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   for (const [text, message] of [
     ['log: {level: info}', /^serve: .* needs one of the sections node, /],
     ['bffMobile: {port: 0}', /^serve: .*\.key.*CONFIG_INVALID/],
   ]) {
-    await writeFile(`${folder.path}/grapevine.yaml`, text);
-    const { ending, stderr } = await grapevine('serve', '--config', folder.path);
+    await writeFile(`${directory.path}/grapevine.yaml`, text);
+    const { ending, stderr } = await grapevine('serve', '--config', directory.path);
     assert.equal(ending, 1);
     assert.match(stderr, message);
   }

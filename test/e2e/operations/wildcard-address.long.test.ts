@@ -10,8 +10,8 @@ import { nodeApis, untilRootsEqual } from '../node-api.ts';
 import { NodeFamily } from '../node-process.ts';
 
 test('nodes on 0.0.0.0 and on :: find each other by the host that they advertise', async () => {
-  await using folder = await temporaryFolder();
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(3) });
+  await using directory = await temporaryFolder();
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(3) });
   const nodes = [
     await family.start(1, { GRAPEVINE_NODE__HOST: '0.0.0.0' }),
     await family.start(2, { GRAPEVINE_NODE__HOST: '::' }),
@@ -35,12 +35,12 @@ test('a whole cluster listens on all addresses', async () => {
 });
 
 test('a host that this machine does not have is refused in one sentence', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const basePort = await freeBasePort(1);
   // Addresses for documentation (RFC 5737): no machine has one.
   const environment = { GRAPEVINE_NODE__HOST: '203.0.113.7' };
   assert.deepEqual(checkConfig({ environment }).problems, []);
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort, environment });
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort, environment });
   assert.equal(
     await family.complaintsOf(1),
     `node-1: UDP port ${basePort + 101} on 203.0.113.7 (node-1 gossip) cannot be opened: this machine does not have this address. [CONFIG_INVALID]\n`,

@@ -34,10 +34,10 @@ let url: string;
 let settings: string[];
 
 before(async () => {
-  const { path: folder } = resources.use(await temporaryFolder());
-  machine = new HostMachine(join(folder, 'cache'));
-  project = join(folder, 'board');
-  await machine.run(root, 'npm', 'pack', '--pack-destination', folder);
+  const { path: directory } = resources.use(await temporaryFolder());
+  machine = new HostMachine(join(directory, 'cache'));
+  project = join(directory, 'board');
+  await machine.run(root, 'npm', 'pack', '--pack-destination', directory);
   await cp(join(root, 'docs/examples/board'), project, { recursive: true });
   await machine.run(project, 'npm', 'ci', '--ignore-scripts', '--no-audit');
   await machine.run(project, 'npm', 'install', '--no-save', '--no-audit', `../grapevine-${complete.version}.tgz`);
@@ -46,7 +46,7 @@ before(async () => {
 
   const port = await lastingPort();
   url = `http://127.0.0.1:${port}`;
-  const dataDir = join(folder, 'data');
+  const dataDir = join(directory, 'data');
   const environment = { GRAPEVINE_GATEWAY__CORS: JSON.stringify({ origins: [url] }) };
   cluster = resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
   const key = await readFile(join(dataDir, 'secrets/token-key.json'), 'utf8');

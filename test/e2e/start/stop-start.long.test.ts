@@ -100,7 +100,7 @@ test('every killed child is restarted, and cluster.json has the new process', as
   await checkNothingLost();
 });
 
-test('a second cluster on the same folder fails with an error of one line, and the first keeps running', async () => {
+test('a second cluster on the same directory fails with an error of one line, and the first keeps running', async () => {
   const base = `${await freeBasePort(3)}`;
   const { ending, stdout, stderr } = await grapevine('up', '--data-dir', dataDir, '--base-port', base);
   assert.equal(ending, 1);

@@ -16,11 +16,11 @@ import { until } from '../../fixtures/until.ts';
 const pidOf = (dataDir) => JSON.parse(readFileSync(join(dataDir, 'cluster.json'), 'utf8')).processes[0].pid;
 
 /** Runs a test program of its own, with `startGrapevine` imported, and with its temporary files in `folder`. */
-function run(program, folder) {
+function run(program, directory) {
   const start = `import { startGrapevine } from '${import.meta.resolve('../../../bin/package/testing.ts')}';`;
   const child = spawn(process.execPath, ['--input-type=module', '--eval', `${start}${program}`], {
     detached: true,
-    env: { ...process.env, TMPDIR: folder, GRAPEVINE_GATEWAY__UNKNOWN_OPTION: '1' },
+    env: { ...process.env, TMPDIR: directory, GRAPEVINE_GATEWAY__UNKNOWN_OPTION: '1' },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const ended = once(child, 'exit');
@@ -49,25 +49,25 @@ test('a server has the configuration, signs tokens for it, and is gone at the en
 });
 
 test('an invalid configuration is the error of the start, and leaves nothing behind', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const program =
     'await startGrapevine({ config: { gatway: {} } }).catch(({ message }) => console.log(JSON.stringify(message)));';
-  const { printed, ended } = run(program, folder.path);
+  const { printed, ended } = run(program, directory.path);
   assert.match(await printed, /did not start.*gatway/);
-  assert.deepEqual([await ended, readdirSync(folder.path)], [[0, null], []]);
+  assert.deepEqual([await ended, readdirSync(directory.path)], [[0, null], []]);
 });
 
 test('nothing stays behind when the whole process group of a test is killed', async () => {
-  await using folder = await temporaryFolder();
-  const { child, printed } = run('console.log((await startGrapevine()).dataDir); process.stdin.resume();', folder.path);
+  await using directory = await temporaryFolder();
+  const { child, printed } = run('console.log((await startGrapevine()).dataDir); process.stdin.resume();', directory.path);
   const pid = pidOf(await printed);
   process.kill(-child.pid, 'SIGKILL');
-  await until('server and folder are gone', () => !isAlive(pid) && readdirSync(folder.path).length === 0);
+  await until('server and directory are gone', () => !isAlive(pid) && readdirSync(directory.path).length === 0);
 });
 
 test('a test that forgets to stop its server ends, and so does the server', async () => {
-  await using folder = await temporaryFolder();
-  const { ended } = run('await (await startGrapevine()).token();', folder.path);
+  await using directory = await temporaryFolder();
+  const { ended } = run('await (await startGrapevine()).token();', directory.path);
   assert.deepEqual(await ended, [0, null]);
-  await until('the folder is gone', () => readdirSync(folder.path).length === 0);
+  await until('the directory is gone', () => readdirSync(directory.path).length === 0);
 });

@@ -11,11 +11,11 @@ import { CertificateAuthority } from '../../fixtures/certificates.ts';
 import { echoWebSocket } from '../support/echo-websockets.ts';
 import { engines, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-tls-upstreams-'));
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-tls-upstreams-'));
 const trusted = getCACertificates();
 after(() => {
   setDefaultCACertificates(trusted);
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 for (const engine of engines) {
@@ -24,7 +24,7 @@ for (const engine of engines) {
     let gateway: RunningGateway;
 
     before(async () => {
-      const authority = new CertificateAuthority(folder, engine);
+      const authority = new CertificateAuthority(directory, engine);
       const { certFile, keyFile } = authority.issue('upstream');
       setDefaultCACertificates([...trusted, readFileSync(authority.caFile, 'utf8')]);
       const credentials = { cert: readFileSync(certFile), key: readFileSync(keyFile) };

@@ -13,11 +13,11 @@ import { decodeJwt } from 'jose';
 import { pino } from 'pino';
 import { hmacKey, type RunningGateway, startRunningGateway } from '../support/running-gateway.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-credentials-'));
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-credentials-'));
 const files = {
-  jwksFile: `${folder}/jwks.json`,
-  apiKeysFile: `${folder}/keys.json`,
-  revocationsFile: `${folder}/revoked.json`,
+  jwksFile: `${directory}/jwks.json`,
+  apiKeysFile: `${directory}/keys.json`,
+  revocationsFile: `${directory}/revoked.json`,
 };
 const ada = makeApiKey(systemRandom);
 const bob = makeApiKey(systemRandom);
@@ -51,7 +51,7 @@ beforeEach(async () => {
 after(async () => {
   await gateway.stop();
   await credentials.stop();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 async function outcome(headers: Record<string, string>, method = 'GET'): Promise<string> {

@@ -60,7 +60,7 @@ test('a busy proxy in front of a BFF does not count as a service without revocat
 
 test('a reload that adds the first route to a BFF lets no revoked credential pass', async () => {
   await using resources = new AsyncDisposableStack();
-  const { path: folder } = resources.use(await temporaryFolder());
+  const { path: directory } = resources.use(await temporaryFolder());
   const bff = resources.adopt(await startRecordingUpstream(), (one) => one.stop());
   const ban = { kind: 'principal', id: 'mallory', issuedUntilMs: latestMs, expiresMs: latestMs };
   let hasList = false;
@@ -68,7 +68,7 @@ test('a reload that adds the first route to a BFF lets no revoked credential pas
     const status = request.url === gatewayPaths.follow && !hasList ? 503 : 200;
     response.writeHead(status).end(JSON.stringify({ items: [ban], position: {}, hasMore: false }));
   });
-  const file = `${folder}/grapevine.yaml`;
+  const file = `${directory}/grapevine.yaml`;
   const write = async (routes) => {
     const gateway = { upstreams: { web: [bff.url] }, routes };
     await writeFile(`${file}.new`, JSON.stringify({ gateway }));

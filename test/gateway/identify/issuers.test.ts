@@ -17,7 +17,7 @@ import { type RunningGateway, startRunningGateway } from '../support/running-gat
 const newKey = (): KeyObject => generateKeyPairSync('ed25519').privateKey;
 const keys = { main: newKey(), partner: newKey(), sso: newKey(), legacy: newKey() };
 const resources = new AsyncDisposableStack();
-let folder: string;
+let directory: string;
 let provider: RecordingUpstream;
 let credentials: OpenCredentials;
 let gateway: RunningGateway;
@@ -28,12 +28,12 @@ function jwkOf(key: KeyObject, kid?: string): object {
 }
 
 function write(name: string, value: object): string {
-  writeFileSync(join(folder, name), JSON.stringify(value));
-  return join(folder, name);
+  writeFileSync(join(directory, name), JSON.stringify(value));
+  return join(directory, name);
 }
 
 before(async () => {
-  folder = resources.use(await temporaryFolder()).path;
+  directory = resources.use(await temporaryFolder()).path;
   provider = resources.adopt(await startRecordingUpstream(), (one) => one.stop());
   const { url } = provider;
   const documents = {
@@ -59,7 +59,7 @@ before(async () => {
       apps: {
         issuer: 'apps',
         audience: ['web', 'ios'],
-        jwksFile: join(folder, 'partner.json'),
+        jwksFile: join(directory, 'partner.json'),
         claims: { ...claims, require: { email_verified: true, azp: ['a', 'b'], 'org.id': '*' } },
       },
       'mixed-up': { issuer: `${url}/mixed-up`, audience: 'chat', claims },
@@ -137,7 +137,7 @@ test('a token without kid causes a fetch of its new key, and needs no URL if its
   const publish = (key: KeyObject) =>
     issuer.respondWith((_request, response) => response.end(JSON.stringify({ keys: [jwkOf(key)] })));
   issuer.respondWith((_request, response) => response.writeHead(503).end());
-  const options = { jwksFile: join(folder, 'main.json'), jwksUrl: issuer.url, requireKeyId: false };
+  const options = { jwksFile: join(directory, 'main.json'), jwksUrl: issuer.url, requireKeyId: false };
   const { auth } = configSchema.parse({ gateway: { auth: options } }).gateway;
   const clock = new ManualClock();
   const opened = await openCredentials(auth, { clock, logger: pino({ level: 'silent' }) });

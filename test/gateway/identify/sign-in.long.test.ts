@@ -617,10 +617,10 @@ describe('upstreams can neither read nor set the cookies', () => {
 });
 
 test('a session stays in the cell that its claims named, and signing out ends it there', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const cellAt = async (name, { url }) => {
-    await writeFile(`${folder.path}/${name}`, name.repeat(32));
-    return { edgeKeyFile: `${folder.path}/${name}`, upstreams: { web: [url], mobile: [url] } };
+    await writeFile(`${directory.path}/${name}`, name.repeat(32));
+    return { edgeKeyFile: `${directory.path}/${name}`, upstreams: { web: [url], mobile: [url] } };
   };
   const cells = { eu: await cellAt('eu', gateway.web), us: await cellAt('us', gateway.mobile) };
   const upstreams = { shop: { instances: [gateway.web.url], actsForCaller: true } };

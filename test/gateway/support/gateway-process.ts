@@ -13,10 +13,10 @@ import { hmacKey } from './running-gateway.ts';
 const main = checkoutProgram('gateway/src/main');
 
 /** Key files of the processes that tests start. */
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-gateway-main-'));
-process.once('exit', () => rmSync(folder, { recursive: true }));
-const jwksFile = join(folder, 'jwks.json');
-const edgeKeyFile = join(folder, 'edge.key');
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-gateway-main-'));
+process.once('exit', () => rmSync(directory, { recursive: true }));
+const jwksFile = join(directory, 'jwks.json');
+const edgeKeyFile = join(directory, 'edge.key');
 const key = { kty: 'oct', alg: 'HS256', kid: 'hs', k: hmacKey.toString('base64url') };
 writeFileSync(jwksFile, JSON.stringify({ keys: [key] }));
 writeFileSync(edgeKeyFile, 'a passphrase of more than thirty-two characters');

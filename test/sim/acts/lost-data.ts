@@ -3,7 +3,7 @@ import { milliseconds, nodeIndex } from '../plan/plan.ts';
 import type { World } from '../world.ts';
 import { actKind } from './act-kind.ts';
 
-/** A node loses its data folder and starts as a new origin. */
+/** A node loses its data directory and starts as a new origin. */
 export const loseData = actKind({
   kind: 'lose-data',
   weight: 0.5,
@@ -14,15 +14,15 @@ export const loseData = actKind({
       unlucky.crash(false);
       unlucky.loseData();
       world.checker.diskFailed(unlucky);
-      world.situations.reached('data folder lost');
+      world.situations.reached('data directory lost');
       world.faultFor(downMs, () => unlucky.start());
     });
   },
 });
 
 /**
- * A node's data folder is replaced by an older copy, whatever the other nodes do. For `aloneMs` after its start, they
- * are down.
+ * A node's data directory is replaced by an older copy, whatever the other nodes do. For `aloneMs` after its start,
+ * they are down.
  */
 export const restoreCopy = actKind({
   kind: 'restore-copy',
@@ -36,7 +36,7 @@ export const restoreCopy = actKind({
   }),
   perform(world, { node, ageMs, aloneMs }) {
     world.withNode(node, (unlucky) => {
-      // Before its first start, a node has no folder.
+      // Before its first start, a node has no directory.
       if (!unlucky.running) return;
       const restore = unlucky.copyFolder();
       const kept = unlucky.disk.heads();
@@ -71,7 +71,7 @@ export const restoreBackup = actKind({
       const kept = unlucky.disk.heads();
       const { origin } = unlucky.signer;
       world.unlessHealed(ageMs, () => {
-        // If the data folder was lost since, its backup would bring back another origin.
+        // If the data directory was lost since, its backup would bring back another origin.
         if (unlucky.signer.origin !== origin) return;
         if (mayBeReused(world, kept)) return;
         // As the manual says: one node at a time, while it can reach the others. Otherwise it may reuse sequence

@@ -60,9 +60,9 @@ async function shrinkAndPrint(plan: Plan, broken: Broken, stream: ProgressStream
       line.show(`shrinking: ${acts.length} acts on ${settings.nodes} nodes after ${runs} runs`),
   });
   line.clear();
-  const folder = join(root, 'test/output/sim');
-  mkdirSync(folder, { recursive: true });
-  const file = join(folder, `seed-${plan.settings.seed}-${broken}.json`);
+  const directory = join(root, 'test/output/sim');
+  mkdirSync(directory, { recursive: true });
+  const file = join(directory, `seed-${plan.settings.seed}-${broken}.json`);
   writeFileSync(file, planToJson(smallest));
   console.log(`The smallest plan that breaks ${broken}:\n${planToJson(smallest)}`);
   console.log(`Replay it with: npm run sim -- --replay ${file}`);

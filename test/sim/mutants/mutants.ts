@@ -127,10 +127,10 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { faults: ['restore-backup'] },
   },
   {
-    name: 'continues its log in a copy of its data folder',
+    name: 'continues its log in a copy of its data directory',
     patches: [
       {
-        file: 'cluster-node/src/store/data-folder/origin-database.ts',
+        file: 'cluster-node/src/store/data-directory/origin-database.ts',
         find: 'return recorded !== undefined && recorded !== identity;',
         replace: 'return false;',
       },
@@ -305,12 +305,12 @@ export const mutants: readonly Mutant[] = [
     name: 'reuses a boot epoch',
     patches: [
       {
-        file: 'cluster-node/src/store/data-folder/boot-epoch.ts',
-        find: 'Math.max(clock.wallMs(), readLast(folder) + 1)',
-        replace: 'Math.max(clock.wallMs(), readLast(folder))',
+        file: 'cluster-node/src/store/data-directory/boot-epoch.ts',
+        find: 'Math.max(clock.wallMs(), readLast(directory) + 1)',
+        replace: 'Math.max(clock.wallMs(), readLast(directory))',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/store/data-folder/boot-epoch.test.ts' },
+    caughtBy: { test: 'cluster-node/src/store/data-directory/boot-epoch.test.ts' },
   },
   {
     name: 'ignores the incarnation of a member record',

@@ -117,7 +117,7 @@ test('if no node has a replaced value any more, the value that replaced it is se
   scenario.requireSteady();
 });
 
-test('nodes that have pruned a replaced value report that, and get it back with empty folders', async () => {
+test('nodes that have pruned a replaced value report that, and get it back with empty directories', async () => {
   const scenario = await Scenario.start();
   const [a, b, c] = scenario.nodes;
   const id = await publish(scenario, a, oldValue);

@@ -127,7 +127,7 @@ test('a forgotten node returns with a log that ends inside a pruned range, and n
 });
 
 for (const [name, index, backUp] of [
-  ['a copy of a data folder', 2, (node) => node.copyFolder()],
+  ['a copy of a data directory', 2, (node) => node.copyFolder()],
   ['a snapshot whose own log ends inside a pruned range', 0, (node) => node.snapshot()],
 ]) {
   test(`nothing that was erased comes back from ${name}`, async () => {

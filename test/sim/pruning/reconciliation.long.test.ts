@@ -4,7 +4,7 @@ import { decodeSegment } from '@grapevine/cluster-node/log/segment.ts';
 import { topicsByRule as topics } from '../retention.ts';
 import { Scenario, shapeOf, shows } from '../scripted/scenario.ts';
 
-/** Copies the folder of the third node, and erases a message until no trace of that is left. */
+/** Copies the directory of the third node, and erases a message until no trace of that is left. */
 async function eraseAfterBackup(scenario, id) {
   const [, b, c] = scenario.nodes;
   await scenario.run(500);

@@ -6,12 +6,12 @@ import { checkActs } from '../acts/all-acts.ts';
 import { planFromJson } from '../plan/plan.ts';
 import { outcomeOf } from '../sweep/outcome.ts';
 
-/** Adds a test for each plan in a folder. */
-export function replayPlans(folder: string): void {
+/** Adds a test for each plan in a directory. */
+export function replayPlans(directory: string): void {
   describe('plans that once broke a guarantee', () => {
-    for (const file of globSync('*.json', { cwd: folder })) {
+    for (const file of globSync('*.json', { cwd: directory })) {
       it(`break none any more: ${file.replace('.json', '').replaceAll('-', ' ')}`, async () => {
-        const plan = planFromJson(readFileSync(join(folder, file), 'utf8'));
+        const plan = planFromJson(readFileSync(join(directory, file), 'utf8'));
         checkActs(plan);
         assert.equal((await outcomeOf(plan)).failure, undefined);
       });

@@ -40,7 +40,7 @@ export class Scenario extends Cluster {
     return this.#idOf(node.erase('operator', [id], { acks: 1, timeoutMs: 0 }));
   }
 
-  /** Kills a node, changes its data folder or its settings, and starts it again. */
+  /** Kills a node, changes its data directory or its settings, and starts it again. */
   async restart(node: ScriptedNode, change: () => void = () => {}): Promise<void> {
     node.kill();
     change();

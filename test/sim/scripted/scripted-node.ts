@@ -52,7 +52,7 @@ export class ScriptedNode extends NodeHost {
     return (this.node.log as IndexedLogStore).erasures;
   }
 
-  /** The ids of the messages in its folder `set-aside`. */
+  /** The ids of the messages in its directory `set-aside`. */
   get setAside(): Set<string> {
     const files = [...this.disk.files].filter(([name]) => name.startsWith('set-aside/erased-elsewhere'));
     const lines = files.flatMap(([, text]) => text.split('\n').filter(Boolean));
@@ -79,7 +79,7 @@ export class ScriptedNode extends NodeHost {
     this.disk = this.#newDisk();
   }
 
-  /** Copies the data folder; calling the result puts the copy in its place. */
+  /** Copies the data directory; calling the result puts the copy in its place. */
   copyFolder(): () => void {
     return this.#restoring(this.disk.copy());
   }

@@ -101,8 +101,8 @@ const beforeHandshakeTimeoutMs = 20_000;
 
 /** A node with TLS that begins a handshake only when the test calls `accept`. */
 async function startBusyNode(t) {
-  await using folder = await temporaryFolder();
-  const files = new CertificateAuthority(folder.path, 'ours').issue('node');
+  await using directory = await temporaryFolder();
+  const files = new CertificateAuthority(directory.path, 'ours').issue('node');
   const tls = await MutualTls.open({ files, logger: recordingLog().log });
   await tls.stop();
   const node = createHttpsServer(tls.credentials, (_request, response) => response.end('{}'));

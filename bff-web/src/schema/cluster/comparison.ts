@@ -9,7 +9,7 @@ export const PairStateType = builder.enumType('PairState', {
     ahead: { description: 'The second lacks entries of the first.' },
     diverged: { description: 'Each lacks entries of the other. This is a lag in both directions, not corruption.' },
     forked: {
-      description: 'They have different histories of a log: corruption, a copied data folder or a restored backup.',
+      description: 'They have different histories of a log: corruption, a copied data directory or a restored backup.',
     },
     unreachable: { description: 'One of them did not respond.' },
   } as const,

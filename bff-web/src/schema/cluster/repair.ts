@@ -64,10 +64,10 @@ const RewrittenRecordsType = builder.objectRef<RewrittenRecords>('RewrittenRecor
 });
 
 const SetAsideType = builder.objectRef<SetAsideReport>('SetAside').implement({
-  description: 'A replaced history of a node, and the folder that it was saved to.',
+  description: 'A replaced history of a node, and the directory that it was saved to.',
   fields: (t) => ({
     peer: t.exposeID('peer', { description: 'Name of the member whose history replaced it.' }),
-    folder: t.exposeString('folder', { description: "Path within the node's data folder." }),
+    folder: t.exposeString('folder', { description: "Path within the node's data directory." }),
     firstSeq: t.expose('firstSeq', {
       type: 'BigInt',
       description: 'The first entry that is missing in the other history.',
@@ -75,7 +75,7 @@ const SetAsideType = builder.objectRef<SetAsideReport>('SetAside').implement({
     endSeq: t.expose('endSeq', { type: 'BigInt', description: 'The first entry after the range.' }),
     messages: t.expose('messages', {
       type: [SetAsideMessageType],
-      description: `The first of these messages, at most ${maxMessagesListed}; the folder contains all of them.`,
+      description: `The first of these messages, at most ${maxMessagesListed}; the directory contains all of them.`,
     }),
     rewritten: t.expose('rewritten', { type: RewrittenRecordsType }),
   }),
@@ -138,7 +138,7 @@ builder.mutationField('repair', (t) =>
       from: t.arg.id({ description: 'Name of the member to fetch copies from. Default: any member.' }),
       adopt: t.arg.id({
         description:
-          'Resolves forks between the node and the member with this name: replaces each forked log by that member’s history, and saves the node’s own history to a folder.',
+          'Resolves forks between the node and the member with this name: replaces each forked log by that member’s history, and saves the node’s own history to a directory.',
       }),
       dryRun: t.arg.boolean({ description: 'Reports what the repair would do, without changing anything.' }),
     },

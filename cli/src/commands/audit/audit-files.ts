@@ -1,4 +1,4 @@
-/** The state of an auditor, the folder of evidence beside it, and the file with the keys of the nodes. */
+/** The state of an auditor, the directory of evidence beside it, and the file with the keys of the nodes. */
 import { join } from 'node:path';
 import { decodeKeys, decodeState } from '@grapevine/shared/verifier/audit/audit-state.ts';
 import type { AuditReport, AuditState, Finding, PinnedKey } from '@grapevine/shared/verifier/audit/report.ts';

@@ -9,7 +9,7 @@ import { fakeGateway, runCommand, sendJson, sendProblem } from '../command.fixtu
 const origin = new Origin(1);
 
 test('has an exit code and a line for each outcome, and writes repeated evidence once', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   let heads = {};
   await using gateway = await fakeGateway(({ path }, response) => {
     const node = path.split('/')[5];
@@ -20,7 +20,7 @@ test('has an exit code and a line for each outcome, and writes repeated evidence
     else if (heads[node] === undefined) sendProblem(response, 503, 'UNAVAILABLE', 'Could not reach \u001b[2Jit.');
     else sendJson(response, 200, { items: heads[node], next: null });
   });
-  const state = join(folder.path, 'state.json');
+  const state = join(directory.path, 'state.json');
   const [head, other] = [origin.head(2), origin.head(2, origin.leaves.toReversed())];
   const runs = [
     [

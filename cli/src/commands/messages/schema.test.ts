@@ -31,13 +31,13 @@ test('sends a schema as people save it', async () => {
     'plain.yaml': yaml,
     'marked.yml': `\ufeff${yaml}`,
   };
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   for (const [name, content] of Object.entries(files)) {
-    writeFileSync(join(folder.path, name), content);
+    writeFileSync(join(directory.path, name), content);
     const { code, stdout, requests } = await schema([
       'set',
       'orders/*',
-      join(folder.path, name),
+      join(directory.path, name),
       '--force',
       '--acks',
       '2',
@@ -51,8 +51,8 @@ test('names the line of a mistake, and sends nothing', async () => {
   const { code, stderr, requests } = await schema(['set', 'a', '-'], { stdin: ['type: object\nrequired: [a\n'] });
   assert.deepEqual([code, requests], [1, []]);
   assert.match(stderr, /standard input, line 3, column 1: /);
-  await using folder = await temporaryFolder();
-  const commented = join(folder.path, 'order.json');
+  await using directory = await temporaryFolder();
+  const commented = join(directory.path, 'order.json');
   writeFileSync(commented, '// an order\n{"type": "object"}');
   assert.match((await schema(['set', 'a', commented])).stderr, /order\.json: Unexpected token '\/'/);
   assert.match((await schema(['set', 'a', 'no-such-file.json'])).stderr, /cannot read no-such-file\.json: ENOENT/);

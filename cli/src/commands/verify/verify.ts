@@ -54,8 +54,8 @@ Examples:
 }
 
 async function verify(context: Context, id: string, options: VerifyOptions): Promise<number> {
-  const folder = context.host.cwd();
-  const state = options.state === undefined ? undefined : await requireState(resolve(folder, options.state));
+  const directory = context.host.cwd();
+  const state = options.state === undefined ? undefined : await requireState(resolve(directory, options.state));
   const { proof, consistency } =
     options.receipt === undefined
       ? await fetchProofs(await gatewayFor(context, options), id, state)
@@ -65,7 +65,7 @@ async function verify(context: Context, id: string, options: VerifyOptions): Pro
   stdout.write(options.json === true ? `${printableJson(jsonOf(result))}\n` : describeResult(result, stdout));
   if (!result.valid) return exitCodes.failed;
   if (result.content === 'not-shown') return exitCodes.notShown;
-  if (options.save !== undefined) await writeJson(resolve(folder, options.save), proof);
+  if (options.save !== undefined) await writeJson(resolve(directory, options.save), proof);
   return exitCodes.ok;
 }
 

@@ -10,7 +10,7 @@ export interface Target {
   readonly tokens: ClusterTokens;
   /** Tokens of end users, who send the load instead. */
   readonly userTokens?: readonly string[];
-  /** The folder with its keys, if it runs on this machine. */
+  /** The directory with its keys, if it runs on this machine. */
   readonly dataDir?: string;
   /** Shown in the report. */
   readonly description: string;

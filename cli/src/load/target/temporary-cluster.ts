@@ -38,7 +38,7 @@ const restartMs = 120_000;
 
 type ClusterOptions = Pick<LoadOptions, 'chaos' | 'subscribers' | 'pushes'>;
 
-/** Starts a cluster in a temporary folder, which ends with it. Rejects if `signal` aborts first. */
+/** Starts a cluster in a temporary directory, which ends with it. Rejects if `signal` aborts first. */
 export async function startTemporaryCluster(
   options: ClusterOptions,
   context: Context,

@@ -48,7 +48,7 @@ export function allowedBase(tokens: readonly string[], below: string): string {
 }
 
 export interface UserSigning {
-  /** The folder of a cluster on this machine. */
+  /** The directory of a cluster on this machine. */
   readonly dataDir: string;
   /** A token of that cluster, which shows the issuer and audience that it expects. */
   readonly example: string;

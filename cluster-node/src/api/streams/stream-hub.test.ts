@@ -191,10 +191,10 @@ test('a stream ends if its forged token has no room for the log of a new node', 
 
 test('a stream whose pages all end early passes more closed logs than a token can name', async (t) => {
   const logs = limits.tokenOrigins + 10;
-  await using folder = await temporaryFolder();
-  await fillWithClosedLogs(folder.path, logs);
+  await using directory = await temporaryFolder();
+  await fillWithClosedLogs(directory.path, logs);
   await using opened = new AsyncDisposableStack();
-  const { views } = opened.adopt(await openNodeStore(folder.path), (store) => store.close());
+  const { views } = opened.adopt(await openNodeStore(directory.path), (store) => store.close());
   // Each fetch from the archive brings the next 300 messages.
   let fetched = 0;
   const bodies = {

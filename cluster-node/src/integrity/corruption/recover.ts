@@ -121,7 +121,7 @@ function remember(batch: Batch, found: number, nowMs: number): void {
 
 function beyondRecovery(origin: string): DataCorruption {
   return new DataCorruption(
-    `The log of origin ${origin} does not lead to a signed head. \`grapevine fsck\` lists the corruption. If the node starts with an empty folder, it fetches everything from its peers.`,
+    `The log of origin ${origin} does not lead to a signed head. \`grapevine fsck\` lists the corruption. If the node starts with an empty directory, it fetches everything from its peers.`,
     { origin },
   );
 }

@@ -18,7 +18,7 @@ import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { FrameDecoder } from '../../network/wire/segment-frames.ts';
 import { readAgeCursor, writeAgeCursor } from '../../retention/progress.ts';
-import { diskFolder } from '../../store/data-folder/disk-folder.ts';
+import { diskDirectory } from '../../store/data-directory/disk-directory.ts';
 import type { Table } from '../../store/key-value.ts';
 import { everything, seqKey } from '../../store/keys.ts';
 import type { CheckedSegment, Maintenance } from '../../store/log-store.ts';
@@ -87,7 +87,7 @@ function fsck(store: MemoryLogStore): string[] {
 }
 
 describe('adopting the other branch of a forked log', () => {
-  let folder: string;
+  let directory: string;
   let store: MemoryLogStore;
   let other: MemoryLogStore;
   let calls: string[];
@@ -95,12 +95,12 @@ describe('adopting the other branch of a forked log', () => {
   let successor: OriginLog;
 
   beforeEach(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'grapevine-adopt-'));
+    directory = mkdtempSync(join(tmpdir(), 'grapevine-adopt-'));
     [store, other] = [await storeWith([...own, bob]), await storeWith([...others, bob])];
     calls = [];
     successor = new OriginLog('successor', startHlc + 20_000n);
   });
-  afterEach(() => rmSync(folder, { recursive: true }));
+  afterEach(() => rmSync(directory, { recursive: true }));
 
   async function adopt(changes: Partial<AdoptParts> = {}, dryRun = false): Promise<OriginRepair[]> {
     const watch = createForkWatch(store.log, { members: () => [peer] }, () => historyOf(other.log));
@@ -115,7 +115,7 @@ describe('adopting the other branch of a forked log', () => {
         hold: (origin) => void calls.push(`hold ${origin}`),
         release: (origin) => void calls.push(`release ${origin}`),
       },
-      folder: diskFolder(folder),
+      directory: diskDirectory(directory),
       ownOrigin: successor.id,
       write: (record) => store.log.commit([successor.segment([record])]),
       clock: systemClock,
@@ -131,10 +131,10 @@ describe('adopting the other branch of a forked log', () => {
     return report;
   }
 
-  /** Everything in the folders, oldest first. */
+  /** Everything in the directories, oldest first. */
   function kept(): { segments: Uint8Array[]; messages: { seq: number; idempotencyKey: string | null }[] } {
-    const all = readdirSync(join(folder, 'set-aside')).sort();
-    const files = (name: string): Buffer[] => all.map((one) => readFileSync(join(folder, 'set-aside', one, name)));
+    const all = readdirSync(join(directory, 'set-aside')).sort();
+    const files = (name: string): Buffer[] => all.map((one) => readFileSync(join(directory, 'set-aside', one, name)));
     const lines = files('messages.jsonl').flatMap((text) => text.toString().split('\n').slice(0, -1));
     return {
       segments: files('segments').flatMap((bytes) => new FrameDecoder().push(bytes)),
@@ -142,7 +142,7 @@ describe('adopting the other branch of a forked log', () => {
     };
   }
 
-  it('leaves logs and views as if only the adopted branch had existed, and keeps the other in a folder', async () => {
+  it('leaves logs and views as if only the adopted branch had existed, and keeps the other in a directory', async () => {
     await store.log.maintain((batch, indexes) => {
       writeAgeCursor(batch, 60, alice, 9);
       indexes.flush(batch);
@@ -165,7 +165,7 @@ describe('adopting the other branch of a forked log', () => {
       listed.map(({ seq, idempotencyKey }) => [seq, idempotencyKey]),
       [5, 6, 7, 8, 10].map((seq) => [seq, { 5: 'k', 10: 'common' }[seq] ?? null]),
     );
-    const evidence = JSON.parse(readFileSync(join(folder, where, 'fork.json'), 'utf8'));
+    const evidence = JSON.parse(readFileSync(join(directory, where, 'fork.json'), 'utf8'));
     assert.deepEqual([evidence.origin, evidence.seq, evidence.peer], [alice, 5, 'node-2']);
     assert.equal(readAgeCursor(store.disk, 60, alice), 5, 'retention checks the new entries');
     assert.deepEqual(fsck(store), []);
@@ -224,7 +224,7 @@ describe('adopting the other branch of a forked log', () => {
     });
     syncBuiltinESMExports();
     for (refused of ['messages.jsonl', 'no file']) {
-      const [report] = await adopt({ folder: diskFolder(join(folder, refused)) });
+      const [report] = await adopt({ directory: diskDirectory(join(directory, refused)) });
       assert.equal(report?.state, 'forked');
     }
     assert.deepEqual(
@@ -233,7 +233,7 @@ describe('adopting the other branch of a forked log', () => {
     );
   });
 
-  it('continues after a crash, and two folders together contain the whole branch that was set aside', async () => {
+  it('continues after a crash, and two directories together contain the whole branch that was set aside', async () => {
     let changes = 0;
     const crashing = <Result>(change: Maintenance<Result>): Promise<Result> => {
       changes += 1;
@@ -339,12 +339,12 @@ describe('adopting the other branch of a forked log', () => {
     assert.match(whyNot(await adopt({ ownOrigin: alice })), /moving to a new origin/);
     assert.match(whyNot(await adopt({}, true)), /^That of node-2 would replace this node’s own/);
     assert.deepEqual(contents(store), before);
-    assert.throws(() => readdirSync(join(folder, 'set-aside')), { code: 'ENOENT' });
+    assert.throws(() => readdirSync(join(directory, 'set-aside')), { code: 'ENOENT' });
   });
 
-  it('changes nothing if the branch cannot be read, or cannot be written to the folder', async () => {
+  it('changes nothing if the branch cannot be read, or cannot be written to the directory', async () => {
     const before = contents(store);
-    const [full] = await adopt({ folder: diskFolder('/dev/null') });
+    const [full] = await adopt({ directory: diskDirectory('/dev/null') });
     assert.match(full?.left[0]?.why ?? '', /ENOTDIR/);
     assert.deepEqual(contents(store), before);
     await store.disk.write([{ table: 'segments', key: seqKey(alice, 8), value: undefined }]);

@@ -13,7 +13,7 @@ import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { corrupted } from '../../store/corruption.ts';
-import type { DataFolder } from '../../store/data-folder/data-folder.ts';
+import type { DataDirectory } from '../../store/data-directory/data-directory.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import { seqKey } from '../../store/keys.ts';
 import type { CheckedSegment, LogStore } from '../../store/log-store.ts';
@@ -50,7 +50,7 @@ export interface AdoptParts {
   readonly overcome: (origin: string, seq: number) => Promise<void>;
   readonly holder: LogHolder;
   /** Keeps the branches that are set aside. */
-  readonly folder: DataFolder;
+  readonly directory: DataDirectory;
   /** The origin under which this node writes. */
   readonly ownOrigin: string;
   /** Appends a record to that origin's log, in the order of the calls. Resolves once it is on disk. */
@@ -69,11 +69,11 @@ interface Progress {
 /**
  * Replaces this node's branch of forked logs with that of one peer, because an operator decided so.
  *
- * Nothing is destroyed: the entries that the peer does not have are first written to a folder, with the evidence of the
- * fork, and the revocations and erasures among them to this node's own log. Then they are removed from the log, newest
- * first. The transaction that removes the last of them also appends the first segments of the other branch. So after a
- * crash the log is always a prefix of one branch, no ban is lifted, and the same request continues the work. The rest
- * of the other branch arrives by gossip.
+ * Nothing is destroyed: the entries that the peer does not have are first written to a directory, with the evidence of
+ * the fork, and the revocations and erasures among them to this node's own log. Then they are removed from the log,
+ * newest first. The transaction that removes the last of them also appends the first segments of the other branch. So
+ * after a crash the log is always a prefix of one branch, no ban is lifted, and the same request continues the work.
+ * The rest of the other branch arrives by gossip.
  */
 export class AdoptRun implements RepairTask {
   complete = false;
@@ -153,15 +153,15 @@ export class AdoptRun implements RepairTask {
     }
   }
 
-  /** Writes this node's branch to a folder, and the revocations and erasures in it to this node's own log. */
+  /** Writes this node's branch to a directory, and the revocations and erasures in it to this node's own log. */
   async #setAside(fork: FoundFork, { size: from }: Branch): Promise<SetAsideReport> {
-    const { store, folder, write, clock, logger } = this.#parts;
+    const { store, directory, write, clock, logger } = this.#parts;
     const { origin, seq: firstSeq } = fork;
     const { adopt: peer } = this.#request;
     const endSeq = sizeOf(store.flushed, origin);
     const messages: SetAsideReport['messages'] = [];
     const protective = new ProtectiveRecords(treeOf(store.flushed, origin), write);
-    await using kept = await SetAside.create(folder, forkToJson(fork, peer, clock.wallMs()), clock.wallMs());
+    await using kept = await SetAside.create(directory, forkToJson(fork, peer, clock.wallMs()), clock.wallMs());
     for (let next = from; next < endSeq; ) {
       this.#stop.throwIfAborted();
       const found = await this.#read(origin, next);

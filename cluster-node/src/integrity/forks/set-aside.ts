@@ -1,5 +1,5 @@
 /**
- * A folder for the branch of a forked log that a node has replaced:
+ * A directory for the branch of a forked log that a node has replaced:
  *
  * ```
  * fork.json       the evidence: both signed heads, and proofs that lead from them to the first entry that differs
@@ -13,13 +13,13 @@ import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { encodeFrames } from '../../network/wire/segment-frames.ts';
-import type { DataFolder, GrowingFile } from '../../store/data-folder/data-folder.ts';
+import type { DataDirectory, GrowingFile } from '../../store/data-directory/data-directory.ts';
 import { messageJson } from '../../views/reading/message-json.ts';
 import type { CompleteEntry } from '../../views/stored-entry.ts';
 import type { FoundSegment } from '../corruption/read-segment.ts';
 
-/** The part of a data folder where replaced branches are kept. */
-export const setAsideFolder = 'set-aside';
+/** The part of a data directory where replaced branches are kept. */
+export const setAsideDirectory = 'set-aside';
 
 /** A line of `messages.jsonl`. */
 export function messageLine(stored: CompleteEntry): string {
@@ -27,31 +27,31 @@ export function messageLine(stored: CompleteEntry): string {
   return `${JSON.stringify({ ...messageJson(stored), idempotencyKey })}\n`;
 }
 
-/** Writes one such folder. Every method throws `DISK_FULL` or `DISK_FAILED` if it cannot write. */
+/** Writes one such directory. Every method throws `DISK_FULL` or `DISK_FAILED` if it cannot write. */
 export class SetAside {
-  /** Path within the data folder. */
+  /** Path within the data directory. */
   readonly name: string;
-  readonly #folder: DataFolder;
+  readonly #directory: DataDirectory;
   readonly #fork: Fork;
   readonly #segments: GrowingFile;
   readonly #messages: GrowingFile;
 
-  private constructor(folder: DataFolder, name: string, fork: Fork, [segments, messages]: [GrowingFile, GrowingFile]) {
+  private constructor(directory: DataDirectory, name: string, fork: Fork, [segments, messages]: [GrowingFile, GrowingFile]) {
     this.name = name;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#fork = fork;
     this.#segments = segments;
     this.#messages = messages;
   }
 
-  /** Creates a new folder. Its name contains the time, so two calls need different milliseconds. */
-  static async create(folder: DataFolder, fork: Fork, nowMs: number): Promise<SetAside> {
-    const name = join(setAsideFolder, `${fork.origin}-${fork.seq}-${nowMs}`);
+  /** Creates a new directory. Its name contains the time, so two calls need different milliseconds. */
+  static async create(directory: DataDirectory, fork: Fork, nowMs: number): Promise<SetAside> {
+    const name = join(setAsideDirectory, `${fork.origin}-${fork.seq}-${nowMs}`);
     await using opened = new AsyncDisposableStack();
-    const segments = opened.use(await folder.open(join(name, 'segments')));
-    const messages = await folder.open(join(name, 'messages.jsonl'));
+    const segments = opened.use(await directory.open(join(name, 'segments')));
+    const messages = await directory.open(join(name, 'messages.jsonl'));
     opened.move();
-    return new SetAside(folder, name, fork, [segments, messages]);
+    return new SetAside(directory, name, fork, [segments, messages]);
   }
 
   /** Adds the next segment. Lists its entries from the fork on, except those that retention has erased. */
@@ -66,7 +66,7 @@ export class SetAside {
 
   /** Resolves once everything is flushed to disk. */
   async finish(): Promise<void> {
-    await using evidence = await this.#folder.open(join(this.name, 'fork.json'));
+    await using evidence = await this.#directory.open(join(this.name, 'fork.json'));
     await evidence.append(`${JSON.stringify(this.#fork, undefined, 2)}\n`);
     for (const file of [evidence, this.#segments, this.#messages]) await file.flush();
   }

@@ -23,7 +23,7 @@ import { allRecords } from '../../views/state-records.ts';
 import { checkArchive } from './check-archive.ts';
 import { checkData, type FsckReport, fsck } from './fsck.ts';
 import { Problems } from './problems.ts';
-import { rebuildFolder } from './rebuild-folder.ts';
+import { rebuildDirectory } from './rebuild-directory.ts';
 
 const pageBytes = 4096;
 /** The first two pages say where everything else is. They are excluded, because one of them is an older state. */
@@ -156,27 +156,27 @@ describe('fsck of any store', () => {
   });
 });
 
-describe('fsck of a data folder', () => {
+describe('fsck of a data directory', () => {
   const root = mkdtempSync(join(tmpdir(), 'grapevine-fsck-'));
   after(() => rmSync(root, { recursive: true }));
-  const folder = join(root, 'sound');
+  const directory = join(root, 'sound');
   /**
    * The same database without LMDB's free pages. Their number depends on timing, and corruption of them has no effect.
    */
   const compact = join(root, 'compact');
   before(async () => {
-    const store = await openNodeStore(folder);
+    const store = await openNodeStore(directory);
     for (const segment of sampleSegments()) await store.log.commit([segment]);
     await store.close();
-    cpSync(folder, compact, { recursive: true });
+    cpSync(directory, compact, { recursive: true });
     rmSync(join(compact, 'db', 'data.mdb'));
-    const environment = open(join(folder, 'db'), { readOnly: true });
+    const environment = open(join(directory, 'db'), { readOnly: true });
     await environment.backup(join(compact, 'db'), true);
     await environment.close();
   });
 
-  /** A copy of a data folder with one byte of the database changed. */
-  function corruptedCopy(name: string, offsetIn: (file: Buffer) => number, source = folder): string {
+  /** A copy of a data directory with one byte of the database changed. */
+  function corruptedCopy(name: string, offsetIn: (file: Buffer) => number, source = directory): string {
     const copy = join(root, name);
     cpSync(source, copy, { recursive: true });
     const path = join(copy, 'db', 'data.mdb');
@@ -187,12 +187,12 @@ describe('fsck of a data folder', () => {
     return copy;
   }
 
-  test('finds no problems in a sound folder, even when run twice, and rejects a folder in use', async () => {
-    assert.deepEqual((await fsck(folder)).problems, []);
-    const store = await openNodeStore(folder);
-    assert.match((await fsck(folder)).problems.join(), /Another process uses the data folder/);
+  test('finds no problems in a sound directory, even when run twice, and rejects a directory in use', async () => {
+    assert.deepEqual((await fsck(directory)).problems, []);
+    const store = await openNodeStore(directory);
+    assert.match((await fsck(directory)).problems.join(), /Another process uses the data directory/);
     await store.close();
-    assert.deepEqual((await fsck(folder)).problems, []);
+    assert.deepEqual((await fsck(directory)).problems, []);
   });
 
   test('names the segment of an entry with a flipped bit', async () => {
@@ -216,12 +216,12 @@ describe('fsck of a data folder', () => {
     assert.ok(corrupted > 0);
   });
 
-  test('reports a folder without data and leaves nothing in it, and reports a missing folder', async () => {
-    assert.match((await fsck(join(root, 'nowhere'))).problems.join(), /Data folder/);
+  test('reports a directory without data and leaves nothing in it, and reports a missing directory', async () => {
+    assert.match((await fsck(join(root, 'nowhere'))).problems.join(), /Data directory/);
     const other = mkdtempSync(join(root, 'other-'));
     assert.match((await fsck(other)).problems.join(), /Expected a database/);
     await assert.rejects(
-      rebuildFolder(other, () => {}),
+      rebuildDirectory(other, () => {}),
       /Expected a database/,
     );
     assert.deepEqual(readdirSync(other), []);

@@ -4,8 +4,8 @@ import type { Archive } from '../../archive/archive.ts';
 import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { unlessCorrupted } from '../../store/corruption.ts';
-import { databaseFolder } from '../../store/data-folder/database-identity.ts';
-import { lockFolder } from '../../store/data-folder/folder-lock.ts';
+import { databaseDirectory } from '../../store/data-directory/database-identity.ts';
+import { lockDirectory } from '../../store/data-directory/directory-lock.ts';
 import { entriesIn } from '../../store/head-record.ts';
 import { readJournaled } from '../../store/journal/journaled-key-value.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -29,8 +29,8 @@ export interface FsckReport {
 }
 
 /**
- * Checks the data folder of a stopped node for consistency: computes every leaf hash, root and signature from the raw
- * entries, then compares tiles, heads and views with them. Changes nothing and never throws: unreadable data is
+ * Checks the data directory of a stopped node for consistency: computes every leaf hash, root and signature from the
+ * raw entries, then compares tiles, heads and views with them. Changes nothing and never throws: unreadable data is
  * reported as a problem. With `archive`, also checks the bodies in it. Only corruption of the structure of the database
  * can crash the process, so run it in a separate one (`fsck-main.ts`).
  */
@@ -40,11 +40,11 @@ export async function fsck(dataDir: string, archive?: Archive, onProgress = igno
   let unsigned = 0;
   let database: LmdbKeyValue | undefined;
   let lock: { release(): void } | undefined;
-  await problems.attempt('Data folder', () => {
-    // This comes first, because locking would leave a file in a folder that is no data folder.
-    requireDatabase(databaseFolder(dataDir));
-    lock = lockFolder(dataDir);
-    database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: true });
+  await problems.attempt('Data directory', () => {
+    // This comes first, because locking would leave a file in a directory that is no data directory.
+    requireDatabase(databaseDirectory(dataDir));
+    lock = lockDirectory(dataDir);
+    database = LmdbKeyValue.open(databaseDirectory(dataDir), { readOnly: true });
     const data = readJournaled(database, dataDir);
     checkSchema(data);
     origins.push(...checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems, onProgress));

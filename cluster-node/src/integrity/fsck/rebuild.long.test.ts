@@ -24,7 +24,7 @@ import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { openNodeStore } from '../../node/open-node-store.ts';
 import { Eraser } from '../../retention/eraser.ts';
 import { DataCorruption } from '../../store/corruption.ts';
-import { databaseFolder } from '../../store/data-folder/database-identity.ts';
+import { databaseDirectory } from '../../store/data-directory/database-identity.ts';
 import { positionChanges, readPosition, withNewSalt } from '../../store/journal/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../../store/key-value.ts';
 import { everything, seqKey } from '../../store/keys.ts';
@@ -39,7 +39,7 @@ import { repairSegment } from '../corruption/repair-segment.ts';
 import { checkData, fsck } from './fsck.ts';
 import { Problems } from './problems.ts';
 import { rebuild } from './rebuild.ts';
-import { rebuildFolder } from './rebuild-folder.ts';
+import { rebuildDirectory } from './rebuild-directory.ts';
 
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
@@ -197,13 +197,13 @@ describe('a rebuild of any store', () => {
 });
 
 function databaseIn(dataDir: string): Buffer {
-  return readFileSync(dataFile(databaseFolder(dataDir)));
+  return readFileSync(dataFile(databaseDirectory(dataDir)));
 }
 
-describe('a rebuild of a data folder', () => {
+describe('a rebuild of a data directory', () => {
   const root = mkdtempSync(join(tmpdir(), 'grapevine-rebuild-'));
   after(() => rmSync(root, { recursive: true }));
-  const folder = join(root, 'damaged');
+  const directory = join(root, 'damaged');
   /** Contents of the sound store. */
   let expected: ReturnType<typeof contents>;
 
@@ -214,17 +214,17 @@ describe('a rebuild of a data folder', () => {
     cpSync(join(root, 'sound'), join(root, 'killed'), { recursive: true });
     expected = contents(store.log.flushed);
     await store.close();
-    cpSync(join(root, 'sound'), folder, { recursive: true });
-    const database = LmdbKeyValue.open(databaseFolder(folder), { readOnly: false });
+    cpSync(join(root, 'sound'), directory, { recursive: true });
+    const database = LmdbKeyValue.open(databaseDirectory(directory), { readOnly: false });
     const lost: Change[] = (['tiles', 'topics', 'postings', 'hidden', 'runs'] as const).flatMap((table) =>
       Array.from(database.range(table, everything), ([key]) => ({ table, key: key.slice(), value: undefined })),
     );
     await database.write(lost.filter((_, i) => i % 3 === 0));
     await database.close();
-    assert.notDeepEqual((await fsck(folder)).problems, []);
+    assert.notDeepEqual((await fsck(directory)).problems, []);
   });
 
-  /** Fails unless the folder is fully restored and a node can use it. */
+  /** Fails unless the directory is fully restored and a node can use it. */
   async function requireRestored(dataDir: string): Promise<void> {
     assert.deepEqual((await fsck(dataDir)).problems, []);
     assert.ok(!existsSync(join(dataDir, 'db', 'rebuild')));
@@ -237,31 +237,31 @@ describe('a rebuild of a data folder', () => {
   }
 
   it('includes the data in the journal', async () => {
-    await rebuildFolder(join(root, 'killed'), () => undefined);
+    await rebuildDirectory(join(root, 'killed'), () => undefined);
     await requireRestored(join(root, 'killed'));
   });
 
   it('keeps the owner and mode of the database, even if root runs it', async () => {
     const dataDir = join(root, 'of another user');
     await (await openNodeStore(dataDir)).close();
-    const file = dataFile(databaseFolder(dataDir));
+    const file = dataFile(databaseDirectory(dataDir));
     const access = () => ['uid', 'gid', 'mode'].map((field) => statSync(file)[field]);
     chmodSync(file, 0o640);
     if (process.getuid() === 0) chownSync(file, 4242, 4243);
     const before = access();
-    await rebuildFolder(dataDir, () => undefined);
+    await rebuildDirectory(dataDir, () => undefined);
     assert.deepEqual(access(), before);
   });
 
-  it('works if the folder of the database is a link to another disk', async (t) => {
+  it('works if the directory of the database is a link to another disk', async (t) => {
     const dataDir = join(root, 'linked');
     await (await openNodeStore(dataDir)).close();
     const disk = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : root, 'grapevine-rebuild-'));
     t.after(() => rmSync(disk, { recursive: true }));
-    cpSync(databaseFolder(dataDir), disk, { recursive: true });
-    rmSync(databaseFolder(dataDir), { recursive: true });
-    symlinkSync(disk, databaseFolder(dataDir));
-    await rebuildFolder(dataDir, () => undefined);
+    cpSync(databaseDirectory(dataDir), disk, { recursive: true });
+    rmSync(databaseDirectory(dataDir), { recursive: true });
+    symlinkSync(disk, databaseDirectory(dataDir));
+    await rebuildDirectory(dataDir, () => undefined);
     assert.deepEqual((await fsck(dataDir)).problems, []);
   });
 
@@ -276,7 +276,7 @@ describe('a rebuild of a data folder', () => {
       writer.segment([erasureRecord('ops', [{ id: secret.leafHashes.toHex(), topic: 'news' }])]),
     ]);
     await store.close();
-    await rebuildFolder(dataDir, () => undefined);
+    await rebuildDirectory(dataDir, () => undefined);
     assert.ok(journal().includes('the secret'));
     store = await openNodeStore(dataDir);
     const eraser = new Eraser({ ...store, store: store.log, hash: nodeTreeHash, clock: systemClock });
@@ -288,8 +288,8 @@ describe('a rebuild of a data folder', () => {
   it('can be interrupted at any moment and started again', async () => {
     const copies: string[] = [];
     const copy = join(root, 'copy');
-    cpSync(folder, copy, { recursive: true });
-    await rebuildFolder(copy, () => {
+    cpSync(directory, copy, { recursive: true });
+    await rebuildDirectory(copy, () => {
       const left = join(root, `left ${copies.length}`);
       cpSync(copy, left, { recursive: true });
       copies.push(left);
@@ -299,8 +299,8 @@ describe('a rebuild of a data folder', () => {
     for (const left of copies) {
       assert.ok(existsSync(join(left, 'db', 'rebuild', 'data.mdb')));
       // A node can start from it as well as before.
-      assert.ok(databaseIn(left).equals(databaseIn(folder)));
-      await rebuildFolder(left, () => undefined);
+      assert.ok(databaseIn(left).equals(databaseIn(directory)));
+      await rebuildDirectory(left, () => undefined);
       await requireRestored(left);
     }
   });
@@ -308,28 +308,28 @@ describe('a rebuild of a data folder', () => {
   it('can be killed and started again', async () => {
     const main = fileURLToPath(new URL('../../fsck-main.ts', import.meta.url));
     const copy = join(root, 'killed midway');
-    cpSync(folder, copy, { recursive: true });
+    cpSync(directory, copy, { recursive: true });
     const child = spawn(process.execPath, [main, copy, '--rebuild'], { stdio: ['ignore', 'pipe', 'inherit'] });
     const ended = once(child, 'close');
     await once(child.stdout, 'data');
     child.kill('SIGKILL');
     child.stdout.resume();
     await ended;
-    await rebuildFolder(copy, () => undefined);
+    await rebuildDirectory(copy, () => undefined);
     await requireRestored(copy);
   });
 
   it('changes nothing if it fails', async () => {
     const copy = join(root, 'without journal');
-    cpSync(folder, copy, { recursive: true });
-    const database = LmdbKeyValue.open(databaseFolder(copy), { readOnly: false });
+    cpSync(directory, copy, { recursive: true });
+    const database = LmdbKeyValue.open(databaseDirectory(copy), { readOnly: false });
     const position = readPosition(database) ?? assert.fail();
     await database.write(positionChanges(withNewSalt(position)));
     await database.close();
     rmSync(join(copy, 'journal-0'));
     const before = databaseIn(copy);
     await assert.rejects(
-      rebuildFolder(copy, () => undefined),
+      rebuildDirectory(copy, () => undefined),
       /Expected the journal/,
     );
     assert.ok(!existsSync(join(copy, 'db', 'rebuild')));

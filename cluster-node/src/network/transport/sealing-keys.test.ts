@@ -16,8 +16,8 @@ const [a = '', b = ''] = ['a', 'b'].map((letter) => letter.repeat(40));
 const [origin, peer] = ['0a'.repeat(16), '0b'.repeat(16)] as const;
 
 test('datagrams are sealed and opened during a change of keys, and refused with the old key afterwards', async (t) => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'cluster.key');
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'cluster.key');
   await writeFile(path, `${a}\n`);
   const { log } = recordingLog();
   const keys = await KeyFile.open({ path, rotateAfterMs: 500, clock: systemClock, logger: log, pollMs: 20 });
@@ -49,8 +49,8 @@ test('datagrams are sealed and opened during a change of keys, and refused with 
 });
 
 test('a change of keys while the first ones are derived is followed', async (t) => {
-  await using folder = await temporaryFolder();
-  const path = join(folder.path, 'cluster.key');
+  await using directory = await temporaryFolder();
+  const path = join(directory.path, 'cluster.key');
   await writeFile(path, `${a}\n`);
   const { log } = recordingLog();
   const file = await KeyFile.open({ path, rotateAfterMs: 0, clock: systemClock, logger: log });

@@ -10,8 +10,8 @@ import { type PeerAccess, PeerClient } from '../../reconciliation/peers/peer-cli
 import { httpUrl } from '../../replication/membership-report.ts';
 import type { ExpiringRecords } from '../../retention/record-eraser.ts';
 import type { UnfinishedWork } from '../../retention/unfinished-work.ts';
-import type { DataFolder } from '../../store/data-folder/data-folder.ts';
-import { hasLostVotes, votesRecovered } from '../../store/data-folder/voter-state.ts';
+import type { DataDirectory } from '../../store/data-directory/data-directory.ts';
+import { hasLostVotes, votesRecovered } from '../../store/data-directory/voter-state.ts';
 import type { EntryReader } from '../../views/stored-entry.ts';
 import { BacklogFigures } from './backlog/backlog-figures.ts';
 import { NewQueues } from './backlog/new-queues.ts';
@@ -37,7 +37,7 @@ export interface OpenQueuesParts {
   readonly bootEpoch: number;
   readonly access: PeerAccess;
   readonly agreedClock: AgreedClock;
-  readonly folder: DataFolder;
+  readonly directory: DataDirectory;
   /** Its monotonic time has to count while the machine is suspended. */
   readonly clock: Clock;
   readonly cpu: Cpu;
@@ -69,7 +69,7 @@ export function openQueues({
   settings,
   node,
   store,
-  folder,
+  directory,
   clock,
   ...parts
 }: OpenQueuesParts): OpenQueues | undefined {
@@ -104,7 +104,7 @@ export function openQueues({
       boot: parts.bootEpoch,
       voters,
       leaseMs,
-      hasLostVotes: hasLostVotes(folder, store.log.heads().length === 0),
+      hasLostVotes: hasLostVotes(directory, store.log.heads().length === 0),
     },
     node: queueNode,
     store: store.log.flushed,
@@ -119,7 +119,7 @@ export function openQueues({
       const vote = await new PeerClient(address, parts.access, timeoutSignal(clock, timeoutMs)).vote(request);
       return vote && { ...vote, vector: closedLogs.expand(vote.vector) };
     },
-    onVotesRecovered: () => votesRecovered(folder),
+    onVotesRecovered: () => votesRecovered(directory),
     clock,
     random: parts.random,
     cpu: parts.cpu,

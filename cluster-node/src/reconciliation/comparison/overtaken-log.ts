@@ -134,7 +134,7 @@ function leftIn(segment: Segment): StaleMessage {
 function requireSameBranch(parts: OvertakenParts, prunedRange: PrunedRange): void {
   if (continuesOwnLog(parts, prunedRange)) return;
   const found = `The log of origin ${prunedRange.origin} cannot continue: it forked before a part that is pruned.`;
-  throw new GrapevineError('UNAVAILABLE', `${found} Start this node with an empty data folder.`);
+  throw new GrapevineError('UNAVAILABLE', `${found} Start this node with an empty data directory.`);
 }
 
 function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, prunedRange: PrunedRange): boolean {

@@ -5,16 +5,16 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
-import { diskFolder } from '../../store/data-folder/disk-folder.ts';
+import { diskDirectory } from '../../store/data-directory/disk-directory.ts';
 import { DiskReserve } from '../../store/disk/disk-reserve.ts';
 import { StaleMessageFile } from './stale-message-file.ts';
 
 test('the file takes at most half of the room for new messages, and routine messages a quarter', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
-  const path = join(folder.path, 'set-aside/erased-elsewhere-1.jsonl');
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
+  const path = join(directory.path, 'set-aside/erased-elsewhere-1.jsonl');
   const reserve = { fileRoomBytes: 100_000 };
   const file = new StaleMessageFile(
-    { folder: diskFolder(folder.path), reserve, logger: createLogger({ name: 't', level: 'silent' }) },
+    { directory: diskDirectory(directory.path), reserve, logger: createLogger({ name: 't', level: 'silent' }) },
     1,
   );
   const [entry] = new OriginLog('a').segment([{ body: 'x'.repeat(9_000) }]).entries;
@@ -29,14 +29,14 @@ test('the file takes at most half of the room for new messages, and routine mess
 });
 
 test('free pages of the database are no room for the file', async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
   const logger = createLogger({ name: 't', level: 'silent' });
   const measure = async () => ({ totalBytes: 1e9, freeBytes: 2e6, reusableBytes: 9e8, usedBytes: 9e7 });
   const reserve = new DiskReserve({ measure, written: { writtenBytes: 0, appliedBytes: 0 }, logger }, undefined);
   await reserve.measure();
   const [entry] = new OriginLog('a').segment([{ body: 'x' }]).entries;
-  await new StaleMessageFile({ folder: diskFolder(folder.path), reserve, logger }, 1).append([
+  await new StaleMessageFile({ directory: diskDirectory(directory.path), reserve, logger }, 1).append([
     { id: '0'.repeat(64), entry },
   ]);
-  assert.deepEqual(readdirSync(folder.path), []);
+  assert.deepEqual(readdirSync(directory.path), []);
 });

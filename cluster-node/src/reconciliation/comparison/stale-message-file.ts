@@ -1,12 +1,12 @@
 import type { Logger } from 'pino';
-import { messageLine, setAsideFolder } from '../../integrity/forks/set-aside.ts';
-import type { DataFolder } from '../../store/data-folder/data-folder.ts';
+import { messageLine, setAsideDirectory } from '../../integrity/forks/set-aside.ts';
+import type { DataDirectory } from '../../store/data-directory/data-directory.ts';
 import type { DiskReserve } from '../../store/disk/disk-reserve.ts';
 import type { CompleteEntry } from '../../views/stored-entry.ts';
 import type { StaleMessageKind } from './stale-messages.ts';
 
 export interface StaleMessageFileParts {
-  readonly folder: DataFolder;
+  readonly directory: DataDirectory;
   readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
   readonly logger: Logger;
 }
@@ -28,7 +28,7 @@ export class StaleMessageFile {
 
   /** Returns false, and saves nothing, if there is no room. Throws `DISK_FULL` or `DISK_FAILED`. */
   async append(messages: readonly CompleteEntry[], kind: StaleMessageKind): Promise<boolean> {
-    const { folder, reserve, logger } = this.#parts;
+    const { directory, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
     const bytes = Buffer.byteLength(lines);
     const count = { messages: messages.length };
@@ -38,7 +38,7 @@ export class StaleMessageFile {
       if (kind !== 'only-copy') logger.warn(count, 'no room to set messages aside that the other nodes have erased');
       return false;
     }
-    await using file = await folder.open(`${setAsideFolder}/${this.#name}`);
+    await using file = await directory.open(`${setAsideDirectory}/${this.#name}`);
     await file.append(lines);
     await file.flush();
     this.#bytes += bytes;

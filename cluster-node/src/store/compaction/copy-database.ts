@@ -27,9 +27,9 @@ const fileOptions = { ...binary, maxDbs: tables.length, overlappingSync: false }
  * Copies the database in `folder` to the empty file `path`, and compares the two. Does not flush the copy. Throws
  * `DATA_FORMAT_UNKNOWN` for an unknown table, and `DATA_DAMAGED` if records are missing or out of order.
  */
-export async function copyDatabase(folder: string, path: string, beforeBatch: BeforeBatch): Promise<void> {
+export async function copyDatabase(directory: string, path: string, beforeBatch: BeforeBatch): Promise<void> {
   await using opened = new AsyncDisposableStack();
-  const source = open<Buffer, Buffer>(folder, { ...fileOptions, readOnly: true });
+  const source = open<Buffer, Buffer>(directory, { ...fileOptions, readOnly: true });
   opened.defer(() => source.close());
   const target = open<Buffer, Buffer>(path, { ...fileOptions, noSubdir: true, noSync: true });
   opened.defer(() => target.close());

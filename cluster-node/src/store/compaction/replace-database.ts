@@ -6,9 +6,9 @@
 
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { databaseFolder, databaseIdentity, fileIdentity } from '../data-folder/database-identity.ts';
-import { isOriginal, originDatabaseFile } from '../data-folder/origin-database.ts';
-import { votesFile } from '../data-folder/voter-state.ts';
+import { databaseDirectory, databaseIdentity, fileIdentity } from '../data-directory/database-identity.ts';
+import { isOriginal, originDatabaseFile } from '../data-directory/origin-database.ts';
+import { votesFile } from '../data-directory/voter-state.ts';
 import { isSystemError, unusable } from '../disk/disk-trouble.ts';
 import { flushPath, readIfPresent, renameDurably } from '../disk/durable-file.ts';
 import { dataFile } from '../lmdb/lmdb-key-value.ts';
@@ -16,26 +16,26 @@ import { createLike } from './create-like.ts';
 
 /** Where a compaction writes its copy: in the same file system as the database. */
 export function compactCopy(dataDir: string): string {
-  return join(databaseFolder(dataDir), 'compact.mdb');
+  return join(databaseDirectory(dataDir), 'compact.mdb');
 }
 
 function noteFile(dataDir: string): string {
-  return join(databaseFolder(dataDir), 'compact-note');
+  return join(databaseDirectory(dataDir), 'compact-note');
 }
 
 /** Makes the complete copy the database. `finishCompaction` must follow. */
 export async function replaceDatabase(dataDir: string): Promise<void> {
   const copy = compactCopy(dataDir);
-  const file = dataFile(databaseFolder(dataDir));
+  const file = dataFile(databaseDirectory(dataDir));
   await flushPath(copy);
   await createLike(statSync(file), noteFile(dataDir), fileIdentity(dataDir, file) + fileIdentity(dataDir, copy));
-  await flushPath(databaseFolder(dataDir));
+  await flushPath(databaseDirectory(dataDir));
   await renameDurably(copy, file);
 }
 
 /**
  * Completes a compaction that has replaced the database, and removes the files of one that has not got that far:
- * erasures would not reach the texts in its copy. The caller holds the folder's lock. Throws `DATA_DIR_UNUSABLE` or
+ * erasures would not reach the texts in its copy. The caller holds the directory's lock. Throws `DATA_DIR_UNUSABLE` or
  * `DISK_FULL`.
  */
 export async function finishCompaction(dataDir: string): Promise<void> {
@@ -55,7 +55,7 @@ async function passOnIdentity(dataDir: string, note: string): Promise<void> {
   const [before = '', after] = note.split(/(?<=\n)/);
   for (const path of [originDatabaseFile, votesFile].map((name) => join(dataDir, name))) {
     const recorded = readIfPresent(path);
-    // A folder that was copied before or after the replacement must still count as a copy (R4).
+    // A directory that was copied before or after the replacement must still count as a copy (R4).
     if (!isOriginal(recorded, before) || !isOriginal(after, identity)) continue;
     const unfinished = `${path}.new`;
     rmSync(unfinished, { force: true });

@@ -3,7 +3,7 @@ import type { Registry } from '@prometheus-io/client';
 import type { DiskSpace } from './disk-room.ts';
 
 /**
- * Exposes the space in the file system of the data folder. Each scrape measures it for the next one, so that a disk
+ * Exposes the space in the file system of the data directory. Each scrape measures it for the next one, so that a disk
  * that hangs delays none.
  */
 export async function observeDiskSpace(
@@ -20,12 +20,12 @@ export async function observeDiskSpace(
   const samplesOf = (bytes: number | undefined): Sample[] => (bytes === undefined ? [] : [[{}, bytes]]);
   exposeGauge(registry, {
     name: 'grapevine_disk_bytes',
-    help: 'Size of the file system with the data folder.',
+    help: 'Size of the file system with the data directory.',
     samples: () => samplesOf(space?.totalBytes),
   });
   exposeGauge(registry, {
     name: 'grapevine_disk_free_bytes',
-    help: 'Free space in the file system with the data folder, at the previous scrape.',
+    help: 'Free space in the file system with the data directory, at the previous scrape.',
     samples() {
       if (!isMeasuring) void measure();
       return samplesOf(space?.freeBytes);

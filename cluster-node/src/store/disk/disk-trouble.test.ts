@@ -11,10 +11,10 @@ test('free pages of the database count as room for a transaction', async () => {
 });
 
 test('errors of the disk show clients no path', async () => {
-  const folder = import.meta.dirname;
-  const full = await requireRoom(folder, 2 ** 60).catch(diskTrouble);
+  const directory = import.meta.dirname;
+  const full = await requireRoom(directory, 2 ** 60).catch(diskTrouble);
   assert.match(String(full), /until there is free space: its disk has [^/]*$/);
-  const failed = await rename(`${folder}/missing`, `${folder}/other`).catch(diskTrouble);
+  const failed = await rename(`${directory}/missing`, `${directory}/other`).catch(diskTrouble);
   assert.match(String(failed), /because one failed: ENOENT: no such file or directory, rename$/);
 });
 

@@ -22,23 +22,23 @@ function unfinishedFile(path: string): string {
 /** Renames a flushed file to `path` and flushes the change. After a crash, either the old or the new file is there. */
 export async function renameDurably(file: string, path: string): Promise<void> {
   await rename(file, path);
-  // Flush the folder too. Otherwise a crash could undo the renaming.
+  // Flush the directory too. Otherwise a crash could undo the renaming.
   await flushPath(dirname(path));
 }
 
-/** Flushes the content of a file, or the names in a folder. */
+/** Flushes the content of a file, or the names in a directory. */
 export async function flushPath(path: string): Promise<void> {
   await using file = await open(path, 'r');
   await file.sync();
 }
 
-/** Flushes a folder synchronously, so that a crash cannot undo a renaming in it. */
-export function syncFolder(path: string): void {
-  const folder = openSync(path, 'r');
+/** Flushes a directory synchronously, so that a crash cannot undo a renaming in it. */
+export function syncDirectory(path: string): void {
+  const directory = openSync(path, 'r');
   try {
-    fsyncSync(folder);
+    fsyncSync(directory);
   } finally {
-    closeSync(folder);
+    closeSync(directory);
   }
 }
 

@@ -5,8 +5,8 @@ import type { DiskSpace } from './disk-room.ts';
 /**
  * Returns the space in the file system of `folder`; undefined if it does not report it, like some network file systems.
  */
-export async function diskSpace(folder: string): Promise<DiskSpace | undefined> {
-  const found = await statfs(folder).catch(() => undefined);
+export async function diskSpace(directory: string): Promise<DiskSpace | undefined> {
+  const found = await statfs(directory).catch(() => undefined);
   if (found === undefined || found.blocks === 0) return undefined;
   // `bsize` is only the preferred size of a transfer, which can be far larger. Older Node versions lack `frsize`.
   const blockBytes = found.frsize || found.bsize;
@@ -19,8 +19,8 @@ export async function diskSpace(folder: string): Promise<DiskSpace | undefined> 
  * and in the free pages of the database, which `reusableBytes` returns. Resolves with the free space that is left for
  * the changes of the next transaction if this one reuses no page; infinite if the space is unknown.
  */
-export async function requireRoom(folder: string, needed: number, reusableBytes = (): number => 0): Promise<number> {
-  const free = (await diskSpace(folder))?.freeBytes ?? Number.POSITIVE_INFINITY;
+export async function requireRoom(directory: string, needed: number, reusableBytes = (): number => 0): Promise<number> {
+  const free = (await diskSpace(directory))?.freeBytes ?? Number.POSITIVE_INFINITY;
   const usable = free >= needed ? free : free + reusableBytes();
   if (usable >= needed) return free - needed;
   const [has, needs] = [usable, needed].map((size) => `${(size / 1024 ** 2).toFixed(1)} MiB`);

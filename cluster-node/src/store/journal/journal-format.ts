@@ -36,7 +36,7 @@ export const maxPayloadBytes = fileBytes - blockBytes - recordHeaderBytes;
 const magic = Buffer.from('grapevine-journal-2\0');
 const crcAt = 16;
 
-/** The journal's files, in the data folder. */
+/** The journal's files, in the data directory. */
 export const journalNames = ['journal-0', 'journal-1'] as const;
 
 /** A journal file without records. */

@@ -39,10 +39,10 @@ export class JournalWriter {
   #wiped: Promise<void> = Promise.resolve();
 
   /** `newest` is the last sequence number in use, and `salt` that of the journal's current records. */
-  constructor(folder: string, newest: number, salt: Uint8Array) {
+  constructor(directory: string, newest: number, salt: Uint8Array) {
     const [first, second] = journalNames;
-    this.#active = openFile(join(folder, first), newest);
-    this.#other = openFile(join(folder, second), newest);
+    this.#active = openFile(join(directory, first), newest);
+    this.#other = openFile(join(directory, second), newest);
     this.#newest = newest;
     this.#confirmed = newest;
     this.#salt = salt;

@@ -21,16 +21,16 @@ const root = mkdtempSync(join(tmpdir(), 'grapevine-journal-'));
 after(() => rmSync(root, { recursive: true }));
 
 interface Journal {
-  readonly folder: string;
+  readonly directory: string;
   readonly position: OpenPosition;
   readonly writer: JournalWriter;
 }
 
 async function newJournal(): Promise<Journal> {
-  const folder = mkdtempSync(join(root, 'j-'));
+  const directory = mkdtempSync(join(root, 'j-'));
   const position = withNewSalt(newPosition());
-  await createJournal(folder, position.id);
-  return { folder, position, writer: new JournalWriter(folder, 0, position.salt) };
+  await createJournal(directory, position.id);
+  return { directory, position, writer: new JournalWriter(directory, 0, position.salt) };
 }
 
 /** Appends a payload of `length` bytes, each with the record's number. */
@@ -44,13 +44,13 @@ function append(writer: JournalWriter, length: number): Promise<void> {
  * failed.
  */
 async function powerFailure(): Promise<{ file: Buffer; salt: Uint8Array; from: number; to: number }> {
-  const { folder, position, writer } = await newJournal();
+  const { directory, position, writer } = await newJournal();
   for (const length of [10, 9_000, 100]) await append(writer, length);
   await Promise.all([append(writer, 5_000), append(writer, 700)]);
   writer.close();
   const [from, to] = [6 * blockBytes, 9 * blockBytes];
   // Cut off the rest of the file, which is only zeros, to keep the test fast.
-  const file = readFileSync(join(folder, journalNames[0])).subarray(0, to + blockBytes);
+  const file = readFileSync(join(directory, journalNames[0])).subarray(0, to + blockBytes);
   return { file, salt: position.salt, from, to };
 }
 
@@ -61,8 +61,8 @@ function numberOf({ sequence, payload }: JournalRecord): number {
 }
 
 /** The numbers of the records after `applied`. Fails unless they have the payloads that `append` wrote. */
-function read({ folder, position }: Journal, applied = 0): number[] {
-  return readJournal(folder, { ...position, applied }).map(numberOf);
+function read({ directory, position }: Journal, applied = 0): number[] {
+  return readJournal(directory, { ...position, applied }).map(numberOf);
 }
 
 function numbers(from: number, to: number): number[] {
@@ -70,8 +70,8 @@ function numbers(from: number, to: number): number[] {
 }
 
 /** Changes a file's bytes like a failing disk. */
-function corrupt(folder: string, name: string, change: (file: Buffer) => void): void {
-  const path = join(folder, name);
+function corrupt(directory: string, name: string, change: (file: Buffer) => void): void {
+  const path = join(directory, name);
   const file = readFileSync(path);
   change(file);
   writeFileSync(path, file);
@@ -88,7 +88,7 @@ describe('journal', () => {
     const lengths = [1, 0, 5000, blockBytes - recordHeaderBytes, blockBytes - recordHeaderBytes + 1, 300_000];
     for (const length of lengths) await append(journal.writer, length);
     assert.deepEqual(
-      readJournal(journal.folder, journal.position).map(({ payload }) => payload.length),
+      readJournal(journal.directory, journal.position).map(({ payload }) => payload.length),
       lengths,
     );
     assert.deepEqual(read(journal), numbers(1, 6));
@@ -137,7 +137,7 @@ describe('journal', () => {
     for (let i = 0; i < 5; i++) await append(journal.writer, 9000);
     journal.writer.close();
     const position = withNewSalt({ ...journal.position, applied: 5 });
-    const writer = new JournalWriter(journal.folder, 5, position.salt);
+    const writer = new JournalWriter(journal.directory, 5, position.salt);
     for (let i = 0; i < 2; i++) await append(writer, 10);
     writer.close();
     assert.deepEqual(read({ ...journal, position }, 5), [6, 7]);
@@ -176,9 +176,9 @@ describe('journal', () => {
 
   test('reports a corrupted record that was acknowledged, wherever it is', async () => {
     const journal = await newJournal();
-    const { folder, writer } = journal;
+    const { directory, writer } = journal;
     for (const length of [10, 9_000, 20_000]) await append(writer, length);
-    corrupt(folder, 'journal-0', (file) => file.writeUInt8(1, 2 * blockBytes + 100));
+    corrupt(directory, 'journal-0', (file) => file.writeUInt8(1, 2 * blockBytes + 100));
     assert.throws(() => read(journal), isCorruption);
     assert.deepEqual(read(journal, 2), [3], 'no error if the database has the record');
     writer.close();
@@ -186,7 +186,7 @@ describe('journal', () => {
     const other = await newJournal();
     const length = Math.floor(maxPayloadBytes / 2) - blockBytes;
     for (let i = 0; i < 4; i++) await append(other.writer, length);
-    corrupt(other.folder, 'journal-0', (file) => file.writeUInt8(99, 4 * blockBytes));
+    corrupt(other.directory, 'journal-0', (file) => file.writeUInt8(99, 4 * blockBytes));
     assert.throws(() => read(other), isCorruption);
     other.writer.close();
   });
@@ -206,29 +206,29 @@ describe('journal', () => {
 
   test('reports missing, truncated or foreign files, unless no record is needed', async () => {
     for (const name of journalNames) {
-      const { folder, position, writer } = await newJournal();
+      const { directory, position, writer } = await newJournal();
       writer.close();
       const spoil = (how: () => void) => {
         how();
-        assert.throws(() => readJournal(folder, position), isCorruption);
-        assert.equal(hasJournal(folder, position.id), false);
-        assert.deepEqual(readJournal(folder, { ...position, salt: undefined }), []);
+        assert.throws(() => readJournal(directory, position), isCorruption);
+        assert.equal(hasJournal(directory, position.id), false);
+        assert.deepEqual(readJournal(directory, { ...position, salt: undefined }), []);
       };
-      assert.ok(hasJournal(folder, position.id));
-      spoil(() => corrupt(folder, name, (file) => file.write('something else')));
-      spoil(() => writeFileSync(join(folder, name), 'short'));
-      spoil(() => rmSync(join(folder, name)));
-      assert.throws(() => readJournal(folder, { ...position, id: newPosition().id }), isCorruption);
+      assert.ok(hasJournal(directory, position.id));
+      spoil(() => corrupt(directory, name, (file) => file.write('something else')));
+      spoil(() => writeFileSync(join(directory, name), 'short'));
+      spoil(() => rmSync(join(directory, name)));
+      assert.throws(() => readJournal(directory, { ...position, id: newPosition().id }), isCorruption);
     }
   });
 
   test('tells whether it was used', async () => {
-    const { folder, writer } = await newJournal();
-    assert.equal(usedJournal(folder), undefined);
+    const { directory, writer } = await newJournal();
+    assert.equal(usedJournal(directory), undefined);
     assert.equal(usedJournal(root), undefined);
     await append(writer, 10);
     writer.close();
-    assert.equal(usedJournal(folder), join(folder, journalNames[0]));
+    assert.equal(usedJournal(directory), join(directory, journalNames[0]));
   });
 
   test('does not mistake a record inside a payload for a real one', async () => {
@@ -242,14 +242,14 @@ describe('journal', () => {
       payload.fill(1).set(forged, blockBytes - recordHeaderBytes),
     );
     journal.writer.close();
-    corrupt(journal.folder, 'journal-0', (file) => file.fill(0, 2 * blockBytes + 100, 2 * blockBytes + 200));
+    corrupt(journal.directory, 'journal-0', (file) => file.fill(0, 2 * blockBytes + 100, 2 * blockBytes + 200));
     assert.deepEqual(read(journal), [1]);
   });
 
   test('reports a file that was removed or replaced while in use', async () => {
-    const { folder, writer } = await newJournal();
+    const { directory, writer } = await newJournal();
     writer.requireFiles();
-    const path = join(folder, journalNames[1]);
+    const path = join(directory, journalNames[1]);
     const content = readFileSync(path);
     rmSync(path);
     assert.throws(() => writer.requireFiles(), /ENOENT/);

@@ -10,9 +10,9 @@ import type { JournalPosition } from './journal-position.ts';
  * Reads the acknowledged records from the files in `folder`. Throws `DATA_DAMAGED` if one is missing, or if a file is
  * not this database's journal.
  */
-export function readJournal(folder: string, { applied, id, salt }: JournalPosition): JournalRecord[] {
+export function readJournal(directory: string, { applied, id, salt }: JournalPosition): JournalRecord[] {
   if (salt === undefined) return [];
-  const files = journalNames.map((name) => readFile(join(folder, name), id));
+  const files = journalNames.map((name) => readFile(join(directory, name), id));
   return acknowledgedRecords(files, salt, applied);
 }
 
@@ -36,27 +36,29 @@ export function acknowledgedRecords(files: readonly Buffer[], salt: Uint8Array, 
 }
 
 /** Creates new files without records, replacing existing ones. */
-export async function createJournal(folder: string, id: Uint8Array): Promise<void> {
+export async function createJournal(directory: string, id: Uint8Array): Promise<void> {
   // Write zeros instead of only reserving space. Otherwise the first write to each block would also have to flush the
   // file's block map.
   const empty = emptyFile(id);
-  for (const name of journalNames) await replaceDurably(join(folder, name), empty);
+  for (const name of journalNames) await replaceDurably(join(directory, name), empty);
 }
 
 /** Frees the space of the files that a failed `createJournal` has left. */
-export function removeUnfinishedJournal(folder: string): void {
-  for (const name of journalNames) removeUnfinished(join(folder, name));
+export function removeUnfinishedJournal(directory: string): void {
+  for (const name of journalNames) removeUnfinished(join(directory, name));
 }
 
 /** Whether both files exist and belong to the database with this id. */
-export function hasJournal(folder: string, id: Uint8Array): boolean {
-  const paths = journalNames.map((name) => join(folder, name));
+export function hasJournal(directory: string, id: Uint8Array): boolean {
+  const paths = journalNames.map((name) => join(directory, name));
   return paths.every((path) => existsSync(path) && mismatchOf(readFileSync(path), id) === undefined);
 }
 
-/** The path of a journal file in `folder` that contains records, if any. The folder must then have had a database. */
-export function usedJournal(folder: string): string | undefined {
-  const paths = journalNames.map((name) => join(folder, name));
+/**
+ * The path of a journal file in `folder` that contains records, if any. The directory must then have had a database.
+ */
+export function usedJournal(directory: string): string | undefined {
+  const paths = journalNames.map((name) => join(directory, name));
   return paths.find((path) => existsSync(path) && !isUnused(readFileSync(path)));
 }
 

@@ -20,7 +20,8 @@ import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 const root = mkdtempSync(join(tmpdir(), 'grapevine-journaled-'));
 const opened: JournaledKeyValue[] = [];
 after(() => {
-  // Close the stores that a simulated crash left open. Otherwise they would retry for ever after losing their folder.
+  // Close the stores that a simulated crash left open. Otherwise they would retry for ever after losing their
+  // directory.
   void Promise.allSettled(opened.map((store) => store.close()));
   rmSync(root, { recursive: true });
 });
@@ -54,9 +55,9 @@ function contentOf(reader: KeyValueReader): string[] {
 
 describe('a database behind a journal', () => {
   test('keeps all acknowledged writes after a crash, however far the database was behind', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    let store = await open(database, folder);
+    let store = await open(database, directory);
     let crashed = database;
     for (let round = 0; round < 6; round++) {
       for (let i = 0; i < 10; i++) {
@@ -66,22 +67,22 @@ describe('a database behind a journal', () => {
         if (i % 3 === round % 3) await store.write([{ table: 'topics', key: Uint8Array.of(i), value: undefined }]);
       }
       const before = contentOf(store);
-      assert.deepEqual(contentOf(readJournaled(crashed, folder)), before, 'a read-only view shows the same');
+      assert.deepEqual(contentOf(readJournaled(crashed, directory)), before, 'a read-only view shows the same');
       crashed = crashed.crash();
-      store = await open(crashed, folder);
+      store = await open(crashed, directory);
       assert.deepEqual(contentOf(store), before);
       assert.deepEqual(contentOf(crashed), before, 'the database has caught up');
     }
   });
 
   test('keeps the digest of a topic if it rejects a commit after a start on a full disk', async (t) => {
-    const [folder, database, origin] = [newFolder(), new MemoryKeyValue(), new OriginLog('a')];
-    const log = await IndexedLogStore.open(await open(database, folder), nodeTreeHash, systemClock);
+    const [directory, database, origin] = [newFolder(), new MemoryKeyValue(), new OriginLog('a')];
+    const log = await IndexedLogStore.open(await open(database, directory), nodeTreeHash, systemClock);
     database.hold();
     await log.commit([origin.segment([{ topic: 'news' }])]);
     const full = database.crash();
     t.mock.method(full, 'write', () => Promise.reject(new Error('no space left')));
-    const restarted = await IndexedLogStore.open(await open(full, folder), nodeTreeHash, systemClock);
+    const restarted = await IndexedLogStore.open(await open(full, directory), nodeTreeHash, systemClock);
     await assert.rejects(restarted.commit([origin.segment([{ topic: 'news' }])]), { code: 'DISK_FULL' });
     assert.deepEqual(restarted.views.topic('news'), log.views.topic('news'));
   });
@@ -118,9 +119,9 @@ describe('a database behind a journal', () => {
   });
 
   test('waits for the database when the journal is full, without losing writes', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    const store = await open(database, folder);
+    const store = await open(database, directory);
     database.hold();
     const large = new Uint8Array(1_000_000);
     let written = 0;
@@ -133,7 +134,7 @@ describe('a database behind a journal', () => {
     while (written < 8) await new Promise((resolve) => setImmediate(resolve));
     await assertPending(writing);
     assert.equal(written, 8);
-    assert.equal([...readJournaled(database, folder).range('topics', everything)].length, 8);
+    assert.equal([...readJournaled(database, directory).range('topics', everything)].length, 8);
     database.release();
     await writing;
     await store.close();
@@ -141,24 +142,24 @@ describe('a database behind a journal', () => {
   });
 
   test('accepts a write that is larger than the journal, and keeps the order', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    const store = await open(database, folder);
+    const store = await open(database, directory);
     await store.write([put(1, 1), put(2, 1)]);
     const large = Array.from({ length: 6 }, (_, i) => ({ ...put(10 + i), value: new Uint8Array(1_000_000) }));
     await store.write([put(1, 2), ...large]);
     await store.write([put(1, 3)]);
     assert.equal(store.get('topics', Uint8Array.of(1))?.[0], 3);
-    const again = await open(database.crash(), folder);
+    const again = await open(database.crash(), directory);
     assert.equal(again.get('topics', Uint8Array.of(1))?.[0], 3);
     assert.equal(again.get('topics', Uint8Array.of(2))?.[0], 1);
     assert.equal([...again.range('topics', everything)].length, 8);
   });
 
   test('applies overlapping writes in the order of the calls, and fails all that follow a failed one', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    const store = await open(database, folder);
+    const store = await open(database, directory);
     const order: number[] = [];
     const write = async (i: number) => {
       // The second write of three is much smaller, so it would finish first if the order were not kept.
@@ -184,34 +185,34 @@ describe('a database behind a journal', () => {
 
   for (const next of ['recovers', 'is closed', 'crashes']) {
     test(`opens on a full disk with all acknowledged writes, and keeps them if it then ${next}`, async () => {
-      const folder = newFolder();
+      const directory = newFolder();
       const first = new MemoryKeyValue();
-      const crashed = await open(first, folder);
+      const crashed = await open(first, directory);
       first.hold();
       await crashed.write([put(1, 1)]);
       const database = first.crash();
       database.hold();
       const { observer, recovered } = watch();
-      const opening = open(database, folder, observer);
+      const opening = open(database, directory, observer);
       database.fail(new Error('no space left on device'));
       let store = await opening;
       assert.deepEqual(contentOf(store), ['01=01']);
       await assert.rejects(store.write([put(2, 2)]), { code: 'DISK_FULL' });
-      if (next === 'crashes') store = await open(database.crash(), folder);
+      if (next === 'crashes') store = await open(database.crash(), directory);
       else database.release();
       if (next === 'recovers') await recovered;
-      if (next === 'is closed') store = await store.close().then(() => open(database, folder));
+      if (next === 'is closed') store = await store.close().then(() => open(database, directory));
       await store.write([put(3, 3)]);
       assert.deepEqual(contentOf(store), ['01=01', '03=03']);
     });
   }
 
   test('acknowledges nothing that the database may have no space for, so smaller writes can follow', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
     const { observer, recovered } = watch();
-    const store = await open(database, folder, observer);
-    const journalFiles = () => journalNames.map((name) => statSync(join(folder, name)).ino);
+    const store = await open(database, directory, observer);
+    const journalFiles = () => journalNames.map((name) => statSync(join(directory, name)).ino);
     const before = journalFiles();
     database.spareBytes = 10_000;
     database.hold();
@@ -230,24 +231,24 @@ describe('a database behind a journal', () => {
     await refused;
     await recovered;
     await store.write([{ table: 'topics', key: Uint8Array.of(2), value: undefined }]);
-    assert.deepEqual(contentOf(await open(database.crash(), folder)), ['01=01']);
+    assert.deepEqual(contentOf(await open(database.crash(), directory)), ['01=01']);
     assert.deepEqual(journalFiles(), before, 'recovering has needed no space for new files');
   });
 
   test('frees the space of a journal file that was not completed', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    await (await open(database, folder)).close();
-    writeFileSync(join(folder, `${journalNames[0]}.new`), 'a part');
-    await open(database, folder);
-    assert.deepEqual(readdirSync(folder), journalNames);
+    await (await open(database, directory)).close();
+    writeFileSync(join(directory, `${journalNames[0]}.new`), 'a part');
+    await open(database, directory);
+    assert.deepEqual(readdirSync(directory), journalNames);
   });
 
   test('rejects writes after the database fails, and recovers once it works again', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
     const { observer, events, recovered } = watch();
-    const store = await open(database, folder, observer);
+    const store = await open(database, directory, observer);
     await failOnce(database, store);
     assert.deepEqual(contentOf(store), ['01=01', '02=02'], 'acknowledged writes can still be read');
     await assert.rejects(store.write([put(4, 4)]), { code: 'DISK_FULL' });
@@ -263,42 +264,42 @@ describe('a database behind a journal', () => {
     assert.deepEqual(contentOf(store), ['01=01', '02=02']);
     for (let i = 3; i < 6; i++) await store.write([put(i, i)]);
     const expected = ['01=01', '02=02', '03=03', '04=04', '05=05'];
-    assert.deepEqual(contentOf(readJournaled(database, folder)), expected);
+    assert.deepEqual(contentOf(readJournaled(database, directory)), expected);
     // After a crash, the store continues from the new journal.
-    const again = await open(database.crash(), folder);
+    const again = await open(database.crash(), directory);
     assert.deepEqual(contentOf(again), expected);
   });
 
   test('has all acknowledged writes after a restart if the database did not recover', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    const store = await open(database, folder);
+    const store = await open(database, directory);
     await failOnce(database, store);
-    const again = await open(database.crash(), folder);
+    const again = await open(database.crash(), directory);
     assert.deepEqual(contentOf(again).slice(0, 2), ['01=01', '02=02']);
     await store.close();
   });
 
   test('recovers from a removed journal without losing writes', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
     const { observer, events, recovered } = watch();
-    const store = await open(database, folder, observer);
-    for (const name of journalNames) rmSync(join(folder, name));
+    const store = await open(database, directory, observer);
+    for (const name of journalNames) rmSync(join(directory, name));
     // Acknowledged before the store can notice the loss.
     await store.write([put(1, 1)]);
     await recovered;
     assert.deepEqual(events, ['failed: DISK_FAILED', 'recovered']);
     await store.write([put(2, 2)]);
-    const again = await open(database.crash(), folder);
+    const again = await open(database.crash(), directory);
     assert.deepEqual(contentOf(again), ['01=01', '02=02']);
   });
 
   test('does not recover with a database that was replaced by an older one', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
     const { observer } = watch();
-    const store = await open(database, folder, observer);
+    const store = await open(database, directory, observer);
     await failOnce(database, store);
     const older = { table: 'meta', key: new TextEncoder().encode('journal'), value: undefined } as const;
     database.release();
@@ -309,18 +310,18 @@ describe('a database behind a journal', () => {
   });
 
   test('reports corruption if the database is missing but its journal exists', async () => {
-    const folder = newFolder();
-    const old = await open(new MemoryKeyValue(), folder);
+    const directory = newFolder();
+    const old = await open(new MemoryKeyValue(), directory);
     for (let i = 0; i < 20; i++) await old.write([put(i, i)]);
     await old.close();
-    await assert.rejects(open(new MemoryKeyValue(), folder), isCorruption);
-    assert.throws(() => readJournaled(new MemoryKeyValue(), folder), isCorruption);
+    await assert.rejects(open(new MemoryKeyValue(), directory), isCorruption);
+    assert.throws(() => readJournaled(new MemoryKeyValue(), directory), isCorruption);
   });
 
   test('reports corruption if the journal is missing, unless the store was closed and does not need it', async () => {
-    const folder = newFolder();
+    const directory = newFolder();
     const database = new MemoryKeyValue();
-    const store = await open(database, folder);
+    const store = await open(database, directory);
     await store.write([put(1, 1)]);
     await assert.rejects(open(database.copy(), newFolder()), isCorruption);
     await store.close();
@@ -330,13 +331,13 @@ describe('a database behind a journal', () => {
   });
 
   test('rejects the journal of another store', async () => {
-    const [folder, other] = [newFolder(), newFolder()];
+    const [directory, other] = [newFolder(), newFolder()];
     const database = new MemoryKeyValue();
-    await open(database, folder);
+    await open(database, directory);
     const stranger = await open(new MemoryKeyValue(), other);
     await stranger.write([put(1, 1)]);
-    for (const name of journalNames) cpSync(join(other, name), join(folder, name));
-    await assert.rejects(open(database.crash(), folder), isCorruption);
+    for (const name of journalNames) cpSync(join(other, name), join(directory, name));
+    await assert.rejects(open(database.crash(), directory), isCorruption);
   });
 });
 

@@ -65,7 +65,7 @@ const retryMs = 1_000;
  */
 export class JournaledKeyValue implements KeyValueStore {
   readonly #database: Database;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #observer: StoreObserver;
   #position: OpenPosition;
   #journal: JournalWriter;
@@ -90,12 +90,12 @@ export class JournaledKeyValue implements KeyValueStore {
   #retry: NodeJS.Timeout | undefined;
   #isClosing = false;
 
-  private constructor(database: Database, folder: string, position: OpenPosition, observer: StoreObserver) {
+  private constructor(database: Database, directory: string, position: OpenPosition, observer: StoreObserver) {
     this.#database = database;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#observer = observer;
     this.#position = position;
-    this.#journal = new JournalWriter(folder, position.applied, position.salt);
+    this.#journal = new JournalWriter(directory, position.applied, position.salt);
     this.#visible = position.applied;
     this.#waiting = new Batch(database);
   }
@@ -108,29 +108,29 @@ export class JournaledKeyValue implements KeyValueStore {
    */
   static async open(
     database: Database,
-    folder: string,
+    directory: string,
     observer: StoreObserver = silentObserver,
   ): Promise<JournaledKeyValue> {
     const found = readPosition(database);
-    if (found === undefined) requireNewFolder(folder);
+    if (found === undefined) requireNewDirectory(directory);
     const before = found ?? newPosition();
-    const { state, applied } = replayJournal(database, folder, before);
+    const { state, applied } = replayJournal(database, directory, before);
     const outdated = isWrittenByOldRelease(database) ? [outdatedViews] : [];
-    removeUnfinishedJournal(folder);
-    if (before.salt === undefined && !hasJournal(folder, before.id)) await createJournal(folder, before.id);
+    removeUnfinishedJournal(directory);
+    if (before.salt === undefined && !hasJournal(directory, before.id)) await createJournal(directory, before.id);
     const position = withNewSalt({ ...before, applied });
     try {
       await database.write([...state.changes(), ...positionChanges(position), ...outdated]);
     } catch (error) {
       // New and outdated databases cannot be read before more has been written.
       if (found === undefined || outdated.length > 0) throw error;
-      const store = new JournaledKeyValue(database, folder, position, observer);
+      const store = new JournaledKeyValue(database, directory, position, observer);
       store.#position = { ...position, applied: before.applied };
       store.#waiting = state;
       store.#fail(error);
       return store;
     }
-    return new JournaledKeyValue(database, folder, position, observer);
+    return new JournaledKeyValue(database, directory, position, observer);
   }
 
   /** The reason why writes are rejected at the moment, if any. */
@@ -222,7 +222,7 @@ export class JournaledKeyValue implements KeyValueStore {
    * past the journal, so the salt is the only part of the position that it changes.
    */
   #closingPosition(): JournalPosition {
-    const keepsSalt = this.#database.spareBytes < fileBytes && hasJournal(this.#folder, this.#position.id);
+    const keepsSalt = this.#database.spareBytes < fileBytes && hasJournal(this.#directory, this.#position.id);
     return keepsSalt ? withNewSalt(this.#position) : { ...this.#position, salt: undefined };
   }
 
@@ -391,18 +391,18 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#placed;
     await this.#journal.settled();
     await this.#applying?.catch(ignore);
-    removeUnfinishedJournal(this.#folder);
+    removeUnfinishedJournal(this.#directory);
     await this.#database.reopen();
     this.#requireSameDatabase();
     const acknowledged = [...(this.#transferred?.changes() ?? []), ...this.#waiting.changes()];
     const withoutJournal = { ...this.#position, applied: this.#visible, salt: undefined };
     await this.#database.write([...acknowledged, ...positionChanges(withoutJournal)]);
     // A full disk has no space for new files, and has not harmed the old ones. The new salt voids their records.
-    const keepsFiles = this.#wasOnlyFull && hasJournal(this.#folder, withoutJournal.id);
-    if (!keepsFiles) await createJournal(this.#folder, withoutJournal.id);
+    const keepsFiles = this.#wasOnlyFull && hasJournal(this.#directory, withoutJournal.id);
+    if (!keepsFiles) await createJournal(this.#directory, withoutJournal.id);
     const position = withNewSalt({ ...withoutJournal, applied: this.#journal.newest });
     await this.#database.write(positionChanges(position));
-    const journal = new JournalWriter(this.#folder, position.applied, position.salt);
+    const journal = new JournalWriter(this.#directory, position.applied, position.salt);
     this.#journal.close();
     this.#journal = journal;
     this.#position = position;
@@ -430,13 +430,13 @@ export class JournaledKeyValue implements KeyValueStore {
  * Reads the database together with its journal, without changing either. Shows the state that a clean stop would leave
  * in the database.
  */
-export function readJournaled(database: KeyValueReader, folder: string): KeyValueReader {
+export function readJournaled(database: KeyValueReader, directory: string): KeyValueReader {
   const position = readPosition(database);
   if (position === undefined) {
-    requireNewFolder(folder);
+    requireNewDirectory(directory);
     return database;
   }
-  const { state, applied } = replayJournal(database, folder, position);
+  const { state, applied } = replayJournal(database, directory, position);
   for (const change of positionChanges({ ...position, applied, salt: undefined })) state.add(change);
   if (isWrittenByOldRelease(database)) state.add(outdatedViews);
   return state;
@@ -448,20 +448,20 @@ export function readJournaled(database: KeyValueReader, folder: string): KeyValu
  */
 function replayJournal(
   database: KeyValueReader,
-  folder: string,
+  directory: string,
   position: JournalPosition,
 ): { readonly state: Batch; readonly applied: number } {
-  const records = readJournal(folder, position);
+  const records = readJournal(directory, position);
   const state = new Batch(database);
   for (const { payload } of records) for (const change of decodeRecord(payload)) state.add(change);
   return { state, applied: position.applied + records.length };
 }
 
-function requireNewFolder(folder: string): void {
-  const used = usedJournal(folder);
+function requireNewDirectory(directory: string): void {
+  const used = usedJournal(directory);
   if (used === undefined) return;
   throw corrupted(
-    `Expected the database that the journal ${used} belongs to, found none. Put it back, or remove the whole data folder: ` +
+    `Expected the database that the journal ${used} belongs to, found none. Put it back, or remove the whole data directory: ` +
       'the node then starts a new log and fetches everything else from its peers.',
   );
 }

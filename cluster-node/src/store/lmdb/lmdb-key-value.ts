@@ -2,7 +2,7 @@ import { appendFileSync, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareBytes, copyOf } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import type { Database as LmdbDatabase, RangeOptions, RootDatabase } from 'lmdb';
 import { z } from 'zod';
 import { marginBytes, overheadBytes, transactionSpace, usualSpace } from '../disk/disk-room.ts';
@@ -51,10 +51,10 @@ const withoutEffect: readonly Change[] = [
   { table: 'meta', key: metaKey('unused'), value: undefined },
 ];
 
-/** One LMDB environment in a folder, with one database per table. Nothing else may open it at the same time. */
+/** One LMDB environment in a directory, with one database per table. Nothing else may open it at the same time. */
 export class LmdbKeyValue implements RawDatabase {
   spareBytes = Number.POSITIVE_INFINITY;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #options: OpenOptions;
   #env: RootDatabase<Uint8Array, Uint8Array> | undefined;
   /** Empty while the environment is closed. A read from a closed environment would end the process some time later. */
@@ -66,17 +66,17 @@ export class LmdbKeyValue implements RawDatabase {
   /** Kept until the next transaction, because the free space is measured every second. */
   #pageCounts: PageCounts | undefined;
 
-  private constructor(folder: string, options: OpenOptions) {
-    this.#folder = folder;
+  private constructor(directory: string, options: OpenOptions) {
+    this.#directory = directory;
     this.#options = options;
     this.#open();
-    this.#identity = identityOf(folder);
+    this.#identity = identityOf(directory);
   }
 
   /** Throws `DATA_DIR_UNUSABLE` if LMDB cannot open the file, or if it does not exist and `readOnly` is set. */
-  static open(folder: string, options: OpenOptions): LmdbKeyValue {
-    if (options.readOnly) requireDatabase(folder);
-    return new LmdbKeyValue(folder, options);
+  static open(directory: string, options: OpenOptions): LmdbKeyValue {
+    if (options.readOnly) requireDatabase(directory);
+    return new LmdbKeyValue(directory, options);
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
@@ -132,7 +132,7 @@ export class LmdbKeyValue implements RawDatabase {
     const bytes = this.scan(table)
       .filter(keeps)
       .reduce((sum, [key, value]) => sum + usualSpace([{ table, key, value }]), 0);
-    await requireRoom(this.#folder, bytes + overheadBytes, () => this.reusableBytes);
+    await requireRoom(this.#directory, bytes + overheadBytes, () => this.reusableBytes);
     const database = this.#database(table);
     const transaction = database.useReadTransaction();
     try {
@@ -188,10 +188,10 @@ export class LmdbKeyValue implements RawDatabase {
 
   wipe(places: readonly TableKey[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
     const file = {
-      pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
+      pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#directory)).size),
       keys: this.#keys.bind(this),
       // Wiping occupies all free pages of the file, so they do not count as room.
-      spareBytes: () => requireRoom(this.#folder, overheadBytes + marginBytes),
+      spareBytes: () => requireRoom(this.#directory, overheadBytes + marginBytes),
       write: (changes: readonly Change[]) => this.#enqueue(() => changes),
     };
     return wipePages(file, places, inTurn, stop);
@@ -228,7 +228,7 @@ export class LmdbKeyValue implements RawDatabase {
   }
 
   #open(): void {
-    const env = openEnvironment(this.#folder, this.#options);
+    const env = openEnvironment(this.#directory, this.#options);
     this.#env = env;
     try {
       this.#databases = databasesOf(env);
@@ -266,7 +266,7 @@ export class LmdbKeyValue implements RawDatabase {
     } catch (error) {
       const cause = await commitErrorOf(error);
       // LMDB calls it an I/O error when only a part of its pages fitted on the disk.
-      const isFull = ((await diskSpace(this.#folder))?.freeBytes ?? Number.POSITIVE_INFINITY) < marginBytes;
+      const isFull = ((await diskSpace(this.#directory))?.freeBytes ?? Number.POSITIVE_INFINITY) < marginBytes;
       throw diskTrouble(
         isFull ? new Error('No space left for the database to grow.', { cause }) : explainCorruption(cause),
       );
@@ -276,7 +276,7 @@ export class LmdbKeyValue implements RawDatabase {
   }
 
   #requireRoom(changes: readonly Change[]): Promise<number> {
-    return requireRoom(this.#folder, transactionSpace(changes), () => this.reusableBytes);
+    return requireRoom(this.#directory, transactionSpace(changes), () => this.reusableBytes);
   }
 
   /** Calls `changes` after all earlier writes, and applies exactly these. */
@@ -307,7 +307,7 @@ export class LmdbKeyValue implements RawDatabase {
   }
 
   #requireFile(): void {
-    if (identityOf(this.#folder) === this.#identity) return;
+    if (identityOf(this.#directory) === this.#identity) return;
     throw new GrapevineError('DISK_FAILED', 'The file data.mdb was removed or replaced while it was in use.');
   }
 
@@ -361,7 +361,7 @@ function countOpenReaders(env: RootDatabase<Uint8Array, Uint8Array>): number {
   return env.readerList().match(/^ *\d+ +\w+ +\d+$/gm)?.length ?? 0;
 }
 
-function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uint8Array, Uint8Array> {
+function openEnvironment(directory: string, options: OpenOptions): RootDatabase<Uint8Array, Uint8Array> {
   const openIn = (path: string): RootDatabase<Uint8Array, Uint8Array> =>
     open<Uint8Array, Uint8Array>(path, {
       ...binary,
@@ -375,14 +375,14 @@ function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uin
       maxDbs: tables.length,
     });
   try {
-    makeFolder(folder);
+    makeDirectory(directory);
     // A start without shared memory needs this file. If a tool created it, it could belong to another user.
-    if (!options.readOnly) appendFileSync(join(folder, 'lock.mdb'), '');
-    return withReadersInMemory(dataFile(folder), openIn);
+    if (!options.readOnly) appendFileSync(join(directory, 'lock.mdb'), '');
+    return withReadersInMemory(dataFile(directory), openIn);
   } catch (error) {
     const explained = explainCorruption(error);
     const reason = explained instanceof Error ? explained.message : String(explained);
-    throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${folder}: ${reason}`, { cause: error });
+    throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${directory}: ${reason}`, { cause: error });
   }
 }
 
@@ -426,13 +426,13 @@ function countPages(databases: Iterable<BinaryDatabase>, fileBytes: number): Pag
 }
 
 /** The file that contains all data of the database in `folder`. */
-export function dataFile(folder: string): string {
-  return join(folder, 'data.mdb');
+export function dataFile(directory: string): string {
+  return join(directory, 'data.mdb');
 }
 
 /** Returns undefined if the file does not exist. */
-function identityOf(folder: string): string | undefined {
-  const found = statSync(dataFile(folder), { throwIfNoEntry: false });
+function identityOf(directory: string): string | undefined {
+  const found = statSync(dataFile(directory), { throwIfNoEntry: false });
   return found === undefined ? undefined : `${found.dev}/${found.ino}`;
 }
 
@@ -448,8 +448,8 @@ async function commitErrorOf(error: unknown): Promise<unknown> {
   );
 }
 
-/** Throws `DATA_DIR_UNUSABLE` if the folder contains no database. */
-export function requireDatabase(folder: string): void {
-  if (existsSync(dataFile(folder))) return;
-  throw new GrapevineError('DATA_DIR_UNUSABLE', `Expected a database in ${folder}, found none.`);
+/** Throws `DATA_DIR_UNUSABLE` if the directory contains no database. */
+export function requireDatabase(directory: string): void {
+  if (existsSync(dataFile(directory))) return;
+  throw new GrapevineError('DATA_DIR_UNUSABLE', `Expected a database in ${directory}, found none.`);
 }

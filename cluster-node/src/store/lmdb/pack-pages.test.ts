@@ -21,10 +21,10 @@ const changes = (seqs, bytesOf) => seqs.map((seq) => ({ table, key: seqKey(origi
 const upTo = (count) => Array.from({ length: count }, (_, seq) => seq);
 
 function newDatabase(t) {
-  const folder = mkdtempSync(join(root, 'p-'));
-  const database = LmdbKeyValue.open(folder, { readOnly: false });
+  const directory = mkdtempSync(join(root, 'p-'));
+  const database = LmdbKeyValue.open(directory, { readOnly: false });
   t.after(() => database.close());
-  return { folder, database };
+  return { directory, database };
 }
 
 for (const bytes of [540, 1_800]) {
@@ -43,7 +43,7 @@ for (const bytes of [540, 1_800]) {
 
 for (const seed of [1, 2, 3]) {
   test(`packing changes no value, and leaves no copy of a text that a wipe would miss (seed ${seed})`, async (t) => {
-    const { folder, database } = newDatabase(t);
+    const { directory, database } = newDatabase(t);
     const random = new SeededRandom(seed);
     const seqs = upTo(2_048);
     const lengths = [300, 300, 900, 900, 1_900, 2_200, 3_000];
@@ -65,7 +65,7 @@ for (const seed of [1, 2, 3]) {
       directly,
       t.signal,
     );
-    const found = new Set(readFileSync(dataFile(folder), 'latin1').match(/text \d+;/g));
+    const found = new Set(readFileSync(dataFile(directory), 'latin1').match(/text \d+;/g));
     assert.deepEqual(
       erased.filter((seq) => found.has(`text ${seq};`)),
       [],
@@ -74,8 +74,8 @@ for (const seed of [1, 2, 3]) {
 }
 
 test('packing does not undo a write that is too large for the journal and goes directly to the database', async (t) => {
-  const { folder, database } = newDatabase(t);
-  const store = await JournaledKeyValue.open(database, folder);
+  const { directory, database } = newDatabase(t);
+  const store = await JournaledKeyValue.open(database, directory);
   await store.write(changes(upTo(32), () => Buffer.from('old')));
   const huge = { table: 'meta', key: Buffer.from('huge'), value: Buffer.alloc(maxPayloadBytes) };
   let written = Promise.resolve();
@@ -96,7 +96,7 @@ test('packing does not undo a write that is too large for the journal and goes d
 });
 
 test('deleting segments changes no other, and leaves no copy of a text that a wipe would miss', async (t) => {
-  const { folder, database } = newDatabase(t);
+  const { directory, database } = newDatabase(t);
   const seqs = upTo(2_048);
   const isText = (seq) => seq % 50 === 0;
   const textOf = (seq) => Buffer.alloc(500, `text ${seq};`);
@@ -113,5 +113,5 @@ test('deleting segments changes no other, and leaves no copy of a text that a wi
   );
   await database.write(changes(seqs.filter(isText), () => Buffer.alloc(200)));
   await database.wipe(texts, directly, t.signal);
-  assert.equal(readFileSync(dataFile(folder), 'latin1').match(/text \d+;/)?.[0], undefined);
+  assert.equal(readFileSync(dataFile(directory), 'latin1').match(/text \d+;/)?.[0], undefined);
 });

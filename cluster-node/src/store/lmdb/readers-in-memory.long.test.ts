@@ -7,22 +7,22 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { LmdbKeyValue } from './lmdb-key-value.ts';
 import { withReadersInMemory } from './readers-in-memory.ts';
 
-test('no file of the folder is mapped for writing, which a frozen file system would block', async () => {
-  await using folder = await temporaryFolder();
-  const database = LmdbKeyValue.open(folder.path, { readOnly: false });
+test('no file of the directory is mapped for writing, which a frozen file system would block', async () => {
+  await using directory = await temporaryFolder();
+  const database = LmdbKeyValue.open(directory.path, { readOnly: false });
   const key = Uint8Array.of(1);
   await database.write([{ table: 'meta', key, value: key }]);
   await database.reopen();
   assert.deepEqual(database.get('meta', key), key);
   const mappings = readFileSync('/proc/self/maps', 'utf8').split('\n');
   await database.close();
-  const modes = mappings.filter((line) => line.includes(folder.path)).map((line) => line.split(' ')[1]);
+  const modes = mappings.filter((line) => line.includes(directory.path)).map((line) => line.split(' ')[1]);
   assert.deepEqual(new Set(modes), new Set(['r--s']));
 });
 
 test('nothing stays in memory, even if the database cannot be opened', async () => {
   await using memory = await temporaryFolder();
-  withReadersInMemory('data.mdb', (folder) => assert.ok(folder.startsWith(memory.path)), memory.path);
+  withReadersInMemory('data.mdb', (directory) => assert.ok(directory.startsWith(memory.path)), memory.path);
   assert.throws(() => withReadersInMemory('data.mdb', () => assert.fail('corrupted'), memory.path), /corrupted/);
   assert.deepEqual(readdirSync(memory.path), []);
 });
@@ -42,6 +42,6 @@ test('starts that crash on a corrupted database do not fill the memory, and leav
 });
 
 test('without shared memory, the table lies beside the data', async () => {
-  await using folder = await temporaryFolder();
-  assert.equal(withReadersInMemory('db/data.mdb', String, `${folder.path}/missing`), 'db');
+  await using directory = await temporaryFolder();
+  assert.equal(withReadersInMemory('db/data.mdb', String, `${directory.path}/missing`), 'db');
 });

@@ -1,40 +1,40 @@
 import { lstatSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 
-/** Linux keeps the files of this folder in memory. */
+/** Linux keeps the files of this directory in memory. */
 const sharedMemory = '/dev/shm';
 /** This is more than LMDB needs for its 126 readers, so it does not enlarge the file. */
 const tableBytes = 16 * 1024;
 
 /**
- * Calls `open` with the folder in which LMDB should open `dataFile`.
+ * Calls `open` with the directory in which LMDB should open `dataFile`.
  *
  * Every read writes to LMDB's table of readers, the mapped file `lock.mdb`. On a frozen file system, that write would
- * block the event loop. LMDB has no option for the place of this file, so it gets a folder in memory with a link to the
- * data. If there can be no such folder, as on macOS, it gets the real one.
+ * block the event loop. LMDB has no option for the place of this file, so it gets a directory in memory with a link to
+ * the data. If there can be no such directory, as on macOS, it gets the real one.
  *
- * Other processes cannot see such a table, so the caller must hold the lock of the data folder.
+ * Other processes cannot see such a table, so the caller must hold the lock of the data directory.
  */
 export function withReadersInMemory<Opened>(
   dataFile: string,
-  open: (folder: string) => Opened,
+  open: (directory: string) => Opened,
   memory = sharedMemory,
 ): Opened {
   // LMDB keeps its files open, and needs their names no longer.
   using made = new DisposableStack();
-  let folder: string;
+  let directory: string;
   try {
     const { dev, ino } = statSync(dirname(dataFile), { bigint: true });
     const prefix = `grapevine-${dev}-${ino}-`;
-    folder = made.adopt(mkdtempSync(join(memory, prefix)), (path) => rmSync(path, { recursive: true }));
-    removeStaleMessages(folder, prefix);
+    directory = made.adopt(mkdtempSync(join(memory, prefix)), (path) => rmSync(path, { recursive: true }));
+    removeStaleMessages(directory, prefix);
     // If there is no room, this write fails, whereas LMDB's write to the mapped file would end the process.
-    writeFileSync(join(folder, 'lock.mdb'), new Uint8Array(tableBytes));
-    symlinkSync(resolve(dataFile), join(folder, 'data.mdb'));
+    writeFileSync(join(directory, 'lock.mdb'), new Uint8Array(tableBytes));
+    symlinkSync(resolve(dataFile), join(directory, 'data.mdb'));
   } catch {
-    folder = dirname(dataFile);
+    directory = dirname(dataFile);
   }
-  return open(folder);
+  return open(directory);
 }
 
 /** A corrupted database can crash the process while it is being opened, and a supervisor repeats that for ever. */
@@ -42,7 +42,7 @@ function removeStaleMessages(current: string, prefix: string): void {
   const memory = dirname(current);
   for (const name of readdirSync(memory).filter((name) => name.startsWith(prefix))) {
     const path = join(memory, name);
-    // Every user can create folders here, and could swap their contents for links during the removal.
+    // Every user can create directories here, and could swap their contents for links during the removal.
     if (path !== current && lstatSync(path).uid === statSync(current).uid) rmSync(path, { recursive: true });
   }
 }

@@ -14,18 +14,18 @@ after(() => rmSync(root, { recursive: true }));
 const unstopped = new AbortController().signal;
 
 async function newStore() {
-  const folder = mkdtempSync(join(root, 'w-'));
-  mkdirSync(join(folder, 'db'));
-  return { folder, store: await openStore(folder) };
+  const directory = mkdtempSync(join(root, 'w-'));
+  mkdirSync(join(directory, 'db'));
+  return { directory, store: await openStore(directory) };
 }
 
-function openStore(folder) {
-  return JournaledKeyValue.open(LmdbKeyValue.open(join(folder, 'db'), { readOnly: false }), folder);
+function openStore(directory) {
+  return JournaledKeyValue.open(LmdbKeyValue.open(join(directory, 'db'), { readOnly: false }), directory);
 }
 
 /** Returns which of `texts` are in any file of `folder`. */
-function textsIn(folder, texts) {
-  const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
+function textsIn(directory, texts) {
+  const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   const all = Buffer.concat(files.map(({ parentPath, name }) => readFileSync(join(parentPath, name))));
   return texts.filter((text) => all.includes(text));
 }
@@ -70,19 +70,19 @@ class Segments {
 describe('wiping a store', () => {
   for (const seed of [1, 2, 3]) {
     test(`leaves nothing of replaced values in any file, while writes continue (seed ${seed})`, async () => {
-      const { folder, store } = await newStore();
+      const { directory, store } = await newStore();
       const segments = new Segments(seed);
       await segments.add(store, 60);
       const erased = await segments.erase(store, 30);
       const texts = erased.map(({ text }) => text);
-      assert.notDeepEqual(textsIn(folder, texts), []);
+      assert.notDeepEqual(textsIn(directory, texts), []);
       let isWiping = true;
       const wiping = store.wipe(erased, unstopped).finally(() => {
         isWiping = false;
       });
       while (isWiping) await segments.add(store, 1);
       await wiping;
-      assert.deepEqual(textsIn(folder, texts), []);
+      assert.deepEqual(textsIn(directory, texts), []);
       for (const { table, key, text } of segments.stored) {
         assert.equal(Buffer.from(store.get(table, key)).includes(text), !texts.includes(text));
       }
@@ -91,10 +91,10 @@ describe('wiping a store', () => {
   }
 
   test('hardly lets the file grow, however often it is repeated', async () => {
-    const { folder, store } = await newStore();
+    const { directory, store } = await newStore();
     await new Segments(1).add(store, 10);
     await store.wipe([], unstopped);
-    const path = dataFile(join(folder, 'db'));
+    const path = dataFile(join(directory, 'db'));
     const before = statSync(path).size;
     for (let i = 0; i < 5; i++) await store.wipe([], unstopped);
     assert.ok(statSync(path).size <= before + 5 * 4096);
@@ -102,17 +102,17 @@ describe('wiping a store', () => {
   });
 
   test('includes what a killed process wrote after the last page in use', async () => {
-    const { folder, store } = await newStore();
+    const { directory, store } = await newStore();
     await store.close();
-    appendFileSync(dataFile(join(folder, 'db')), Buffer.alloc(40 * 4096, 'never committed;'));
-    const again = await openStore(folder);
+    appendFileSync(dataFile(join(directory, 'db')), Buffer.alloc(40 * 4096, 'never committed;'));
+    const again = await openStore(directory);
     await again.wipe([], unstopped);
-    assert.deepEqual(textsIn(folder, ['never committed;']), []);
+    assert.deepEqual(textsIn(directory, ['never committed;']), []);
     await again.close();
   });
 
   test('can be stopped, and continues after a restart', async () => {
-    const { folder, store } = await newStore();
+    const { directory, store } = await newStore();
     const segments = new Segments(4);
     await segments.add(store, 40);
     const erased = await segments.erase(store, 1);
@@ -124,10 +124,10 @@ describe('wiping a store', () => {
     await assert.rejects(wiping, { name: 'AbortError' });
     assert.ok(hasFillers(store));
     await store.close();
-    const again = await openStore(folder);
+    const again = await openStore(directory);
     await again.wipe(erased, unstopped);
     assert.ok(!hasFillers(again));
-    assert.deepEqual(textsIn(folder, texts), []);
+    assert.deepEqual(textsIn(directory, texts), []);
     for (const { table, key } of erased) assert.equal(again.get(table, key).length, 150);
     await again.close();
   });

@@ -67,16 +67,16 @@ test('no flipped bit and no lost record changes a read, and the next write repai
 });
 
 test('a key that a flipped bit has put out of order in the file hides none of its neighbours', async () => {
-  await using folder = await temporaryFolder();
-  const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+  await using directory = await temporaryFolder();
+  const raw = LmdbKeyValue.open(directory.path, { readOnly: false });
   const { database, model, random, useAndRepair } = await filled(raw, 400);
   for (let round = 0; round < 20; round++) {
     const records = [...model.scan(table)];
     const [key] = records[round === 0 ? 0 : random.below(records.length)];
     const offset = random.below(key.length);
     const flipped = Uint8Array.of(key[offset] ^ (1 << random.below(8)));
-    const bytes = readFileSync(dataFile(folder.path));
-    const file = openSync(dataFile(folder.path), 'r+');
+    const bytes = readFileSync(dataFile(directory.path));
+    const file = openSync(dataFile(directory.path), 'r+');
     for (let at = bytes.indexOf(key); at !== -1; at = bytes.indexOf(key, at + 1)) {
       writeSync(file, flipped, 0, 1, at + offset);
     }
@@ -91,10 +91,10 @@ test('a key that a flipped bit has put out of order in the file hides none of it
 const [valueLength, keyLength] = [-8, -2];
 
 /** Flips the bits of `mask` in the file, at `offset` from the key of a record. */
-function flipInHeader(folder, key, offset, mask) {
-  const bytes = readFileSync(dataFile(folder));
+function flipInHeader(directory, key, offset, mask) {
+  const bytes = readFileSync(dataFile(directory));
   const stored = Buffer.concat([Uint8Array.of(0, 0, key.length, 0), key]);
-  const file = openSync(dataFile(folder), 'r+');
+  const file = openSync(dataFile(directory), 'r+');
   for (let at = bytes.indexOf(stored); at !== -1; at = bytes.indexOf(stored, at + 1)) {
     const place = at + stored.length - key.length + offset;
     writeSync(file, Uint8Array.of(bytes[place] ^ mask), 0, 1, place);
@@ -105,10 +105,10 @@ function flipInHeader(folder, key, offset, mask) {
 test('a record whose key or value has the wrong length in the file is repaired, and its neighbours stay', async () => {
   const flips = [valueLength, keyLength].flatMap((offset) => [1, 2, 4, 16, 64].map((mask) => [offset, mask]));
   for (const [i, [offset, mask]] of flips.entries()) {
-    await using folder = await temporaryFolder();
-    const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+    await using directory = await temporaryFolder();
+    const raw = LmdbKeyValue.open(directory.path, { readOnly: false });
     const { database, model, write } = await filled(raw, 100);
-    flipInHeader(folder.path, keyOf(9 * i), offset, mask);
+    flipInHeader(directory.path, keyOf(9 * i), offset, mask);
     assert.notEqual(corruptedStripes(database), 0);
     await write([]);
     assert.deepEqual(dump(raw.scan(table)), dump(model.scan(table)), `mask ${mask} at ${offset}`);
@@ -118,10 +118,10 @@ test('a record whose key or value has the wrong length in the file is repaired, 
 });
 
 test('a key whose length has become 0 is not taken for the end of its table', async () => {
-  await using folder = await temporaryFolder();
-  const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+  await using directory = await temporaryFolder();
+  const raw = LmdbKeyValue.open(directory.path, { readOnly: false });
   const { database } = await filled(raw, 100);
-  flipInHeader(folder.path, keyOf(0), keyLength, keyOf(0).length);
+  flipInHeader(directory.path, keyOf(0), keyLength, keyOf(0).length);
   assert.notEqual(corruptedStripes(database), 0);
   await assert.rejects(database.write([]), { code: 'DATA_DAMAGED', message: /cannot be reached.*fsck --rebuild/ });
   await database.close();
@@ -186,12 +186,12 @@ test('reads and writes go on while the disk has no room for a repair', async (t)
 });
 
 test('stripes that do not fit on the disk leave its room to the writes that free space', async (t) => {
-  await using folder = await temporaryFolder();
-  const raw = LmdbKeyValue.open(folder.path, { readOnly: false });
+  await using directory = await temporaryFolder();
+  const raw = LmdbKeyValue.open(directory.path, { readOnly: false });
   // Each stripe is as large as its largest record.
   const record = (i) => ({ table, key: keyOf(i), value: new Uint8Array(i % 32 === 0 ? 250 : 0).fill(1) });
   await raw.write(Array.from({ length: 66_000 }, (_, i) => record(i)));
-  const fileBytes = () => statSync(dataFile(folder.path)).size;
+  const fileBytes = () => statSync(dataFile(directory.path)).size;
   let blocks = 0;
   const statfs = t.mock.method(fs, 'statfs', async () => ({ bsize: 1, blocks, bavail: blocks - fileBytes() }));
   syncBuiltinESMExports();
@@ -209,11 +209,11 @@ test('stripes that do not fit on the disk leave its room to the writes that free
 });
 
 test('what an earlier release has written past the journal of a full disk is not undone', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const raw = new MemoryKeyValue();
   raw.spareBytes = 0;
   for (const [i, database] of [new ParityDatabase(raw), raw].entries()) {
-    const store = await JournaledKeyValue.open(database, folder.path);
+    const store = await JournaledKeyValue.open(database, directory.path);
     await store.write([{ table, key: keyOf(0), value: Uint8Array.of(i) }]);
     // The earlier release always stops as if the disk had room.
     if (database === raw) raw.spareBytes = Number.POSITIVE_INFINITY;

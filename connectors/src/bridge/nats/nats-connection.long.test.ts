@@ -9,8 +9,8 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { connectToNats } from './nats-connection.ts';
 
 test('uses certificates and a credentials file', async () => {
-  await using folder = await temporaryFolder();
-  const { server, ...files } = await startSecureNatsServer(folder.path);
+  await using directory = await temporaryFolder();
+  const { server, ...files } = await startSecureNatsServer(directory.path);
   await using _ = server;
   const connection = await connectToNats({ servers: [server.url], ...files });
   assert.equal(connection.info.tls_required, true);
@@ -19,15 +19,15 @@ test('uses certificates and a credentials file', async () => {
 });
 
 test('a lost connection is closed, and the next one has the current password', async () => {
-  await using folder = await temporaryFolder();
-  const [users, passwordFile] = [join(folder.path, 'users.conf'), join(folder.path, 'password')];
+  await using directory = await temporaryFolder();
+  const [users, passwordFile] = [join(directory.path, 'users.conf'), join(directory.path, 'password')];
   const setPassword = async (password: string): Promise<void> => {
     await writeFile(users, `authorization { users: [{ user: team, password: ${password} }] }`);
     await writeFile(passwordFile, password);
   };
   await setPassword('first');
-  // Such paths are relative to the server's own folder, which is beside this one.
-  await using server = await NatsServer.start(`include "../${basename(folder.path)}/users.conf"`);
+  // Such paths are relative to the server's own directory, which is beside this one.
+  await using server = await NatsServer.start(`include "../${basename(directory.path)}/users.conf"`);
   const config = { servers: [server.url], user: 'team', passwordFile };
   const connection = await connectToNats(config);
   await setPassword('second');

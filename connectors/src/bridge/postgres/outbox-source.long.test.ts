@@ -440,14 +440,14 @@ test('names are quoted, and a table that cannot be used is reported', async () =
 });
 
 test('the user of the guide connects with a password from a file, and with TLS that checks the server', async () => {
-  await using folder = await temporaryFolder();
-  const { caFile, certFile, keyFile } = new CertificateAuthority(folder.path, 'authority').issue('server');
+  await using directory = await temporaryFolder();
+  const { caFile, certFile, keyFile } = new CertificateAuthority(directory.path, 'authority').issue('server');
   server.writeFile('server.crt', readFileSync(certFile));
   server.writeFile('server.key', readFileSync(keyFile));
   const { config, add } = await addOutbox(server, admin);
   await admin.query(`SET LOCAL search_path = ${config.schema}; ${outboxGuide.user}
     ALTER USER bridge PASSWORD 'secret'; GRANT USAGE ON SCHEMA ${config.schema} TO bridge`);
-  const passwordFile = join(folder.path, 'password');
+  const passwordFile = join(directory.path, 'password');
   writeFileSync(passwordFile, 'secret\n');
   const secure = { ...config, url: `${server.url('bridge')}?sslmode=verify-full`, passwordFile, tls: { caFile } };
   await assert.rejects(open(secure), /does not support SSL/);

@@ -15,14 +15,14 @@ import { RedisTarget } from './redis-target.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const { path: folder } = resources.use(await temporaryFolder());
+const { path: directory } = resources.use(await temporaryFolder());
 
 async function startRedis(...settings: readonly string[]): Promise<RedisServer> {
   return resources.adopt(await RedisServer.start(...settings), (server) => server.stop());
 }
 
 test('connects with a certificate; otherwise, the error says what is missing', async () => {
-  const authority = new CertificateAuthority(folder, 'authority');
+  const authority = new CertificateAuthority(directory, 'authority');
   const server = authority.issue('redis');
   const port = await lastingPort();
   const files = [
@@ -59,7 +59,7 @@ test('a user with few permissions can copy messages; a lost connection is opened
   const keys = ['~orders', '~orders:copied', '~grapevine:bridge'];
   const commands = ['+ping', '+get', '+set', '+eval', '+xadd', '+zadd', '+zscore', '+zremrangebyrank'];
   const redis = await startRedis('--user', 'team', 'on', '>first', ...keys, ...commands);
-  const passwordFile = join(folder, 'password');
+  const passwordFile = join(directory, 'password');
   await writeFile(passwordFile, 'first');
   const target = await RedisTarget.open({ url: redis.url.replace('//', '//team@'), passwordFile, key: 'orders' });
   resources.defer(() => target.close());

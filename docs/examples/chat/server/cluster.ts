@@ -12,9 +12,9 @@ export interface Cluster extends AsyncDisposable {
 }
 
 /** Runs `grapevine up --single`, and resolves when it is ready. */
-export async function startCluster(port: number, folder: string, configFile: string): Promise<Cluster> {
+export async function startCluster(port: number, directory: string, configFile: string): Promise<Cluster> {
   const grapevine = fileURLToPath(new URL('bin/grapevine.js', import.meta.resolve('grapevine/package.json')));
-  const options = ['--base-port', `${port}`, '--data-dir', join(folder, 'data'), '--config', configFile];
+  const options = ['--base-port', `${port}`, '--data-dir', join(directory, 'data'), '--config', configFile];
   const child = spawn(process.execPath, [grapevine, 'up', '--single', '--json', ...options], {
     // The cluster stops when this process is killed.
     env: { ...process.env, GRAPEVINE_PARENT: `${process.pid}` },

@@ -28,10 +28,10 @@ interface Addresses {
 }
 
 /** Writes the gateway's configuration and its two secrets to `folder`. Returns the path of the configuration. */
-export async function writeConfig(folder: string, { publicUrl, pagesUrl, provider }: Addresses): Promise<string> {
+export async function writeConfig(directory: string, { publicUrl, pagesUrl, provider }: Addresses): Promise<string> {
   const write = async (name: string, content: string): Promise<string> => {
-    await writeFile(join(folder, name), content);
-    return join(folder, name);
+    await writeFile(join(directory, name), content);
+    return join(directory, name);
   };
   const gateway = {
     auth: {

@@ -18,11 +18,11 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => s
 
 async function run(port: number): Promise<void> {
   const publicUrl = `http://localhost:${port}`;
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'grapevine-chat-'));
-  await using pages = await servePages(folder.path);
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'grapevine-chat-'));
+  await using pages = await servePages(directory.path);
   await using provider = await startProvider(publicUrl);
-  const configFile = await writeConfig(folder.path, { publicUrl, pagesUrl: pages.url, provider });
-  await using cluster = await startCluster(port, folder.path, configFile);
+  const configFile = await writeConfig(directory.path, { publicUrl, pagesUrl: pages.url, provider });
+  await using cluster = await startCluster(port, directory.path, configFile);
 
   // In production, give the workers and the provider tokens of their own, with only the scopes that they need.
   const backend = connect({ url: cluster.url, token: cluster.operatorToken });

@@ -93,10 +93,10 @@ const tokens = {
 
 for (const [provider, { claims, subject, scopes }] of Object.entries(tokens)) {
   test(`tokens of ${provider} work with the documented configuration`, async () => {
-    await using folder = await temporaryFolder();
+    await using directory = await temporaryFolder();
     const example = page.split(`## ${provider}\n`)[1]?.split('```yaml\n')[1]?.split('```')[0];
     assert.ok(example !== undefined, `docs/access/provider-recipes.md has an example for ${provider}`);
-    const file = join(folder.path, `${provider}.yaml`);
+    const file = join(directory.path, `${provider}.yaml`);
     writeFileSync(file, example);
     const config = loadConfig({ file, environment: {} });
     assert.deepEqual(configWarnings(config, {}, { environment: {} }), []);

@@ -22,9 +22,9 @@ function setOf(...ids: readonly string[]): string {
 }
 
 describe('a file', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'grapevine-jwks-'));
-  const path = join(folder, 'jwks.json');
-  after(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), 'grapevine-jwks-'));
+  const path = join(directory, 'jwks.json');
+  after(() => rmSync(directory, { recursive: true }));
 
   test('is reloaded when it changes; invalid contents change nothing', async () => {
     writeFileSync(path, setOf('a'));
@@ -46,7 +46,7 @@ describe('a file', () => {
   });
 
   test('that is missing is named in the error', async () => {
-    const absent = join(folder, 'absent.json');
+    const absent = join(directory, 'absent.json');
     await assert.rejects(
       openJwksFile(absent, logger),
       (error) => error instanceof GrapevineError && error.message.includes(absent),

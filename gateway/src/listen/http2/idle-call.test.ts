@@ -11,8 +11,8 @@ import { startRunningGateway } from '@grapevine/test/gateway/support/running-gat
 
 for (const scheme of ['http', 'https']) {
   test(`an idle call by ${scheme} stays open while its client responds to PINGs`, async (t) => {
-    await using folder = await temporaryFolder();
-    const authority = new CertificateAuthority(folder.path, 'edge');
+    await using directory = await temporaryFolder();
+    const authority = new CertificateAuthority(directory.path, 'edge');
     const { certFile, keyFile } = authority.issue('gateway');
     const upstream = await startEchoServer();
     upstream.respondWith((call) => call.write(Buffer.from('begun')));

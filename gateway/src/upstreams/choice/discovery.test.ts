@@ -52,8 +52,8 @@ describe('a list with a link-local address changes nothing', () => {
     lines.some((line) => line.includes('169.254.1.1 is a link-local'));
 
   test('in a file', async () => {
-    await using folder = await temporaryFolder();
-    const path = `${folder.path}/web`;
+    await using directory = await temporaryFolder();
+    const path = `${directory.path}/web`;
     await writeFile(path, '127.0.0.1:8080\n');
     const { log, lines } = recordingLog();
     using leases = new DisposableStack();

@@ -70,8 +70,8 @@ test('a call ends with UNAVAILABLE when its upstream hangs, so that the client t
 
 for (const isSound of [false, true]) {
   test(`it also ends if a ${isSound ? 'sound' : 'sick'} instance has replaced this one, whose checks then stop`, async (t) => {
-    await using folder = await temporaryFolder();
-    const path = join(folder.path, 'instances');
+    await using directory = await temporaryFolder();
+    const path = join(directory.path, 'instances');
     const [upstream, next] = [await startUpstream(t), await startUpstream(t, isSound)];
     await writeFile(path, `${upstream.address}\n`);
     const call = await openCall(t, await startGateway(t, { kind: 'file', path }));

@@ -71,9 +71,9 @@ test('a node with stale messages may show erased messages, instead of lacking me
 test('a dispute is one sentence with both sides and both remedies', () => {
   const keeps = (name, messages) => node(name, staleMessages({ messages, erasedAt: ['c'], needsDecision: true }));
   assert.deepEqual(warnings(keeps('a', 50), keeps('b', 40), node('c', hashOnlyEntries({ messages: 50, keptAt: ['a', 'b'] }))), [
-    'a and b keep up to 50 messages that c has erased, and no majority can decide: if a and b were restored or away for long, stop them, then start them with empty folders; if c had a wrong rule or clock, do that with c instead; keep the old folders',
+    'a and b keep up to 50 messages that c has erased, and no majority can decide: if a and b were restored or away for long, stop them, then start them with empty directories; if c had a wrong rule or clock, do that with c instead; keep the old directories',
   ]);
-  assert.match(warnings(keeps('a', 1))[0], /^a keeps 1 message that c .* stop it, then start it with an empty folder;/);
+  assert.match(warnings(keeps('a', 1))[0], /^a keeps 1 message that c .* stop it, then start it with an empty directory;/);
 });
 
 test('a node that keeps messages against more nodes may be unable to save them', () => {
@@ -90,7 +90,7 @@ test('a node with hash-only entries says what it lacks, and what it waits for or
     'a lacks 9 messages that b keeps; it waits for c, and until all nodes have the same rules',
   );
   assert.deepEqual(warnings(node('a', hashOnlyEntries({ messages: 9, pruned: 4, keptAt: ['c', 'b'] }))), [
-    'a has pruned 4 messages that b and c keep, and cannot fetch what it has pruned: stop it, then start it with an empty folder',
+    'a has pruned 4 messages that b and c keep, and cannot fetch what it has pruned: stop it, then start it with an empty directory',
   ]);
 });
 

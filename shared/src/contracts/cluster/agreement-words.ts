@@ -121,15 +121,15 @@ function dispute(reports: readonly (StaleMessagesReport & { readonly name: strin
   const counts = new Set(reports.map(({ messages }) => messages));
   const messages = `${counts.size > 1 ? 'up to ' : ''}${counted(Math.max(...counts), 'message')}`;
   const them = keptAt.length === 1 ? 'it' : 'them';
-  const folders = keptAt.length === 1 ? 'an empty folder' : 'empty folders';
+  const directories = keptAt.length === 1 ? 'an empty directory' : 'empty directories';
   const finding = `${subject(keptAt, 'keeps', 'keep')} ${messages} that ${subject(erasedAt, 'has', 'have')} erased`;
   const unsaved = erasedAt.length > keptAt.length ? 'either saving to set-aside is not possible or ' : '';
   return {
     headline: finding,
     sentence: [
-      `${finding}, and ${unsaved}no majority can decide: if ${subject(keptAt, 'was', 'were')} restored or away for long, stop ${them}, then start ${them} with ${folders}`,
+      `${finding}, and ${unsaved}no majority can decide: if ${subject(keptAt, 'was', 'were')} restored or away for long, stop ${them}, then start ${them} with ${directories}`,
       `if ${named(erasedAt)} had a wrong rule or clock, do that with ${named(erasedAt)} instead`,
-      'keep the old folders',
+      'keep the old directories',
     ].join('; '),
     difference: 'readable messages',
     causes: ({ node, reason }) => reason === 'behind' && keptAt.includes(node),
@@ -163,7 +163,7 @@ function hashOnlyProblem({ name, agreement }: NodeFindings, nodes: readonly Node
   const sentence =
     pruned === 0
       ? `${name} lacks ${counted(messages, 'message')} ${kept}; ${next}`
-      : `${name} has pruned ${counted(pruned, 'message')} ${kept}, and cannot fetch what it has pruned: stop it, then start it with an empty folder`;
+      : `${name} has pruned ${counted(pruned, 'message')} ${kept}, and cannot fetch what it has pruned: stop it, then start it with an empty directory`;
   return [{ headline: `${name} lacks messages ${kept}`, sentence, difference: 'readable messages' }];
 }
 

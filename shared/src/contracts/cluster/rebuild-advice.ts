@@ -1,7 +1,7 @@
 /** What to do about a database that a node cannot read. Messages that clients can see leave `folder` out. */
-export function rebuildAdvice(folder?: string): string {
-  const command = ['grapevine fsck --rebuild', folder ?? []].flat().join(' ');
-  return `Stop the node, and run \`${command}\`. If that fails, move its folder away: it then copies everything from the other nodes.`;
+export function rebuildAdvice(directory?: string): string {
+  const command = ['grapevine fsck --rebuild', directory ?? []].flat().join(' ');
+  return `Stop the node, and run \`${command}\`. If that fails, move its directory away: it then copies everything from the other nodes.`;
 }
 
 /** LMDB trusts the structure of its file, so corruption of that can end the process with one of these signals. */

@@ -15,7 +15,7 @@ export const repairRequestSchema = z
     from: nodeNameSchema.optional(),
     /**
      * Resolves forks between this node and the member with this name. Each forked log is replaced by that member's
-     * history, and this node's own history is saved to a folder. Other logs do not change.
+     * history, and this node's own history is saved to a directory. Other logs do not change.
      */
     adopt: nodeNameSchema.optional(),
     /** Reports what the repair would do, without changing anything. */
@@ -64,7 +64,7 @@ const repairForkSchema = z.object({
   peer: z.string(),
 });
 
-/** Messages that the response lists from a replaced history; the folder contains all of them. */
+/** Messages that the response lists from a replaced history; the directory contains all of them. */
 export const maxMessagesListed = 16;
 
 /** What a node has written again in its own log, because only the replaced history had it. */
@@ -75,11 +75,11 @@ const rewrittenSchema = z.object({
 });
 export type RewrittenRecords = z.infer<typeof rewrittenSchema>;
 
-/** A replaced history of this node, and the folder that it was saved to. */
+/** A replaced history of this node, and the directory that it was saved to. */
 const setAsideSchema = z.object({
   /** Name of the member whose history replaced it. */
   peer: z.string(),
-  /** Path within the node's data folder. */
+  /** Path within the node's data directory. */
   folder: z.string(),
   /** Entries that are missing in the other history: from `firstSeq` up to, not including, `endSeq`. */
   firstSeq: sizeSchema,

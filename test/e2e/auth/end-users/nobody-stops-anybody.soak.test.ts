@@ -42,10 +42,10 @@ before(() => startWith({}));
 
 /** Starts the cluster that the following tests use, with the largest messages in `topic`. */
 async function startWith(settings) {
-  const { path: folder } = resources.use(await temporaryFolder());
-  const config = join(folder, 'grapevine.yaml');
+  const { path: directory } = resources.use(await temporaryFolder());
+  const config = join(directory, 'grapevine.yaml');
   await writeFile(config, JSON.stringify(settings));
-  cluster = resources.adopt(await startCluster({ dataDir: join(folder, 'data'), nodes: 1, config }), stopCluster);
+  cluster = resources.adopt(await startCluster({ dataDir: join(directory, 'data'), nodes: 1, config }), stopCluster);
   const sessionManager = resources.adopt(new Http2SessionManager(cluster.gateway), (one) => one.abort());
   operations = await publishedOperations(
     cluster.gateway,
@@ -187,8 +187,8 @@ test('a caller without a token stops nobody, by any operation', async () => {
 test('while the archive, Redis and the sign-in provider are down, only the calls that need them fail', async () => {
   await cluster.stop();
   await using nats = await NatsServer.start();
-  await using folder = await temporaryFolder();
-  const secretFile = join(folder.path, 'secret');
+  await using directory = await temporaryFolder();
+  const secretFile = join(directory.path, 'secret');
   await writeFile(secretFile, '7'.repeat(64));
   const issuer = `http://127.0.0.1:${await lastingPort()}`;
   const signIn = { issuer, clientId: 'chat', clientSecretFile: secretFile, keyFile: secretFile };

@@ -27,7 +27,7 @@ export async function callApi(jar: CookieJar, method: string, url: string, json:
   if (!response.ok) throw new Error(`${method} ${url}: ${response.status} ${text}`);
 }
 
-export async function startGlewlwyd(folder: string): Promise<Glewlwyd> {
+export async function startGlewlwyd(directory: string): Promise<Glewlwyd> {
   const program = (process.env['PATH'] ?? '')
     .split(delimiter)
     .map((one) => join(one, 'glewlwyd'))
@@ -35,7 +35,7 @@ export async function startGlewlwyd(folder: string): Promise<Glewlwyd> {
   if (program === undefined) throw new Error('glewlwyd is not on PATH.');
   // The package may be installed, or only unpacked.
   const usr = join(realpathSync(program), '../..');
-  const database = new DatabaseSync(join(folder, 'glewlwyd.db'));
+  const database = new DatabaseSync(join(directory, 'glewlwyd.db'));
   database.exec(
     `PRAGMA synchronous = OFF; ${readFileSync(join(usr, 'share/dbconfig-common/data/glewlwyd/install/sqlite3'), 'utf8')}`,
   );
@@ -44,7 +44,7 @@ export async function startGlewlwyd(folder: string): Promise<Glewlwyd> {
   const url = `http://127.0.0.1:${port}`;
   const modules = join(usr, 'lib/glewlwyd');
   writeFileSync(
-    join(folder, 'glewlwyd.conf'),
+    join(directory, 'glewlwyd.conf'),
     `port=${port}
 bind_address="127.0.0.1"
 external_url="${url}"
@@ -58,14 +58,14 @@ admin_scope="g_admin"
 profile_scope="g_profile"
 hash_algorithm="SHA512"
 user_module_path="${modules}/user"
-user_middleware_module_path="${mkdtempSync(join(folder, 'no-modules-'))}"
+user_middleware_module_path="${mkdtempSync(join(directory, 'no-modules-'))}"
 client_module_path="${modules}/client"
 user_auth_scheme_module_path="${modules}/scheme"
 plugin_module_path="${modules}/plugin"
-database={ type="sqlite3"; path="${join(folder, 'glewlwyd.db')}"; };
+database={ type="sqlite3"; path="${join(directory, 'glewlwyd.db')}"; };
 `,
   );
-  const child = spawn(program, ['--config-file', join(folder, 'glewlwyd.conf')], {
+  const child = spawn(program, ['--config-file', join(directory, 'glewlwyd.conf')], {
     stdio: ['ignore', 'ignore', 'inherit'],
   });
   const ended = once(child, 'exit');

@@ -81,7 +81,7 @@ test('it resumes after the restart, and uses the other peer when the serving one
   await start(server);
 });
 
-test('finally all nodes have the same messages, none is missing, and all data folders are sound', async () => {
+test('finally all nodes have the same messages, none is missing, and all data directories are sound', async () => {
   for (const writer of writers) await writer.stop();
   await untilRootsEqual(
     [1, 2, 3].map((number) => node(number).api),

@@ -41,8 +41,8 @@ async function seconds(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - startedMs) / 1_000;
 }
 
-await using folder = await temporaryFolder();
-await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(2) });
+await using directory = await temporaryFolder();
+await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(2) });
 const holder = await family.start(1);
 const filling = await seconds(() => publishHistory(holder.api, messages, Number(values['body-bytes'])));
 console.log(`published    ${messages} messages in ${filling.toFixed(1)} s`);

@@ -24,7 +24,7 @@ export interface FaultOptions {
 
 /** Causes random faults of single nodes and of the network at the same time, and ends all of them. */
 export class Faults {
-  readonly counts = { kills: 0, pauses: 0, splits: 0, storms: 0, lostFolders: 0 };
+  readonly counts = { kills: 0, pauses: 0, splits: 0, storms: 0, lostDirectories: 0 };
   readonly #options: FaultOptions;
   readonly #numbers: readonly number[];
 
@@ -33,7 +33,7 @@ export class Faults {
     this.#numbers = options.nodes.flatMap((node, number) => (node === undefined ? [] : [number]));
   }
 
-  /** Causes faults until `signal` aborts, and resolves when all have ended. One node loses its data folder. */
+  /** Causes faults until `signal` aborts, and resolves when all have ended. One node loses its data directory. */
   async run(signal: AbortSignal): Promise<void> {
     this.#options.network.weather = drizzle;
     try {
@@ -46,11 +46,11 @@ export class Faults {
 
   async #breakNodes(signal: AbortSignal): Promise<void> {
     // Only one node, and only after some messages are stored: two lost disks may destroy all copies of a message.
-    const losesFolderAt = 1 + this.#options.random.below(3);
-    for (let turn = 0; !signal.aborted || turn <= losesFolderAt; turn++) {
+    const losesDirectoryAt = 1 + this.#options.random.below(3);
+    for (let turn = 0; !signal.aborted || turn <= losesDirectoryAt; turn++) {
       await this.#pause(calm);
       const number = this.#pick();
-      if (turn === losesFolderAt) await this.#loseFolder(number);
+      if (turn === losesDirectoryAt) await this.#loseDirectory(number);
       else if (this.#options.random.below(2) === 0) await this.#kill(number);
       else await this.#stop(number);
     }
@@ -96,9 +96,9 @@ export class Faults {
     this.#options.note(`node-${number} resumes`);
   }
 
-  async #loseFolder(number: number): Promise<void> {
-    this.counts.lostFolders++;
-    this.#options.note(`node-${number} loses its data folder`);
+  async #loseDirectory(number: number): Promise<void> {
+    this.counts.lostDirectories++;
+    this.#options.note(`node-${number} loses its data directory`);
     await this.#node(number).end('SIGKILL');
     await rm(this.#options.family.folder(number), { recursive: true });
     await this.#start(number);

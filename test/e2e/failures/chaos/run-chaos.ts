@@ -26,7 +26,7 @@ export interface ChaosOptions {
 
 /**
  * Runs real nodes while several clients publish with `acks=2`. Nodes are killed and stopped in turn, one loses its data
- * folder, and the network loses, delays, duplicates, reorders and cuts off datagrams. Afterwards every acknowledged
+ * directory, and the network loses, delays, duplicates, reorders and cuts off datagrams. Afterwards every acknowledged
  * message must be on every node, once and in order. The seed determines the faults; their exact timing depends on the
  * machine.
  */
@@ -78,7 +78,7 @@ export async function runChaos({ seed, seconds, print }: ChaosOptions): Promise<
     assert.deepEqual(ids, first, `${apis[i + 1]?.name} shows the topic differently`);
   for (const client of clients) checkOrder(client.acknowledged);
   await checkFolders(family, nodes);
-  note('every node has all acknowledged messages, once and in order, and every data folder is sound');
+  note('every node has all acknowledged messages, once and in order, and every data directory is sound');
 }
 
 /** Throws if a node has ended unexpectedly. */
@@ -121,7 +121,9 @@ function checkOrder(acknowledged: readonly Acknowledged[]): void {
   }
 }
 
-/** Stops the nodes gracefully, and checks that they logged no defects and that their folders are sound and equal. */
+/**
+ * Stops the nodes gracefully, and checks that they logged no defects and that their directories are sound and equal.
+ */
 async function checkFolders(family: NodeFamily, nodes: readonly (NodeProcess | undefined)[]): Promise<void> {
   const heads: string[] = [];
   for (const [number, node] of nodes.entries()) {
@@ -136,5 +138,5 @@ async function checkFolders(family: NodeFamily, nodes: readonly (NodeProcess | u
       JSON.stringify(origins.map(({ origin, size, root }: Record<string, unknown>) => ({ origin, size, root }))),
     );
   }
-  assert.equal(new Set(heads).size, 1, 'the folders hold different logs');
+  assert.equal(new Set(heads).size, 1, 'the directories hold different logs');
 }

@@ -10,8 +10,8 @@ const settleMs = 400;
  * Flips one bit of a text wherever it occurs in a node's database. Changes the file in place, because the node has it
  * mapped. First waits until the text is there and no longer moves, since the node moves pages as it writes.
  */
-export async function flipBitIn(nodeFolder: string, text: string): Promise<void> {
-  const path = join(nodeFolder, 'db', 'data.mdb');
+export async function flipBitIn(nodeDirectory: string, text: string): Promise<void> {
+  const path = join(nodeDirectory, 'db', 'data.mdb');
   const places = await until(`${JSON.stringify(text)} is in ${path}`, async () => {
     const before = await placesOf(path, text);
     await pause(settleMs);

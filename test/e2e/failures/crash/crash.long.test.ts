@@ -163,7 +163,7 @@ test('the operator sees equal replicas', async () => {
   assert.equal(JSON.parse(stdout).verdict, 'equal');
 });
 
-test('after a stop, all data folders are sound and have the same messages', async () => {
+test('after a stop, all data directories are sound and have the same messages', async () => {
   assert.equal(await cluster.stop(), 0, await cluster.errors());
   assert.deepEqual(await cluster.fatalLogLines(), []);
   const origins: unknown[] = [];

@@ -11,9 +11,9 @@ const script = 'mkdir -p "$1" && mount -t tmpfs -o size=48m none "$1" && shift &
 
 /** Messages of the topic `old` expire. */
 async function startNode(resources) {
-  const folder = resources.use(await temporaryFolder());
+  const directory = resources.use(await temporaryFolder());
   const nodes = await NodeFamily.create({
-    dataDir: folder.path,
+    dataDir: directory.path,
     basePort: await freeBasePort(1),
     wrapper: (path) => ['unshare', '--map-root-user', '--mount', 'sh', '-c', script, 'sh', path],
     environment: { GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'old', maxAgeSeconds: 20 }]) },

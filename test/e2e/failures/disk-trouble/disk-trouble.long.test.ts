@@ -1,6 +1,6 @@
 /**
  * Nodes whose disks give trouble. The file systems are real ones in mount namespaces of the nodes' own: a small tmpfs
- * that something else fills, a folder that is mounted read-only. Errors and delays are put into the system calls of
+ * that something else fills, a directory that is mounted read-only. Errors and delays are put into the system calls of
  * running nodes.
  */
 import assert from 'node:assert/strict';
@@ -28,10 +28,10 @@ const diskBytes = 24 * 1024 * 1024;
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 
-/** Runs a node in a mount namespace of its own, after `prepare` has made something of its data folder `$1`. */
-function inNamespace(prepare: string): (folder: string) => [string, ...string[]] {
+/** Runs a node in a mount namespace of its own, after `prepare` has made something of its data directory `$1`. */
+function inNamespace(prepare: string): (directory: string) => [string, ...string[]] {
   const script = `mkdir -p "$1" && ${prepare} && shift && exec "$@"`;
-  return (folder) => ['unshare', '--map-root-user', '--mount', 'sh', '-c', script, 'sh', folder];
+  return (directory) => ['unshare', '--map-root-user', '--mount', 'sh', '-c', script, 'sh', directory];
 }
 
 async function family(options: Partial<NodeFamilyOptions>): Promise<NodeFamily> {
@@ -229,7 +229,7 @@ describe('a node whose disk', () => {
   }
 });
 
-describe('a data folder', () => {
+describe('a data directory', () => {
   test('is for its own node, whatever uses it now', async () => {
     // Alone: with seeds it would wait for the other one at each start.
     const nodes = await family({ environment: { GRAPEVINE_NODE__SEEDS: '[]' } });

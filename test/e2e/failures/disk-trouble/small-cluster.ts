@@ -14,9 +14,9 @@ export type SmallCluster = Awaited<ReturnType<typeof startSmallCluster>>;
 /** `client` is like that of a BFF, and `caller` an operator. */
 export async function startSmallCluster(resources: AsyncDisposableStack, settings: Readonly<Record<string, string>>) {
   const enter = await mountNamespace(resources);
-  const wrapper = (folder: string): [string, ...string[]] => {
+  const wrapper = (directory: string): [string, ...string[]] => {
     const mount = `mkdir -p "$1" && { mountpoint -q "$1" || mount -t tmpfs -o size=${diskBytes} none "$1"; }`;
-    execFileSync('nsenter', [...enter, 'sh', '-c', mount, 'sh', folder]);
+    execFileSync('nsenter', [...enter, 'sh', '-c', mount, 'sh', directory]);
     return ['nsenter', ...enter];
   };
   const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: JSON.stringify(names), ...settings };

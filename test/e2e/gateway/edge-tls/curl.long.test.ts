@@ -10,13 +10,13 @@ import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
 import { type RunningGateway, startRunningGateway } from '../../../gateway/support/running-gateway.ts';
 
-const folder = await temporaryFolder();
-after(() => folder[Symbol.asyncDispose]());
+const directory = await temporaryFolder();
+after(() => directory[Symbol.asyncDispose]());
 
 let authority: CertificateAuthority;
 let gateway: RunningGateway;
 before(() => {
-  authority = new CertificateAuthority(folder.path, 'authority');
+  authority = new CertificateAuthority(directory.path, 'authority');
 });
 afterEach(() => gateway.stop());
 

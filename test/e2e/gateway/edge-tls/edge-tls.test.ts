@@ -12,13 +12,13 @@ import { type RunningGateway, startRunningGateway } from '../../../gateway/suppo
 
 /** Files settle in these tests, on machines that are busy. */
 const patientMs = 60_000;
-const folder = await temporaryFolder();
-after(() => folder[Symbol.asyncDispose]());
+const directory = await temporaryFolder();
+after(() => directory[Symbol.asyncDispose]());
 
 let authority: CertificateAuthority;
 let gateway: RunningGateway;
 before(() => {
-  authority = new CertificateAuthority(folder.path, 'authority');
+  authority = new CertificateAuthority(directory.path, 'authority');
 });
 afterEach(() => gateway.stop());
 
@@ -86,7 +86,7 @@ test('if clients need a certificate, requests of others are rejected', async () 
   const { certFile, keyFile, caFile } = authority.issue('edge');
   gateway = await startRunningGateway({ tls: { certFile, keyFile, clientCaFile: caFile } });
   const client = authority.issue('client');
-  const stranger = new CertificateAuthority(folder.path, 'other').issue('client');
+  const stranger = new CertificateAuthority(directory.path, 'other').issue('client');
   const agentWith = (files: { certFile: string; keyFile: string }): Agent =>
     agentFor({ cert: readFileSync(files.certFile), key: readFileSync(files.keyFile) });
   const known = agentWith(client);

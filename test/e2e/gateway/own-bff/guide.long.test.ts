@@ -29,13 +29,13 @@ const scopeFor = (room) => `messages:read:rooms/${room} messages:post:rooms/${ro
 /** What each program has printed. */
 const printed = {};
 let cluster: Cluster;
-let folder: string;
+let directory: string;
 
 /** Users install the package; here, its sources take its place. */
 async function startProgram(name, environment) {
   const server = pathToFileURL(join(root, 'bin/package/server.ts')).href;
-  await writeFile(join(folder, name), (await example(name)).replace('grapevine/server', server));
-  const child = spawn(process.execPath, [name], { cwd: folder, env: { ...process.env, ...environment } });
+  await writeFile(join(directory, name), (await example(name)).replace('grapevine/server', server));
+  const child = spawn(process.execPath, [name], { cwd: directory, env: { ...process.env, ...environment } });
   resources.defer(() => void child.kill());
   printed[name] = '';
   for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed[name] += String(text)));
@@ -44,9 +44,9 @@ async function startProgram(name, environment) {
 }
 
 before(async () => {
-  folder = resources.use(await temporaryFolder()).path;
-  await writeFile(join(folder, 'package.json'), '{"type": "module"}');
-  await symlink(join(root, 'node_modules'), join(folder, 'node_modules'));
+  directory = resources.use(await temporaryFolder()).path;
+  await writeFile(join(directory, 'package.json'), '{"type": "module"}');
+  await symlink(join(root, 'node_modules'), join(directory, 'node_modules'));
   const [basePort, bffPort, usersPort] = [await freeBasePort(1), await lastingPort(), await lastingPort()];
   const GATEWAY = `http://127.0.0.1:${basePort}`;
   await startProgram('users.js', { PORT: usersPort });
@@ -54,12 +54,12 @@ before(async () => {
   const provider = resources.use(await startOpenIdProvider(GATEWAY));
   const id = { issuer: provider.url, audience: 'chat', claims: { everyone: scopeFor('cookie').split(' ') } };
   const { gateway } = parse((await example('grapevine.yaml')).replace('3000', String(bffPort)));
-  const config = join(folder, 'grapevine.yaml');
+  const config = join(directory, 'grapevine.yaml');
   await writeFile(
     config,
     JSON.stringify({ gateway: { ...gateway, auth: { issuers: { id }, signIn: provider.signIn } } }),
   );
-  const options = { dataDir: join(folder, 'data'), single: true, nodes: 1, basePort, config };
+  const options = { dataDir: join(directory, 'data'), single: true, nodes: 1, basePort, config };
   cluster = resources.adopt(await startCluster(options), stopCluster);
 });
 
@@ -74,7 +74,7 @@ const read = async (headers, room) =>
 test('the page shows the files of the example, and its commands print what it shows', async () => {
   for (const name of ['grapevine.yaml', 'bff.js']) assert.ok(page.includes(await example(name)), name);
   const environment = { ...process.env, GRAPEVINE_DATA_DIR: cluster.dataDir };
-  const shell = resources.adopt(new Shell(folder, environment), (one) => one.end());
+  const shell = resources.adopt(new Shell(directory, environment), (one) => one.end());
   await shell.run(`npx() { shift; ${process.execPath} ${join(root, 'bin/grapevine.js')} "$@"; }`);
   const snippets = snippetsOf(page.replaceAll('http://127.0.0.1:8080', cluster.gateway));
   assert.equal(snippets.length, 2);

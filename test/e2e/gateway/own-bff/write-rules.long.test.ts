@@ -27,9 +27,9 @@ let url: string;
 let auctioneer: ReturnType<typeof connect>;
 
 before(async () => {
-  const folder = resources.use(await temporaryFolder()).path;
+  const directory = resources.use(await temporaryFolder()).path;
   const [basePort, port] = [await freeBasePort(1), await lastingPort()];
-  const [config, dataDir] = [join(folder, 'grapevine.yaml'), join(folder, 'data')];
+  const [config, dataDir] = [join(directory, 'grapevine.yaml'), join(directory, 'data')];
   await writeFile(config, blocks('yaml')[0].replace('3000', port));
   url = resources.adopt(await startCluster({ dataDir, single: true, nodes: 1, basePort, config }), stopCluster).gateway;
   for (const [, subject, scope] of page.matchAll(/--subject (\w+) --scope '(.*?)'/g)) {

@@ -6,13 +6,13 @@ import { startNginx } from '../../../bench/proxies/nginx.ts';
 
 /** Starts nginx with the configuration in docs/operate/reverse-proxy.md, in front of `gateway`. */
 export async function startDocumentedNginx(
-  folder: string,
+  directory: string,
   { certFile, keyFile }: { readonly certFile: string; readonly keyFile: string },
   gateway: string,
 ): Promise<ProxyProcess> {
   const page = await readFile(join(root, 'docs/operate/reverse-proxy.md'), 'utf8');
   const [, documented = ''] = /```nginx\n(.*?)```/s.exec(page) ?? [];
-  return startNginx('nginx', folder, (port) => [
+  return startNginx('nginx', directory, (port) => [
     documented
       .replace('443', `127.0.0.1:${port}`)
       .replace('/etc/ssl/grapevine.pem', certFile)

@@ -1,4 +1,4 @@
-/** Follows docs/operate/standalone.md in empty folders. */
+/** Follows docs/operate/standalone.md in empty directories. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';

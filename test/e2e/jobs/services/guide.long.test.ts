@@ -22,15 +22,15 @@ const pages = ['services', 'grpc-typescript', 'grpc-python'].map((name) => join(
 const page = (await Promise.all(pages.map((path) => readFile(path, 'utf8')))).join('');
 let cluster: Cluster;
 let environment: Readonly<Record<string, string | undefined>>;
-let folder: string;
+let directory: string;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   cluster = resources.adopt(await startCluster({ dataDir, nodes: 1 }), stopCluster);
-  folder = resources.use(await temporaryFolder()).path;
+  directory = resources.use(await temporaryFolder()).path;
   // A project of its own, with the packages that the page tells users to install.
-  await writeFile(join(folder, 'package.json'), '{"type": "module"}');
-  await symlink(join(root, 'node_modules'), join(folder, 'node_modules'));
+  await writeFile(join(directory, 'package.json'), '{"type": "module"}');
+  await symlink(join(root, 'node_modules'), join(directory, 'node_modules'));
   environment = {
     ...process.env,
     PATH: `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`,
@@ -58,14 +58,14 @@ async function jobPages(...names: string[]): Promise<string> {
 async function programIn(language: string, name: string): Promise<string> {
   const [, code = assert.fail(`no example in ${language}`)] =
     new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, 's').exec(page) ?? [];
-  await writeFile(join(folder, name), code);
+  await writeFile(join(directory, name), code);
   return name;
 }
 
 test('commands print what the page shows, and generate the code for the programs', async () => {
   const snippets = snippetsOf(page);
   assert.equal(snippets.length, 4);
-  const shell = resources.adopt(new Shell(folder, environment), (one) => one.end());
+  const shell = resources.adopt(new Shell(directory, environment), (one) => one.end());
   for (const { commands, output } of snippets) {
     const printed = await shell.run(commands);
     if (output !== undefined) assert.equal(masked(printed), masked(output), commands);
@@ -77,7 +77,7 @@ test('the TypeScript program shows all stored orders and new ones, also after th
   const stored = Array.from({ length: 150 }, (_, i) => `stored ${i}`);
   for (const body of stored) await client.publish({ topic: 'orders/eu', body });
   const child = spawn(process.execPath, [await programIn('ts', 'orders.ts')], {
-    cwd: folder,
+    cwd: directory,
     env: environment,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -95,7 +95,7 @@ test('the TypeScript program shows all stored orders and new ones, also after th
 });
 
 test('the Python program publishes by a stream', async () => {
-  const shell = resources.adopt(new Shell(folder, environment), (one) => one.end());
+  const shell = resources.adopt(new Shell(directory, environment), (one) => one.end());
   // Debian's, because its packages are not visible to others.
   assert.equal(
     (await shell.run(`/usr/bin/python3 ${await programIn('python', 'readings.py')}`)).trim(),
@@ -106,8 +106,8 @@ test('the Python program publishes by a stream', async () => {
 test('the Python worker does its jobs, and stops cleanly', async () => {
   const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
   await client.publish({ topic: 'invoices', body: 'in Python' });
-  const env = { ...(await asWorker('invoices', page)), PYTHONPATH: folder };
-  const child = spawn('/usr/bin/python3', [join(root, 'docs/examples/python/worker.py')], { cwd: folder, env });
+  const env = { ...(await asWorker('invoices', page)), PYTHONPATH: directory };
+  const child = spawn('/usr/bin/python3', [join(root, 'docs/examples/python/worker.py')], { cwd: directory, env });
   resources.defer(() => void child.kill('SIGKILL'));
   let printed = '';
   for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
@@ -127,8 +127,8 @@ test('the worker and the commands of the guide to work queues do what it says', 
   /** Starts a worker, and returns a function that stops it. */
   const start = async (code) => {
     // Users install the package. Its own test does the same; here, the sources take its place.
-    await writeFile(join(folder, 'worker.mjs'), code.replace('grapevine/client', '@grapevine/client/connect.ts'));
-    const child = spawn(process.execPath, ['worker.mjs'], { cwd: folder, env: await asWorker('invoices', code) });
+    await writeFile(join(directory, 'worker.mjs'), code.replace('grapevine/client', '@grapevine/client/connect.ts'));
+    const child = spawn(process.execPath, ['worker.mjs'], { cwd: directory, env: await asWorker('invoices', code) });
     const closed = once(child, 'close');
     const stop = async () => void (child.kill() && (await closed));
     resources.defer(stop);
@@ -136,8 +136,8 @@ test('the worker and the commands of the guide to work queues do what it says', 
     return stop;
   };
   const stopWorker = await start(worker);
-  // The commands are those of an operator, and find its token in the data folder. `curl` gets that of a worker.
-  const shell = resources.adopt(new Shell(folder, await asWorker('letters', guide)), (one) => one.end());
+  // The commands are those of an operator, and find its token in the data directory. `curl` gets that of a worker.
+  const shell = resources.adopt(new Shell(directory, await asWorker('letters', guide)), (one) => one.end());
   await shell.run(`grapevine() { node ${join(root, 'bin/grapevine.js')} "$@"; }`);
   const snippets = snippetsOf(guide);
   assert.ok(snippets.length >= 6);

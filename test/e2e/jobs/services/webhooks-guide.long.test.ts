@@ -32,10 +32,10 @@ test('the receiver gets the order of an end user, with the same id if it is sent
   const url = `http://127.0.0.1:${port}`;
   await until('it refuses an unsigned request', async () => (await request(url, { json: {} })).status === 400, 120_000);
 
-  const { path: folder } = resources.use(await temporaryFolder());
-  const config = join(folder, 'grapevine.yaml');
+  const { path: directory } = resources.use(await temporaryFolder());
+  const config = join(directory, 'grapevine.yaml');
   await writeFile(config, `${yaml.replace('https://shop.example', url)}  allowedAddresses: [127.0.0.1]\n`);
-  const dataDir = join(folder, 'data');
+  const dataDir = join(directory, 'data');
   const cluster = resources.adopt(await startCluster({ dataDir, nodes: 1, config }), stopCluster);
   const clientOf = async (subject, scope) =>
     resources.adopt(connect({ url: cluster.gateway, token: await tokenOf(dataDir, subject, { scope }) }), (one) =>

@@ -155,9 +155,9 @@ export async function startApplication(design: Design, access: GuideAccess) {
   const added = parse(`subscription ($topic: String!) { messageAdded(topic: $topic) { message { ${message} } } }`);
   const erased = parse('subscription ($topic: String!) { messageErased(topic: $topic) { id } }');
 
-  /** Shows the topic `FOLDER/room` until the returned function is called. */
-  function follow(folder: string, show: (bodies: string[]) => void, onError: (error: Error) => void): () => void {
-    const topic = `${folder}/room`;
+  /** Shows the topic `DIRECTORY/room` until the returned function is called. */
+  function follow(directory: string, show: (bodies: string[]) => void, onError: (error: Error) => void): () => void {
+    const topic = `${directory}/room`;
     const room = client.watchQuery({ query, variables: { topic }, fetchPolicy: design.fetchPolicy });
     const watching = room.subscribe({
       next({ data, error }) {
@@ -171,7 +171,7 @@ export async function startApplication(design: Design, access: GuideAccess) {
         const edges = listIn(previous, shape.path)?.edges;
         return edges && withEdges(previous, shape.path, change?.(edges, subscriptionData.data));
       };
-      const variables = { topic: shape.followsPattern ? `${folder}/*` : topic };
+      const variables = { topic: shape.followsPattern ? `${directory}/*` : topic };
       const updates = change !== undefined && design.update === 'updateQuery';
       room.subscribeToMore<Event>({ document, variables, onError, ...(updates && { updateQuery }) });
     };

@@ -10,12 +10,12 @@ import { designsOf, startApplication } from './generated-application.ts';
 async function visit(cluster, design) {
   await using resources = new AsyncDisposableStack();
   const relay = resources.use(await Relay.start(cluster.gateway));
-  const folder = crypto.randomUUID();
-  const token = await cluster.token(folder);
+  const directory = crypto.randomUUID();
+  const token = await cluster.token(directory);
   // Queries are not cut, because an application with its own HTTP link has to repeat them itself.
   const access = { url: cluster.gateway, socketUrl: `http://${relay.address}`, getToken: async () => token };
   const application = resources.adopt(await startApplication(design, access), (one) => one.close());
-  const topic = `${folder}/room`;
+  const topic = `${directory}/room`;
   const faults = [];
   let shown: string[] | undefined;
   let published = 0;
@@ -29,7 +29,7 @@ async function visit(cluster, design) {
   const open = () => {
     shown = undefined;
     return resources.adopt(
-      application.follow(folder, show, (error) => faults.push(error.message)),
+      application.follow(directory, show, (error) => faults.push(error.message)),
       (leave) => leave(),
     );
   };

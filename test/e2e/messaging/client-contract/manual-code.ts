@@ -38,9 +38,9 @@ export async function runBlocks<Declared>(blocks: readonly string[], given: obje
 
 async function load(program: string): Promise<{ default(given: object): unknown }> {
   // The file is below the project, where the code finds its libraries.
-  const folder = join(root, 'test/output');
-  const file = join(folder, `guide-${crypto.randomUUID()}.mjs`);
-  await mkdir(folder, { recursive: true });
+  const directory = join(root, 'test/output');
+  const file = join(directory, `guide-${crypto.randomUUID()}.mjs`);
+  await mkdir(directory, { recursive: true });
   const options = { jsx: ts.JsxEmit.ReactJSX, target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.ESNext };
   await writeFile(file, ts.transpile(program, options));
   return import(file).finally(() => rm(file));

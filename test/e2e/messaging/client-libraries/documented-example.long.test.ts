@@ -39,9 +39,9 @@ function exampleOf(library: string): string {
 /** Runs `code` in a process of its own, which prints the messages. */
 async function start(code: string, token = cluster.tokens.web): Promise<Run> {
   // Below the project, where the example finds its library.
-  const folder = join(root, 'test/output');
-  await mkdir(folder, { recursive: true });
-  const file = join(folder, `example-${process.pid}-${Math.random()}.mjs`);
+  const directory = join(root, 'test/output');
+  await mkdir(directory, { recursive: true });
+  const file = join(directory, `example-${process.pid}-${Math.random()}.mjs`);
   resources.defer(() => rm(file, { force: true }));
   const settings = { GATEWAY: cluster.gateway, TOKEN: token };
   const constants = Object.entries(settings).map(([name, value]) => `const ${name} = ${JSON.stringify(value)};`);

@@ -20,7 +20,7 @@ const patienceMs = 120_000;
 export interface CopiesOptions {
   readonly faults: number;
   readonly print: (line: string) => void;
-  /** The folder of the checkout whose servers run. Default: this checkout. */
+  /** The directory of the checkout whose servers run. Default: this checkout. */
   readonly checkout?: string;
 }
 

@@ -8,8 +8,8 @@ import { NodeFamily } from '../../node-process.ts';
 import { filesWith } from './texts-in-files.ts';
 
 test("an end user's erasure reaches a version that only an absent node has", async () => {
-  await using folder = await temporaryFolder();
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(2) });
+  await using directory = await temporaryFolder();
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(2) });
   const publish = async ({ api }, body) =>
     (await api.publish({ messages: [{ topic: 'a', key: '~e2e~k', body }] })).results[0].id;
   let [first, second] = [await family.start(1), await family.start(2)];

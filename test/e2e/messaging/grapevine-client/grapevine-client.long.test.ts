@@ -307,8 +307,8 @@ test('an outbox survives a restart, sends in order, and reports what is refused'
 });
 
 test('everything works with the few globals that React Native has', async () => {
-  await using folder = await temporaryFolder();
-  const file = join(folder.path, 'client.js');
+  await using directory = await temporaryFolder();
+  const file = join(directory.path, 'client.js');
   const options = ['--format', 'iife', '--name', 'library', '--file', file];
   const bundler = join(root, 'node_modules/rolldown/bin/cli.mjs');
   await promisify(execFile)(process.execPath, [bundler, join(root, 'client/src/connect.ts'), ...options]);

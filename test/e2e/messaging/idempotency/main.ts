@@ -5,7 +5,7 @@ import { KeyedCluster } from './pairs.ts';
 
 const { values } = parseArgs({ options: { pairs: { type: 'string', default: '300' } } });
 
-await using folder = await temporaryFolder();
-await using cluster = await KeyedCluster.start(folder.path);
+await using directory = await temporaryFolder();
+await using cluster = await KeyedCluster.start(directory.path);
 console.log('all nodes', await cluster.run(Number(values.pairs)));
 console.log('one node stopped', await cluster.run(Number(values.pairs), true));

@@ -72,13 +72,13 @@ export class KeyedCluster implements AsyncDisposable {
     this.#pause = pause;
   }
 
-  static async start(folder: string): Promise<KeyedCluster> {
+  static async start(directory: string): Promise<KeyedCluster> {
     await using stack = new AsyncDisposableStack();
-    const family = stack.use(await NodeFamily.create({ dataDir: folder, basePort: await freeBasePort(3) }));
+    const family = stack.use(await NodeFamily.create({ dataDir: directory, basePort: await freeBasePort(3) }));
     const taps = stack.use(new NodeTaps());
     const nodes = await Promise.all([1, 2, 3].map((number) => family.start(number)));
     for (const { api } of nodes) await taps.add(api.name, api.url);
-    const [edgeKeyFile, clusterKeyFile] = [join(folder, 'edge.key'), join(folder, 'cluster.key')];
+    const [edgeKeyFile, clusterKeyFile] = [join(directory, 'edge.key'), join(directory, 'cluster.key')];
     await writeFile(edgeKeyFile, 'the passphrase of an edge under test\n');
     const options = { edgeKeyFile, clusterKeyFile, seeds: taps.urls };
     const web = stack.use(await BffProcess.start('bff-web', options));

@@ -31,12 +31,12 @@ async function writeProgram(): Promise<string> {
   // Below the project, where the program finds the packages that it imports.
   const output = resolve(import.meta.dirname, '../../../output');
   await mkdir(output, { recursive: true });
-  const folder = await mkdtemp(join(output, 'openapi-client-'));
-  resources.defer(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(output, 'openapi-client-'));
+  resources.defer(() => rm(directory, { recursive: true }));
   const response = await fetch(`${cluster.gateway}/mobile/v1/openapi.json`);
-  await writeFile(join(folder, 'api.d.ts'), astToString(await openapiTS(await response.text())));
-  await writeFile(join(folder, 'program.ts'), clientProgram);
-  return join(folder, 'program.ts');
+  await writeFile(join(directory, 'api.d.ts'), astToString(await openapiTS(await response.text())));
+  await writeFile(join(directory, 'program.ts'), clientProgram);
+  return join(directory, 'program.ts');
 }
 
 /** Returns what the compiler reports. */

@@ -20,13 +20,13 @@ const rounds = 60;
 const topic = 'orders/eu';
 
 test('a reader who pages forward while others write gets every message once, whichever node answers', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   await using stack = new AsyncDisposableStack();
-  const family = stack.use(await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(3) }));
+  const family = stack.use(await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(3) }));
   const nodes = (await Promise.all([1, 2, 3].map((number) => family.start(number)))).map(({ api }) => api);
   const taps = stack.use(new NodeTaps());
   for (const { name, url } of nodes) await taps.add(name, url);
-  const [edgeKeyFile, clusterKeyFile] = [join(folder.path, 'edge.key'), join(folder.path, 'cluster.key')];
+  const [edgeKeyFile, clusterKeyFile] = [join(directory.path, 'edge.key'), join(directory.path, 'cluster.key')];
   await writeFile(edgeKeyFile, 'the passphrase of an edge under test\n');
   const options = { edgeKeyFile, clusterKeyFile, seeds: taps.urls };
   const web = stack.use(await BffProcess.start('bff-web', options));

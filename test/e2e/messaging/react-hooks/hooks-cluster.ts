@@ -26,9 +26,9 @@ export interface HooksCluster {
 export async function startHooksCluster(
   resources: AsyncDisposableStack,
   nodes = 1,
-  folder?: string,
+  directory?: string,
 ): Promise<HooksCluster> {
-  const dataDir = folder ?? resources.use(await temporaryFolder()).path;
+  const dataDir = directory ?? resources.use(await temporaryFolder()).path;
   const environment = {
     GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'small/*', maxBytes: smallBytes }]),
     GRAPEVINE_GATEWAY__AUTH__CLOCK_SKEW_SECONDS: '0',

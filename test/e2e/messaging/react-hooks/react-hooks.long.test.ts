@@ -389,7 +389,7 @@ test('a server renders initial data without a connection, and the page continues
 });
 
 test('the examples of the manual work as they are printed', async () => {
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const token = await cluster.token('ada', sharing);
   // The examples share their imports. Node has no IndexedDB for the outbox.
   const examples = ['docs/build/react.md', 'docs/build/react-server.md'].flatMap((page) => codeBlocks(page, 'tsx'));
@@ -401,7 +401,7 @@ test('the examples of the manual work as they are printed', async () => {
     const connect = (options) => clients[clients.push(open(options)) - 1];
     const [GATEWAY, TOKEN] = ${JSON.stringify([cluster.gateway, token])};
     ${room.replace('grapevine.outbox()', 'undefined')} ${board.join('')}`;
-  const file = join(folder.path, 'examples.mjs');
+  const file = join(directory.path, 'examples.mjs');
   await writeFile(file, ts.transpile(source, { jsx: 'react', target: 'esnext', module: 'esnext' }));
   const { App, Page, clients } = await import(pathToFileURL(file).href);
   await cluster.operator.publish('cards', { title: 'Lights', column: 'open' }, { key: 'lights' });

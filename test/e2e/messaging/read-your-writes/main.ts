@@ -5,5 +5,5 @@ import { readYourWrites } from './pairs.ts';
 
 const { values } = parseArgs({ options: { pairs: { type: 'string', default: '10000' } } });
 
-await using folder = await temporaryFolder();
-console.log(JSON.stringify(await readYourWrites(folder.path, Number(values.pairs)), null, 2));
+await using directory = await temporaryFolder();
+console.log(JSON.stringify(await readYourWrites(directory.path, Number(values.pairs)), null, 2));

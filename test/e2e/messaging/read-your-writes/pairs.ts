@@ -48,13 +48,13 @@ interface Api {
  * Runs `pairs` of a publish and a read with its token, with both APIs in turn, on a new cluster in `folder`. The node
  * that accepted the write never serves the read. Throws when a read misses its write.
  */
-export async function readYourWrites(folder: string, pairs: number): Promise<PairsReport> {
+export async function readYourWrites(directory: string, pairs: number): Promise<PairsReport> {
   await using stack = new AsyncDisposableStack();
-  const family = stack.use(await NodeFamily.create({ dataDir: folder, basePort: await freeBasePort(nodes.length) }));
+  const family = stack.use(await NodeFamily.create({ dataDir: directory, basePort: await freeBasePort(nodes.length) }));
   const taps = stack.use(new NodeTaps());
   for (const { api } of await Promise.all(nodes.map((number) => family.start(number))))
     await taps.add(api.name, api.url);
-  const [edgeKeyFile, clusterKeyFile] = [join(folder, 'edge.key'), join(folder, 'cluster.key')];
+  const [edgeKeyFile, clusterKeyFile] = [join(directory, 'edge.key'), join(directory, 'cluster.key')];
   await writeFile(edgeKeyFile, 'the passphrase of an edge under test\n');
   const options = { edgeKeyFile, clusterKeyFile, seeds: taps.urls };
   const [web, mobile] = await Promise.all([

@@ -7,8 +7,8 @@ import { killServingNodes } from './kill-serving-nodes.ts';
 
 const { values } = parseArgs({ options: { kills: { type: 'string', default: '20' } } });
 
-await using folder = await temporaryFolder();
-const cluster = await startCluster({ dataDir: folder.path });
+await using directory = await temporaryFolder();
+const cluster = await startCluster({ dataDir: directory.path });
 try {
   console.log(JSON.stringify(await killServingNodes(cluster, Number(values.kills)), null, 2));
   console.log(JSON.stringify(await killUnderCrowd(cluster, Number(values.kills)), null, 2));

@@ -9,15 +9,15 @@ import { killUnderCrowd } from './crowd.ts';
 import { killServingNodes, liveSubscribers, openStreams } from './kill-serving-nodes.ts';
 import { eventsOf, Subscriber, webSocketOf } from './subscribers.ts';
 
-let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+let directory: Awaited<ReturnType<typeof temporaryFolder>>;
 let cluster: Cluster;
 before(async () => {
-  folder = await temporaryFolder();
-  cluster = await startCluster({ dataDir: folder.path });
+  directory = await temporaryFolder();
+  cluster = await startCluster({ dataDir: directory.path });
 });
 after(async () => {
   await cluster.stop();
-  await folder[Symbol.asyncDispose]();
+  await directory[Symbol.asyncDispose]();
 });
 
 const transports = [eventsOf, webSocketOf];

@@ -46,11 +46,11 @@ const commands: Record<string, string> = {
 };
 
 /** The commands write their files to `folder`. */
-export function commandLineWay(gateway: string, folder: string): Way {
+export function commandLineWay(gateway: string, directory: string): Way {
   const entries = Object.entries(commands).map(([name, pattern]): [string, Entry] => [
     name,
     (call) => {
-      const args = argumentsOf(`${name} ${pattern}`, { ...call.values, file: join(folder, `${randomUUID()}.json`) });
+      const args = argumentsOf(`${name} ${pattern}`, { ...call.values, file: join(directory, `${randomUUID()}.json`) });
       return run([...args, '--url', gateway, '--token', call.token], call);
     },
   ]);

@@ -16,11 +16,11 @@ import { z } from 'zod';
 import { root } from '../../../../tools/runner/test-files.ts';
 import { type Call, type Door, type Entry, type Reply, replyOfStream, type Values, type Way } from './way.ts';
 
-const folder = join(root, 'bff-service/src/generated/grapevine/v1');
+const directory = join(root, 'bff-service/src/generated/grapevine/v1');
 const itemErrorSchema = z.object({ error: z.object({ code: z.string() }) });
 
 export async function publishedServices(): Promise<DescService[]> {
-  const modules: object[] = await Promise.all((await readdir(folder)).map((file) => import(join(folder, file))));
+  const modules: object[] = await Promise.all((await readdir(directory)).map((file) => import(join(directory, file))));
   return modules.flatMap(Object.values).filter((one): one is DescService => one.kind === 'service');
 }
 

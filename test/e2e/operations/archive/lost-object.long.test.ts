@@ -10,10 +10,10 @@ import { archiveEnvironment } from './archive-environment.ts';
 
 test('a node joins past lost objects, and reads their messages once they are restored', async () => {
   await using s3 = await S3Server.start('minio');
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const prefix = 'lost/';
   const archive = { s3: { endpoint: s3.endpoint, bucket: 'test', prefix } };
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(2) });
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(2) });
   const first = await family.start(1, archiveEnvironment({ ...archive, removeAfterSeconds: 1 }));
   const bodies = Array.from({ length: 5 * 256 }, (_, i) => `note ${i} `.padEnd(1_000, '.'));
   for (let at = 0; at < bodies.length; at += 256) {

@@ -56,7 +56,7 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   const s3 = sizes.servers === 's3' ? cleanUp.use(await S3Server.start()) : undefined;
   const servers = sizes.servers === 's3' ? [] : await NatsServer.startCluster(sizes.servers);
   for (const server of servers) cleanUp.use(server);
-  const folder = cleanUp.use(await temporaryFolder());
+  const directory = cleanUp.use(await temporaryFolder());
   const archive = {
     ...(s3 === undefined
       ? { servers: servers.map(({ address }) => address), replicas: servers.length }
@@ -65,7 +65,7 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   };
   const environment = archiveEnvironment(archive);
   const basePort = await freeBasePort(sizes.nodes);
-  const family = cleanUp.use(await NodeFamily.create({ dataDir: folder.path, basePort, environment }));
+  const family = cleanUp.use(await NodeFamily.create({ dataDir: directory.path, basePort, environment }));
   const nodes: NodeProcess[] = [];
   for (let number = 1; number <= sizes.nodes; number++) nodes.push(await family.start(number));
   const apis = nodes.map((node) => node.api);
@@ -162,7 +162,7 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   }
 
   for (const one of nodes) await one.end('SIGTERM');
-  const config = join(folder.path, 'grapevine.yaml');
+  const config = join(directory.path, 'grapevine.yaml');
   await writeFile(config, JSON.stringify({ archive }));
   const command = ['fsck', '--archive', '--config', config, family.folder(1)];
   const fsck = () => grapevineWithin(deadlineMs + historyBytes / slowestBytesPerMs, ...command);
@@ -185,17 +185,17 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
 
 /** The disks of the nodes, as large as a test wants them to be. */
 class Disks {
-  /** The most that any data folder has taken, in bytes. */
+  /** The most that any data directory has taken, in bytes. */
   mostBytes = 0;
   areFull = false;
   readonly #apis: readonly NodeApi[];
-  readonly #folders: readonly string[];
+  readonly #directories: readonly string[];
   readonly #bytes: number;
   #isStopped = false;
 
-  constructor(apis: readonly NodeApi[], folders: readonly string[], bytes: number) {
+  constructor(apis: readonly NodeApi[], directories: readonly string[], bytes: number) {
     this.#apis = apis;
-    this.#folders = folders;
+    this.#directories = directories;
     this.#bytes = bytes;
   }
 
@@ -208,7 +208,7 @@ class Disks {
       );
       // What is on its way to the database needs room, too.
       this.areFull = used.some((one) => one > this.#bytes * 0.9);
-      const sizes = await Promise.all(this.#folders.map(folderBytes));
+      const sizes = await Promise.all(this.#directories.map(folderBytes));
       this.mostBytes = Math.max(this.mostBytes, ...sizes);
       await pause(lookMs);
     }

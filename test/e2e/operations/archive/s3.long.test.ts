@@ -21,8 +21,8 @@ test('nodes serve a history of five times their disk from S3', async (t) => {
 test('the steps of the manual move an archive from NATS to S3, with erasures between them', async () => {
   await using nats = await NatsServer.start();
   await using s3 = await S3Server.start();
-  await using folder = await temporaryFolder();
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(1) });
+  await using directory = await temporaryFolder();
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(1) });
   const prefix = 'moved/';
   const before = { servers: [nats.address], removeAfterSeconds: 1 };
   const after = { s3: { endpoint: s3.endpoint, bucket: 'test', prefix }, removeAfterSeconds: 1 };
@@ -33,7 +33,7 @@ test('the steps of the manual move an archive from NATS to S3, with erasures bet
     node = await family.start(1, archiveEnvironment(archive));
   };
   const run = async (archive, ...command) => {
-    const config = join(folder.path, 'grapevine.yaml');
+    const config = join(directory.path, 'grapevine.yaml');
     await writeFile(config, JSON.stringify({ archive }));
     const { ending, stdout, stderr } = await grapevine(...command, '--config', config);
     return `${ending}: ${stdout}${stderr}`;
@@ -92,9 +92,9 @@ test('a node does not start with a bucket that has versioning', async () => {
   await s3.client.send(
     new PutBucketVersioningCommand({ Bucket: 'test', VersioningConfiguration: { Status: 'Enabled' } }),
   );
-  await using folder = await temporaryFolder();
+  await using directory = await temporaryFolder();
   const environment = archiveEnvironment({ s3: { endpoint: s3.endpoint, bucket: 'test' } });
-  await using family = await NodeFamily.create({ dataDir: folder.path, basePort: await freeBasePort(1), environment });
+  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(1), environment });
   const complaints = (await family.complaintsOf(1)) + (await family.fatalLogLines(1)).join();
   assert.match(complaints, /The bucket test cannot hold the archive: it has versioning/);
 });

@@ -126,17 +126,17 @@ test('reports the key of a replaced node, whose log the others sign as checkpoin
 test('fails with evidence after a node has written alone from a restored backup', async () => {
   const [first] = cluster.nodes;
   const { origin } = await first.root();
-  const [folder, backup] = [join(dataDir, 'node-1'), join(dataDir, 'backup')];
+  const [directory, backup] = [join(dataDir, 'node-1'), join(dataDir, 'backup')];
   await stop(['node-1']);
-  await snapshotFolder(folder, backup);
+  await snapshotFolder(directory, backup);
   await run(['node-1']);
   await publish(first, 'original');
   await untilRootsEqual(cluster.nodes, deadlineMs);
   await assertPasses(4);
 
   await stop(names);
-  await rm(folder, { recursive: true });
-  await cp(backup, folder, { recursive: true });
+  await rm(directory, { recursive: true });
+  await cp(backup, directory, { recursive: true });
   await run(['node-1']);
   const shrunk = await audit(['node-1']);
   assert.deepEqual([shrunk.ending, shrunk.kinds.includes('missing')], [2, true]);
@@ -154,7 +154,7 @@ test('fails with evidence after a node has written alone from a restored backup'
 
   // With its key, it would exit when it learns of the fork, and there is no supervisor.
   await stop(['node-1']);
-  await rm(join(folder, 'origin.key'));
+  await rm(join(directory, 'origin.key'));
   await run(names);
   const forked = await audit();
   const fork = forked.findings.find(({ kind }) => kind === 'forked');

@@ -30,31 +30,31 @@ if (process.argv.includes('--in-namespace')) await run();
 else process.exitCode = await inNamespace(import.meta.filename);
 
 async function run(): Promise<void> {
-  await using folder = await temporaryFolder();
-  const shell = await openMachines(folder.path);
+  await using directory = await temporaryFolder();
+  const shell = await openMachines(directory.path);
   try {
-    await checkCells(shell, join(folder.path, 'deployment'));
+    await checkCells(shell, join(directory.path, 'deployment'));
   } finally {
-    // Otherwise they would still write to the folder while it is removed.
+    // Otherwise they would still write to the directory while it is removed.
     await shell.run(`power_off ${machines.join(' ')}`).catch(() => {});
     await shell.end();
   }
 }
 
-async function openMachines(folder: string): Promise<Shell> {
-  const hosts = join(folder, 'hosts');
+async function openMachines(directory: string): Promise<Shell> {
+  const hosts = join(directory, 'hosts');
   await mkdir(hosts);
   await createMachines(hosts, machines);
   const [, address] = /^(\S+) g\.example$/m.exec(await readFile(join(hosts, 'hosts'), 'utf8')) ?? [];
   await appendFile(join(hosts, 'hosts'), `${address} eu.example us.example\n`);
-  const shell = new Shell(folder, {
+  const shell = new Shell(directory, {
     ...freshEnvironment(),
     GRAPEVINE_GATEWAY__WORKERS: '1',
     HOSTS: hosts,
     PROGRAMS: join(import.meta.dirname, '../several-machines/programs.sh'),
     UNIT: join(root, 'deploy/systemd/grapevine@.service'),
   });
-  await writeFile(join(folder, 'package'), `#!/bin/sh\nexec ${root}/bin/grapevine.js "$@"\n`);
+  await writeFile(join(directory, 'package'), `#!/bin/sh\nexec ${root}/bin/grapevine.js "$@"\n`);
   await shell.run(`source "$PROGRAMS"; grapevine() { ${root}/bin/grapevine.js "$@"; }`);
   for (const name of machines) await shell.run(`scp package root@${name}: && ssh root@${name} npm install -g package`);
   return shell;

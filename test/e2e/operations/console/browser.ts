@@ -47,7 +47,7 @@ function launch(): Promise<Browser> {
 }
 
 function programOnPath(name: string): string {
-  const paths = (process.env['PATH'] ?? '').split(delimiter).map((folder) => join(folder, name));
+  const paths = (process.env['PATH'] ?? '').split(delimiter).map((directory) => join(directory, name));
   const found = paths.find((path) => existsSync(path));
   if (found === undefined) throw new Error(`${name} is not on PATH; npm run install:programs installs it`);
   return found;

@@ -44,7 +44,7 @@ const publish = (...bodies: readonly string[]) =>
 
 /**
  * Starts node-1 from its backup where the others do not see it, as after a restore behind a partition; returns its
- * folder.
+ * directory.
  */
 async function restoreAndWriteAlone(body: string): Promise<string> {
   const family = resources.use(

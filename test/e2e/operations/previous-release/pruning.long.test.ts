@@ -17,9 +17,9 @@ const deadlineMs = 120_000;
 const publish = async (node, topic) => (await node.publish({ messages: [{ topic, body: topic }] })).results[0].id;
 const statusOf = async (node, id) => (await node.raw(`/v1/messages/${id}`)).status;
 
-/** Copies a node's folder, and runs it with this release. Returns a function that starts it from the copy. */
-async function backUp(cluster, folder, { name }) {
-  const [dataDir, backup] = [join(folder, name), join(folder, 'backup')];
+/** Copies a node's directory, and runs it with this release. Returns a function that starts it from the copy. */
+async function backUp(cluster, directory, { name }) {
+  const [dataDir, backup] = [join(directory, name), join(directory, 'backup')];
   await cluster.stop(name);
   await cp(dataDir, backup, { recursive: true });
   await cluster.run(name, root, pruning);
@@ -47,8 +47,8 @@ async function idSetAsideIn(dataDir) {
 
 test('pruning waits for the last node of 0.3.0, which then refuses the data, and whose backup revives nothing', async () => {
   const released = releasedCheckout('0.3.0');
-  await using folder = await temporaryFolder();
-  await using cluster = await MixedCluster.create(folder.path);
+  await using directory = await temporaryFolder();
+  await using cluster = await MixedCluster.create(directory.path);
   const [first, , last] = cluster.nodes;
   const untilPruned = async (id) => {
     await untilRootsEqual(cluster.nodes, deadlineMs);
@@ -71,7 +71,7 @@ test('pruning waits for the last node of 0.3.0, which then refuses the data, and
   await until('the old node holds up pruning', waitsForLast, deadlineMs);
   await until('it has expired, and is not pruned', async () => (await statusOf(first, expired)) === 410, deadlineMs);
 
-  const restore = await backUp(cluster, folder.path, last);
+  const restore = await backUp(cluster, directory.path, last);
   await first.erase([regretted]);
   await publish(first, 'events');
   await untilPrunedFrom(cluster, 2, 4);
@@ -83,18 +83,18 @@ test('pruning waits for the last node of 0.3.0, which then refuses the data, and
   await restore();
   await untilPruned(regretted);
   assert.ok(verifyMessageProof(JSON.parse((await last.raw(`/v1/messages/${kept}/proof`)).text)).entry);
-  assert.equal(await idSetAsideIn(join(folder.path, last.name)), regretted);
+  assert.equal(await idSetAsideIn(join(directory.path, last.name)), regretted);
 });
 
 test('a restored node gives up an erased message by the votes of nodes of 0.7.0', async () => {
-  await using folder = await temporaryFolder();
-  await using cluster = await MixedCluster.create(folder.path);
+  await using directory = await temporaryFolder();
+  await using cluster = await MixedCluster.create(directory.path);
   const [first, second, last] = cluster.nodes;
   for (const { name } of [first, second]) await cluster.run(name, releasedCheckout('0.7.0'), pruning);
   await cluster.run(last.name, root, pruning);
   const [regretted, kept] = [await publish(first, 'regretted'), await publish(first, 'kept')];
   await untilRootsEqual(cluster.nodes, deadlineMs);
-  const restore = await backUp(cluster, folder.path, last);
+  const restore = await backUp(cluster, directory.path, last);
   await first.erase([regretted]);
   await publish(first, 'events');
   await untilPrunedFrom(cluster, 2, 3);
@@ -103,5 +103,5 @@ test('a restored node gives up an erased message by the votes of nodes of 0.7.0'
   await restore();
   await until('it is given up', async () => [404, 410].includes(await statusOf(last, regretted)), deadlineMs);
   assert.equal(await statusOf(last, kept), 200);
-  assert.equal(await idSetAsideIn(join(folder.path, last.name)), regretted);
+  assert.equal(await idSetAsideIn(join(directory.path, last.name)), regretted);
 });

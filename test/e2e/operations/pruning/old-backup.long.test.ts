@@ -51,18 +51,18 @@ async function untilCompared(nodes) {
   }
 }
 
-async function setAsideIn(folder) {
-  const files = glob(join(folder, 'set-aside/erased-elsewhere-*.jsonl'));
+async function setAsideIn(directory) {
+  const files = glob(join(directory, 'set-aside/erased-elsewhere-*.jsonl'));
   return (await Array.fromAsync(files, (file) => readFile(file, 'utf8'))).join('');
 }
 
 for (const hasArchive of [false, true]) {
   test(`a node returns with data older than pruning, ${hasArchive ? 'with' : 'without'} an archive`, async (t) => {
     await using s3 = hasArchive ? await S3Server.start('minio') : undefined;
-    await using folder = await temporaryFolder();
+    await using directory = await temporaryFolder();
     const environment = { GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: '1', ...(s3 && archiveIn(s3)) };
     await using family = await NodeFamily.create({
-      dataDir: folder.path,
+      dataDir: directory.path,
       basePort: await freeBasePort(3),
       environment,
     });
@@ -79,8 +79,8 @@ for (const hasArchive of [false, true]) {
       await until('the bodies of both blocks have left the disk', areArchived, deadlineMs);
     }
     await nodes[2].end('SIGTERM');
-    await cp(family.folder(3), join(folder.path, 'backup'), { recursive: true });
-    await snapshotFolder(family.folder(3), join(folder.path, 'snapshot'));
+    await cp(family.folder(3), join(directory.path, 'backup'), { recursive: true });
+    await snapshotFolder(family.folder(3), join(directory.path, 'snapshot'));
     nodes[2] = await family.start(3);
 
     erased.push(...(await publish(nodes[2], blockOf('later secret'))));
@@ -96,7 +96,7 @@ for (const hasArchive of [false, true]) {
     async function restore(copy, body) {
       await Promise.all(nodes.map((node) => node.end('SIGKILL')));
       await rm(family.folder(3), { recursive: true });
-      await cp(join(folder.path, copy), family.folder(3), { recursive: true });
+      await cp(join(directory.path, copy), family.folder(3), { recursive: true });
       nodes[2] = await family.start(3);
       assert.equal((await nodes[2].api.messages([erased[0]]))[0].body, 'secret');
       await publish(nodes[2], [body], 1);

@@ -96,7 +96,7 @@ test('erased messages are reported as erased, and their position can still be ve
   }
 });
 
-test('every data folder is sound; a node that lost its own copies the erased form', async () => {
+test('every data directory is sound; a node that lost its own copies the erased form', async () => {
   const { basePort } = cluster;
   const { root } = (await nodes[0]?.root()) ?? {};
   await stopAndCheck();

@@ -10,7 +10,7 @@ const network = '10.77.0';
  * Creates a network namespace for each name, connected by a bridge in the namespace of this process, which must be one
  * of its own: nothing outside can be reached. The names resolve to the machines' addresses.
  */
-export async function createMachines(folder: string, names: readonly string[]): Promise<void> {
+export async function createMachines(directory: string, names: readonly string[]): Promise<void> {
   ip('link', 'set', 'lo', 'up');
   ip('link', 'add', 'bridge', 'type', 'bridge');
   ip('addr', 'add', `${network}.1/24`, 'dev', 'bridge');
@@ -26,10 +26,10 @@ export async function createMachines(folder: string, names: readonly string[]): 
     ip('link', 'set', `port-${i}`, 'up');
     const setUp = `ip link set lo up && ip addr add ${address}/24 dev eth0 && ip link set eth0 up`;
     execFileSync('nsenter', [`--net=/proc/${pid}/ns/net`, 'sh', '-c', setUp]);
-    mkdirSync(join(folder, name));
-    writeFileSync(join(folder, name, 'pid'), pid);
+    mkdirSync(join(directory, name));
+    writeFileSync(join(directory, name, 'pid'), pid);
   }
-  const hostsFile = join(folder, 'hosts');
+  const hostsFile = join(directory, 'hosts');
   const lines = ['127.0.0.1 localhost', ...addresses.map(({ name, address }) => `${address} ${name}`)];
   writeFileSync(hostsFile, `${lines.join('\n')}\n`);
   execFileSync('mount', ['--bind', hostsFile, '/etc/hosts']);

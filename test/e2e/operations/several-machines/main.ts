@@ -6,8 +6,8 @@
  * `--only PHASE,PHASE` runs some phases, and `--all` also those that repeat others or need a quiet machine.
  * If the first phase is `upgrade` or `upgrade-abandoned`, the hosts begin with the previous release.
  * `--faults PATTERN` runs the generated faults whose names match, or with `--part 2/4` a quarter of those.
- * `--keep FOLDER` keeps the configurations and logs of all machines. `--upgrade-from FOLDER` instead starts separate
- * services of another checkout, which has its packages installed, and upgrades them to this one and back.
+ * `--keep DIRECTORY` keeps the configurations and logs of all machines. `--upgrade-from DIRECTORY` instead starts
+ * separate services of another checkout, which has its packages installed, and upgrades them to this one and back.
  */
 import assert from 'node:assert/strict';
 import { join, resolve } from 'node:path';

@@ -1,4 +1,4 @@
-# The programs that docs/operate/several-machines.md uses, for hosts that are network namespaces. Each host has a folder
+# The programs that docs/operate/several-machines.md uses, for hosts that are network namespaces. Each host has a directory
 # $HOSTS/NAME with its files, its logs, and `pid`, a process in its namespace. The first functions run on the operator's
 # machine, the others on a host.
 
@@ -17,7 +17,7 @@ scp() { # FILE root@HOST:
   cp "$1" "$HOSTS/${host%:}/"
 }
 
-rsync() { # -a --chown=grapevine: FOLDER/ root@HOST:FOLDER/
+rsync() { # -a --chown=grapevine: DIRECTORY/ root@HOST:FOLDER/
   local target=${4#*@}
   mkdir -p "$HOSTS/${target/:/}"
   cp -a "$3." "$HOSTS/${target/:/}"
@@ -63,7 +63,7 @@ systemctl() { # enable --now | disable --now | start | stop | restart | reload, 
   fi
 }
 
-start() { # SERVICE: as the unit says, with the host's folders
+start() { # SERVICE: as the unit says, with the host's directories
   local unit environment command
   unit=$(sed "s|%i|$1|g; s|/etc/|$HOST/etc/|g; s|/var/|$HOST/var/|g" "$UNIT")
   environment=$(sed -n 's/^Environment=//p' <<< "$unit")

@@ -27,8 +27,8 @@ export class Site extends Operator {
   }
 
   /** Creates the machines in `folder`, and installs the program of `checkout` on them. */
-  static async open(folder: string, checkout: string): Promise<Site> {
-    const [hosts, desk] = [join(folder, 'hosts'), join(folder, 'desk')];
+  static async open(directory: string, checkout: string): Promise<Site> {
+    const [hosts, desk] = [join(directory, 'hosts'), join(directory, 'desk')];
     for (const path of [hosts, desk]) await mkdir(path, { recursive: true });
     await createMachines(hosts, machines);
     const site = new Site(desk, hosts);

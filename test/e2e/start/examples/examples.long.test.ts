@@ -62,8 +62,8 @@ class Phone implements Disposable {
 }
 
 test('the phone sends what was typed offline, and shows every message once, however often it is killed', async () => {
-  await using folder = await temporaryFolder();
-  const file = join(folder.path, 'phone.json');
+  await using directory = await temporaryFolder();
+  const file = join(directory.path, 'phone.json');
   const waiting = async (): Promise<number> => (await readFile(file, 'utf8')).split('grapevine-outbox/').length - 1;
   await line.cut();
   {

@@ -23,15 +23,15 @@ export async function followFirstPage(project: HostProject): Promise<string[]> {
   assert.equal(commands.length, 4, 'the guide has other steps than this test');
   const [copyLibrary = '', startCluster = '', printToken = '', publish = ''] = commands;
 
-  const folder = join(project.path, 'public');
-  await mkdir(folder);
-  await using server = express().use(express.static(folder)).listen(0, 'localhost');
+  const directory = join(project.path, 'public');
+  await mkdir(directory);
+  await using server = express().use(express.static(directory)).listen(0, 'localhost');
   await once(server, 'listening');
   const site = `http://localhost:${(server.address() as AddressInfo).port}`;
 
   await project.run('sh', '-c', copyLibrary);
   await using cluster = await project.upBy(startCluster.replace('http://localhost:5173', site));
-  await writeFile(join(folder, 'index.html'), block('html').replace('http://127.0.0.1:8080', cluster.gateway));
+  await writeFile(join(directory, 'index.html'), block('html').replace('http://127.0.0.1:8080', cluster.gateway));
   const { stdout: token } = await project.run('sh', '-c', printToken);
 
   await using browser = await startBrowser();

@@ -64,8 +64,8 @@ export class HostMachine {
 
   /** Creates a project with the package. `specifier` says where npm finds it. */
   async install(specifier: string): Promise<HostProject> {
-    const folder = await temporaryFolder();
-    const project = new HostProject(this, folder);
+    const directory = await temporaryFolder();
+    const project = new HostProject(this, directory);
     await writeFile(join(project.path, 'package.json'), '{"type": "module"}');
     await project.run('npm', 'install', '--no-audit', '--no-fund', specifier);
     return project;
@@ -75,12 +75,12 @@ export class HostMachine {
 export class HostProject implements AsyncDisposable {
   readonly path: string;
   readonly #machine: HostMachine;
-  readonly #folder: AsyncDisposable;
+  readonly #directory: AsyncDisposable;
 
-  constructor(machine: HostMachine, folder: AsyncDisposable & { readonly path: string }) {
-    this.path = folder.path;
+  constructor(machine: HostMachine, directory: AsyncDisposable & { readonly path: string }) {
+    this.path = directory.path;
     this.#machine = machine;
-    this.#folder = folder;
+    this.#directory = directory;
   }
 
   run(file: string, ...args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
@@ -127,6 +127,6 @@ export class HostProject implements AsyncDisposable {
   }
 
   [Symbol.asyncDispose](): PromiseLike<void> {
-    return this.#folder[Symbol.asyncDispose]();
+    return this.#directory[Symbol.asyncDispose]();
   }
 }

@@ -1,4 +1,4 @@
-/** The packages work where their users put them: in a folder of their own, outside this repository. */
+/** The packages work where their users put them: in a directory of their own, outside this repository. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { globSync, readFileSync } from 'node:fs';
@@ -38,11 +38,11 @@ let installPackage: () => Promise<HostProject>;
 before(async () => {
   // First, because it sets the variables that the projects inherit.
   s3 = resources.use(await S3Server.start());
-  const { path: folder } = resources.use(await temporaryFolder());
-  const machine = new HostMachine(join(folder, 'cache'));
-  await machine.run(root, 'npm', 'pack', '--pack-destination', folder);
-  await machine.run(root, 'npm', 'run', 'pack:library', folder);
-  const tarball = (name: string) => join(folder, `${name}-${complete.version}.tgz`);
+  const { path: directory } = resources.use(await temporaryFolder());
+  const machine = new HostMachine(join(directory, 'cache'));
+  await machine.run(root, 'npm', 'pack', '--pack-destination', directory);
+  await machine.run(root, 'npm', 'run', 'pack:library', directory);
+  const tarball = (name: string) => join(directory, `${name}-${complete.version}.tgz`);
   installPackage = () => machine.install(tarball('grapevine'));
   project = resources.use(await installPackage());
   libraryProject = resources.use(await machine.install(`grapevine@file:${tarball('grapevine-library')}`));
@@ -68,13 +68,13 @@ test('the tarball runs a cluster for the libraries of both packages, and leaves 
   assert.ok((await readdir(project.path)).includes('grapevine-data'));
 });
 
-test('in an empty folder, a load test with faults writes its report', async () => {
-  const folder = join(project.path, 'empty');
-  await mkdir(folder);
+test('in an empty directory, a load test with faults writes its report', async () => {
+  const directory = join(project.path, 'empty');
+  await mkdir(directory);
   const load = 'npx grapevine load --chaos kill --rate 20 --duration 3s --max-error-rate 1';
   await project.run('sh', '-c', `cd empty && ${load}`);
-  assert.deepEqual((await readdir(folder)).sort(), ['load-report.html', 'load-report.json']);
-  const { faults, checks } = JSON.parse(await readFile(join(folder, 'load-report.json'), 'utf8'));
+  assert.deepEqual((await readdir(directory)).sort(), ['load-report.html', 'load-report.json']);
+  const { faults, checks } = JSON.parse(await readFile(join(directory, 'load-report.json'), 'utf8'));
   assert.equal(faults[0].kind, 'kill');
   assert.ok(checks.length > 0 && checks.every(({ passed }) => passed));
 });
@@ -126,10 +126,10 @@ test('the library installs nothing else, by the command in its README', async ()
 
 test('all links and pictures in the pages of each package lead to its own files and headings', async () => {
   for (const { path } of [project, libraryProject]) {
-    const folder = join(path, 'node_modules/grapevine');
-    const pages = globSync('**/*.md', { cwd: folder }).map((page) => [page, readFileSync(join(folder, page), 'utf8')]);
+    const directory = join(path, 'node_modules/grapevine');
+    const pages = globSync('**/*.md', { cwd: directory }).map((page) => [page, readFileSync(join(directory, page), 'utf8')]);
     assert.ok(pages.length > 1);
-    assert.deepEqual(checkLinks(makeSourceTree(Object.fromEntries(pages)), folder), []);
+    assert.deepEqual(checkLinks(makeSourceTree(Object.fromEntries(pages)), directory), []);
   }
 });
 

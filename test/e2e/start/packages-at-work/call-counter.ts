@@ -46,13 +46,13 @@ async function takeCalls(session: Session): Promise<Record<string, number>> {
   return calls;
 }
 
-const folder = process.env['CALL_COUNTER_FOLDER'];
-if (isMainThread && folder !== undefined) {
+const directory = process.env['CALL_COUNTER_FOLDER'];
+if (isMainThread && directory !== undefined) {
   const session = new Session();
   session.connect();
   await session.post('Profiler.enable');
   await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
-  const path = join(folder, `${process.pid}.sock`);
+  const path = join(directory, `${process.pid}.sock`);
   // A process that has replaced itself has the same id, and its first socket remains.
   rmSync(path, { force: true });
   createServer(async (socket) => socket.end(JSON.stringify(await takeCalls(session))))

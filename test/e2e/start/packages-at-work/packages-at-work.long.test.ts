@@ -25,16 +25,16 @@ for (const isTraced of [false, true]) {
     const resources = new AsyncDisposableStack();
     after(() => resources.disposeAsync());
     let cluster: Cluster;
-    let folder: string;
+    let directory: string;
 
     before(async () => {
-      folder = resources.use(await temporaryFolder()).path;
+      directory = resources.use(await temporaryFolder()).path;
       const tracing = isTraced && { GRAPEVINE_TRACING__ENDPOINT: resources.use(await startCollector()).endpoint };
       const counter = {
         NODE_OPTIONS: `--import=${import.meta.resolve('./call-counter.ts')}`,
-        CALL_COUNTER_FOLDER: folder,
+        CALL_COUNTER_FOLDER: directory,
       };
-      const options = { dataDir: join(folder, 'data'), environment: { ...counter, ...tracing } };
+      const options = { dataDir: join(directory, 'data'), environment: { ...counter, ...tracing } };
       cluster = resources.adopt(await startCluster(options), stopCluster);
     });
 
@@ -42,7 +42,7 @@ for (const isTraced of [false, true]) {
     async function takeCalls() {
       const calls = {};
       for (const { name, pid } of (await cluster.readFile()).processes) {
-        for (const [of, count] of Object.entries(await json(connectSocket(join(folder, `${pid}.sock`))))) {
+        for (const [of, count] of Object.entries(await json(connectSocket(join(directory, `${pid}.sock`))))) {
           const key = `${name.replace(/-\d+$/, '')} ${of}`;
           calls[key] = (calls[key] ?? 0) + count;
         }

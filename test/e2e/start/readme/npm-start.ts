@@ -9,7 +9,7 @@ import { root } from '../../../../tools/runner/test-files.ts';
  */
 export function freshEnvironment(): Record<string, string | undefined> {
   const entries = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|GRAPEVINE_|INIT_CWD$)/.test(name));
-  const path = (process.env['PATH'] ?? '').split(':').filter((folder) => !folder.includes('node_modules'));
+  const path = (process.env['PATH'] ?? '').split(':').filter((directory) => !directory.includes('node_modules'));
   return { ...Object.fromEntries(entries), PATH: path.join(':') };
 }
 

@@ -17,21 +17,21 @@ const [variables, publish, status, load] = snippetsOf(page);
 
 test('the README after npm start', async (t) => {
   await using resources = new AsyncDisposableStack();
-  // Where the reader stands: the project's folder, except that the cluster's data is ours.
-  const { path: folder } = resources.use(await temporaryFolder());
-  const dataDir = join(folder, 'data');
+  // Where the reader stands: the project's directory, except that the cluster's data is ours.
+  const { path: directory } = resources.use(await temporaryFolder());
+  const dataDir = join(directory, 'data');
   await mkdir(dataDir);
-  for (const name of ['bin', 'node_modules']) await symlink(join(root, name), join(folder, name));
+  for (const name of ['bin', 'node_modules']) await symlink(join(root, name), join(directory, name));
   const cluster = await npmStart('--base-port', `${await freeBasePort(3)}`, '--data-dir', dataDir);
   resources.defer(() => cluster.stop('SIGTERM'));
-  const shell = new Shell(folder, { ...freshEnvironment(), GRAPEVINE_DATA_DIR: dataDir });
+  const shell = new Shell(directory, { ...freshEnvironment(), GRAPEVINE_DATA_DIR: dataDir });
   resources.defer(() => shell.end());
   await shell.run(variables.commands);
   await shell.run(publish.commands);
 
   async function printsItsComments(code, node = 'node') {
     const expected = [...code.matchAll(/^console\.log\(.*\/\/ (.*)$/gm)].map(([, comment]) => comment);
-    await writeFile(join(folder, 'app.mjs'), code);
+    await writeFile(join(directory, 'app.mjs'), code);
     assert.deepEqual((await shell.run(`${node} app.mjs`)).trimEnd().split('\n'), expected);
   }
 
@@ -48,8 +48,8 @@ test('the README after npm start', async (t) => {
   });
 
   await t.test('a load test and its report', async () => {
-    const report = join(folder, 'load-report.html');
-    const printed = await shell.run(`(cd '${root}' && ${load.commands.trim()} --out '${folder}')`);
+    const report = join(directory, 'load-report.html');
+    const printed = await shell.run(`(cd '${root}' && ${load.commands.trim()} --out '${directory}')`);
     assert.match(printed, new RegExp(load.output.split('…').map(RegExp.escape).join('.*'), 's'));
     assert.match(await readFile(report, 'utf8'), /no acknowledged message is lost/);
   });

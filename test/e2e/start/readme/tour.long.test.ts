@@ -19,13 +19,13 @@ test('the tour has commands and their output', () => {
 });
 
 test('npm start, the tour, a stop, and fsck', async () => {
-  await using folder = await temporaryFolder();
-  // Where the reader stands: the project's folder, except that the cluster's data is ours.
-  const dataDir = join(folder.path, 'data');
+  await using directory = await temporaryFolder();
+  // Where the reader stands: the project's directory, except that the cluster's data is ours.
+  const dataDir = join(directory.path, 'data');
   await mkdir(dataDir);
-  await symlink(join(root, 'bin'), join(folder.path, 'bin'));
+  await symlink(join(root, 'bin'), join(directory.path, 'bin'));
   const cluster = await npmStart('--base-port', `${await freeBasePort(3)}`, '--data-dir', dataDir);
-  const shell = new Shell(folder.path, { ...freshEnvironment(), GRAPEVINE_DATA_DIR: dataDir });
+  const shell = new Shell(directory.path, { ...freshEnvironment(), GRAPEVINE_DATA_DIR: dataDir });
   try {
     for (const snippet of snippets) await runSnippet(shell, snippet);
     // The tour has just killed a node: until it is back, status ends with 2.

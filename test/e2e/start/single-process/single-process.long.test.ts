@@ -1,4 +1,4 @@
-/** `grapevine up --single`: the same cluster as `grapevine up`, in one process, and from the same data folder. */
+/** `grapevine up --single`: the same cluster as `grapevine up`, in one process, and from the same data directory. */
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ const published = new Map<string, string>();
 
 before(async () => {
   ({ path: dataDir } = resources.use(await temporaryFolder()));
-  // The folder's first run has a process for each service.
+  // The directory's first run has a process for each service.
   cluster = resources.adopt(await startCluster({ dataDir, nodes: 1 }), stopCluster);
   await publish();
   await cluster.stop();
@@ -85,7 +85,7 @@ test('a crash of one service ends the process with an error, and the next start 
   await checkNothingLost();
 });
 
-test('after SIGKILL no process is left, and the next start runs every node of the folder', async () => {
+test('after SIGKILL no process is left, and the next start runs every node of the directory', async () => {
   await publish();
   await untilRootsEqual(nodeApis(cluster));
   const { processes } = await cluster.readFile();

@@ -17,7 +17,7 @@ export const emptyDisk = actKind({
   },
 });
 
-/** The bad member's data folder is copied now, and replaced by that copy after `ageMs`. */
+/** The bad member's data directory is copied now, and replaced by that copy after `ageMs`. */
 export const oldBackup = actKind({
   kind: 'old-backup',
   weight: 1,
@@ -25,7 +25,7 @@ export const oldBackup = actKind({
   draw: ({ between }) => ({ ageMs: between(2_000, 16_000) }),
   perform(world: BadMemberWorld, { ageMs }) {
     world.withBadMember((node) => {
-      // Before its first start, a node has no folder.
+      // Before its first start, a node has no directory.
       if (node.running === undefined) return;
       const restore = node.copyFolder();
       world.unlessHealed(ageMs, () => {

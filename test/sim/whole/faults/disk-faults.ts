@@ -41,7 +41,7 @@ export const emptyDisk: Fault = {
   },
 };
 
-/** A voter, even the only one, starts with an empty folder at a moment when the others have all that it has. */
+/** A voter, even the only one, starts with an empty directory at a moment when the others have all that it has. */
 export const replacement: Fault = {
   fits: ({ nodes }) => nodes >= 2,
   isAlone: true,

@@ -15,9 +15,9 @@ const failures: readonly (readonly [RegExp, Trouble['fail']])[] = [
   [/\.(pathOf|onDatagram|close|release)$/, undefined],
   // These read mapped memory, so a failure kills the process.
   [/^database\.(data\.get|data\.range|database\.sizes)$/, undefined],
-  [/^folder\.space$|\.datagrams\.send$/, () => undefined],
-  [/^folder\.(?!open)/, throwing(() => new GrapevineError('DATA_DIR_UNUSABLE', injectedFailure))],
-  [/^(folder|database)\./, throwing(() => new GrapevineError('DISK_FAILED', injectedFailure))],
+  [/^directory\.space$|\.datagrams\.send$/, () => undefined],
+  [/^directory\.(?!open)/, throwing(() => new GrapevineError('DATA_DIR_UNUSABLE', injectedFailure))],
+  [/^(directory|database)\./, throwing(() => new GrapevineError('DISK_FAILED', injectedFailure))],
   [/^openArchive/, throwing(() => archiveFailure(injectedFailure))],
   [/./, throwing(() => Object.assign(new Error(injectedFailure), { code: 'EIO' }))],
 ];

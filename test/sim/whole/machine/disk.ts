@@ -1,6 +1,6 @@
 import { isPrunedRange, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { OpenDatabase } from '@grapevine/cluster-node/node/node-store.ts';
-import type { DataFolder } from '@grapevine/cluster-node/store/data-folder/data-folder.ts';
+import type { DataDirectory } from '@grapevine/cluster-node/store/data-directory/data-directory.ts';
 import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/store/disk/disk-room.ts';
 import { sizeOf } from '@grapevine/cluster-node/store/head-record.ts';
 import type { Change, KeyValueStore, RawDatabase } from '@grapevine/cluster-node/store/key-value.ts';
@@ -9,14 +9,14 @@ import { ParityDatabase } from '@grapevine/cluster-node/store/parity/parity-data
 import type { StoreObserver } from '@grapevine/cluster-node/store/store-observer.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import { memoryFolder } from '../../../fixtures/nodes/memory-folder.ts';
+import { memoryDirectory } from '../../../fixtures/nodes/memory-directory.ts';
 import type { SimProcess } from './sim-process.ts';
 
 export const diskBytes = 256 * 1024 * 1024;
 /** Time after which a store that has refused a write looks for room again, in milliseconds. */
 const retryMs = 1_000;
 
-/** A node's data folder on its disk. A write is on it completely or not at all. */
+/** A node's data directory on its disk. A write is on it completely or not at all. */
 export class Disk {
   database = new MemoryKeyValue();
   files = new Map<string, string>();
@@ -30,7 +30,7 @@ export class Disk {
   /** The segments that its node has received with erased entries, or as pruned ranges. */
   readonly #incomplete: Segment[] = [];
   readonly #random: Random;
-  /** By this, a node notices that its folder is a copy. */
+  /** By this, a node notices that its directory is a copy. */
   identity: string;
 
   constructor(random: Random) {
@@ -58,7 +58,7 @@ export class Disk {
     return this.mostFlushed(origin) > seq && !this.#incomplete.some(lacksIt);
   }
 
-  /** A copy of the folder, as a backup makes it. */
+  /** A copy of the directory, as a backup makes it. */
   copy(): Disk {
     const { database, files, usedBytes } = this;
     const copy = new Disk(this.#random);
@@ -67,9 +67,9 @@ export class Disk {
     return Object.assign(copy, { database: database.copy(), files: new Map(files), usedBytes });
   }
 
-  folder(process: SimProcess): DataFolder {
+  directory(process: SimProcess): DataDirectory {
     return {
-      ...memoryFolder(this.files, { isAlive: () => process.isAlive, flush: () => process.wait(this.flushMs) }),
+      ...memoryDirectory(this.files, { isAlive: () => process.isAlive, flush: () => process.wait(this.flushMs) }),
       databaseIdentity: () => this.identity,
       space: async () => this.space,
     };

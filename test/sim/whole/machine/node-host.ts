@@ -72,7 +72,7 @@ export class NodeHost implements Host {
       this.start();
     };
     run().catch((error: unknown) => {
-      // A new database cannot be created on a full disk, and a folder serves only the node with its name.
+      // A new database cannot be created on a full disk, and a directory serves only the node with its name.
       const refusals = this.config.node.name === this.name ? ['DISK_FULL'] : ['DISK_FULL', 'DATA_DIR_FOREIGN'];
       const isRefused = error instanceof GrapevineError && refusals.includes(error.code);
       const isExpected = isRefused || String(error).includes(injectedFailure) || this.remedy?.(error) === true;
@@ -156,7 +156,7 @@ export class NodeHost implements Host {
       lastingClock: process.lasting,
       random: new SeededRandom(random.below(2 ** 32)),
       verifier: { verify: this.#world.verify, verifyAhead: () => process.wait(0.1) },
-      folder: disk.folder(process),
+      directory: disk.directory(process),
       logger: story.loggerOf(this.name),
       metrics: new Registry(),
       finishLeftWork: async () => {},

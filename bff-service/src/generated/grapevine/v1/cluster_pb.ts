@@ -415,7 +415,7 @@ export const PairState = {
   DIVERGED: 4,
 
   /**
-   * They have different histories of a log: corruption, a copied data folder or a restored backup.
+   * They have different histories of a log: corruption, a copied data directory or a restored backup.
    *
    * @generated from enum value: PAIR_STATE_FORKED = 5;
    */

@@ -33,7 +33,7 @@ export type PairState =
   | 'diverged'
   /** The same entries in every log. */
   | 'equal'
-  /** They have different histories of a log: corruption, a copied data folder or a restored backup. */
+  /** They have different histories of a log: corruption, a copied data directory or a restored backup. */
   | 'forked'
   /** One of them did not respond. */
   | 'unreachable';

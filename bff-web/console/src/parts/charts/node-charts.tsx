@@ -5,7 +5,7 @@ import { Chart } from './chart.tsx';
 const charts: readonly { title: string; note: string; field: keyof Omit<NodeUsage, 'name'> }[] = [
   { title: 'Memory', note: 'Resident, with the pages of the database that were read', field: 'memoryBytes' },
   { title: 'Database', note: 'Pages that contain data', field: 'databaseBytes' },
-  { title: 'Free disk space', note: 'In the file system of the data folder', field: 'diskFreeBytes' },
+  { title: 'Free disk space', note: 'In the file system of the data directory', field: 'diskFreeBytes' },
 ];
 
 /** Charts of the memory and disk of one node. */

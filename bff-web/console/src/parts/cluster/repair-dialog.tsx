@@ -59,8 +59,8 @@ export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
     >
       <h2 id="repair-title">Keep the history of {keep}?</h2>
       <p>
-        {node} replaces its copy of this log by that of {keep}. Messages that only {node} has are moved to the folder{' '}
-        <code>set-aside</code> in its data folder; readers no longer see them.
+        {node} replaces its copy of this log by that of {keep}. Messages that only {node} has are moved to the directory{' '}
+        <code>set-aside</code> in its data directory; readers no longer see them.
       </p>
       <ErrorNotice problem={problem} />
       {plan === undefined && problem === undefined && <p class="note">Checking what {node} would change…</p>}

@@ -22,7 +22,7 @@ const stateOf = (replica: TestReplica, name: string): string | undefined =>
 
 describe('a process that a later one has replaced', () => {
   /**
-   * Starts a copy of `original` at another address, as from a copied data folder. Peers then refuse datagrams of the
+   * Starts a copy of `original` at another address, as from a copied data directory. Peers then refuse datagrams of the
    * original.
    */
   async function copyOf(network: TestNetwork, original: TestReplica): Promise<TestReplica> {

@@ -11,14 +11,14 @@ import { CertificateStore, certificatesIn } from './certificate-store.ts';
 const comment = '#'.repeat(0.3 * maxFileBytes);
 
 async function setUp(t, domains) {
-  const folder = await temporaryFolder();
-  t.after(() => folder[Symbol.asyncDispose]());
-  const authority = new CertificateAuthority(folder.path, 'ca');
+  const directory = await temporaryFolder();
+  t.after(() => directory[Symbol.asyncDispose]());
+  const authority = new CertificateAuthority(directory.path, 'ca');
   const pemFor = (domain) => {
     const { keyFile, certFile } = authority.issue(domain, domain);
     return `${readFileSync(keyFile)}${readFileSync(certFile)}${comment}\n`;
   };
-  const path = `${folder.path}/domains.pem`;
+  const path = `${directory.path}/domains.pem`;
   const store = new CertificateStore(path, domains);
   const add = (domain) => store.add(certificatesIn(pemFor(domain))[0]);
   const stored = async () => {

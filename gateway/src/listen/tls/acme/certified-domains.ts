@@ -56,7 +56,7 @@ async function openFiles(config: AcmeConfig, store: CertificateStore): Promise<A
     await store.open();
     return await openAccount(config);
   } catch (cause) {
-    const files = `the account of ${accountKeyFileOf(config)} and the folder ${config.folder}`;
+    const files = `the account of ${accountKeyFileOf(config)} and the directory ${config.folder}`;
     const detail = `gateway.tls.acme: cannot use ${files}: ${(cause as Error).message}`;
     throw new GrapevineError('CONFIG_INVALID', detail, { cause });
   }

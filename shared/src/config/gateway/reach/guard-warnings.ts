@@ -92,7 +92,7 @@ function warnOfDeepDelete(entry: Entry): string | undefined {
   const guards = below.filter((other) => other.protectedMethods.has('DELETE') && isStricter(other, route));
   const named = firstFew(guards.map((guard) => guard.route.name));
   if (named === '') return undefined;
-  return `The route ${route.name} is transparent, so it forwards WebDAV, which deletes whole folders. A DELETE above the paths of these routes must therefore pass their rules too: ${named}. To say whether the service has WebDAV, give ${route.name} the methods that it needs.`;
+  return `The route ${route.name} is transparent, so it forwards WebDAV, which deletes whole directories. A DELETE above the paths of these routes must therefore pass their rules too: ${named}. To say whether the service has WebDAV, give ${route.name} the methods that it needs.`;
 }
 
 function hasTransparentMethods({ transparent, methods }: GatewayRouteConfig): boolean {

@@ -31,20 +31,20 @@ async function fileFaults(site: Site): Promise<GeneratedFault[]> {
   return cases.map(({ files, state }, index) => {
     const turn = index % site.hosts.length;
     const host = site.hosts[turn] ?? '';
-    const folder = `"$HOSTS"/${host}/etc/grapevine`;
+    const directory = `"$HOSTS"/${host}/etc/grapevine`;
     const spoil = (file: string): string =>
       ({
-        missing: `rm ${folder}/${file}`,
-        empty: `: > ${folder}/${file}`,
-        outdated: `replace_file outdated/${host}/${file} ${folder}/${file}`,
-        foreign: `replace_file foreign/${foreignHosts[turn]}/${file} ${folder}/${file}`,
+        missing: `rm ${directory}/${file}`,
+        empty: `: > ${directory}/${file}`,
+        outdated: `replace_file outdated/${host}/${file} ${directory}/${file}`,
+        foreign: `replace_file foreign/${foreignHosts[turn]}/${file} ${directory}/${file}`,
       })[state];
     return {
       name: `${files.join('+')} is ${state} at ${host}`,
       kind: 'file',
       hosts: [host],
       cause: [...files.map(spoil), `ssh root@${host} systemctl reload grapevine@serve`].join('\n'),
-      repair: `cp -a deployment/${host}/. ${folder}; ssh root@${host} try_restart serve`,
+      repair: `cp -a deployment/${host}/. ${directory}; ssh root@${host} try_restart serve`,
     };
   });
 }

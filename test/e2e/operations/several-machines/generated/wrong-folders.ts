@@ -19,17 +19,17 @@ const ageMs = 4 * 365 * 86_400_000;
 export const foreignHosts = ['d.example', 'e.example', 'f.example'];
 
 /**
- * Writes the folders `foreign` and `outdated` on the operator's desk, and gives the hosts a new API key and a
+ * Writes the directories `foreign` and `outdated` on the operator's desk, and gives the hosts a new API key and a
  * revocation. Returns credentials that show which files a gateway uses.
  */
 export async function writeWrongFolders(site: Site): Promise<Credentials> {
   const output = async (command: string) => (await site.run(command)).trim();
-  const apiKey = (folder: string, subject: string) =>
-    output(`grapevine api-key --data-dir ${folder} --subject ${subject}`);
-  const token = (folder: string) => output(`grapevine token --data-dir ${folder} --subject reader`);
-  const write = (folder: string, hosts: Hosts, atMs: number) =>
+  const apiKey = (directory: string, subject: string) =>
+    output(`grapevine api-key --data-dir ${directory} --subject ${subject}`);
+  const token = (directory: string) => output(`grapevine token --data-dir ${directory} --subject reader`);
+  const write = (directory: string, hosts: Hosts, atMs: number) =>
     writeDeployment({
-      folder: join(site.desk, folder),
+      folder: join(site.desk, directory),
       hosts,
       clock: new ManualClock(atMs),
       random: systemRandom,

@@ -1,10 +1,10 @@
 import type { DiskSpace } from '../disk/disk-room.ts';
 
 /**
- * A node's folder, apart from the database in it. Names are relative to it. Changes are on disk when a method returns.
- * The synchronous methods are for small files, and throw `DATA_DIR_UNUSABLE` or `DISK_FULL`.
+ * A node's directory, apart from the database in it. Names are relative to it. Changes are on disk when a method
+ * returns. The synchronous methods are for small files, and throw `DATA_DIR_UNUSABLE` or `DISK_FULL`.
  */
-export interface DataFolder {
+export interface DataDirectory {
   /** The full path, for error messages. */
   pathOf(name: string): string;
   /** Returns undefined if there is no such file. */
@@ -16,17 +16,17 @@ export interface DataFolder {
   /** Replaces a file's text with one that is at least as long. That works on a full disk, and is atomic in a sector. */
   overwrite(name: string, text: string): void;
   rename(name: string, to: string): void;
-  /** The names directly in the folder. */
+  /** The names directly in the directory. */
   names(): readonly string[];
   /** A line of text that changes when the database is copied, but not when it is written. */
   databaseIdentity(): string;
-  /** Opens a file for appending, and creates it and its folders if need be. */
+  /** Opens a file for appending, and creates it and its directories if need be. */
   open(name: string): Promise<GrowingFile>;
   /** Resolves with undefined if the file system does not report it. Never rejects. */
   space(): Promise<DiskSpace | undefined>;
 }
 
-/** Like `DataFolder.open`, its methods reject with `DISK_FULL` or `DISK_FAILED`. Disposal closes it. */
+/** Like `DataDirectory.open`, its methods reject with `DISK_FULL` or `DISK_FAILED`. Disposal closes it. */
 export interface GrowingFile extends AsyncDisposable {
   append(content: string | Uint8Array): Promise<void>;
   /** Resolves once the content and the name of the file are on disk. */

@@ -4,8 +4,8 @@ import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import type { CompactionResult } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
-import { databaseFolder } from '../data-folder/database-identity.ts';
-import { lockFile, lockFolder } from '../data-folder/folder-lock.ts';
+import { databaseDirectory } from '../data-directory/database-identity.ts';
+import { lockFile, lockDirectory } from '../data-directory/directory-lock.ts';
 import { unusable } from '../disk/disk-trouble.ts';
 import { diskSpace } from '../disk/file-system-space.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../lmdb/lmdb-key-value.ts';
@@ -28,12 +28,12 @@ const marginBytes = 4 * 1024 * 1024;
  * so the next start applies what a crash has left there. Throws `DATA_DIR_IN_USE`, `DATA_DIR_UNUSABLE`, `DISK_FULL`,
  * `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. Corruption of the structure of the file can crash the process.
  */
-export async function compactFolder(dataDir: string, ports: CompactionPorts = {}): Promise<CompactionResult> {
-  requireDatabase(databaseFolder(dataDir));
+export async function compactDirectory(dataDir: string, ports: CompactionPorts = {}): Promise<CompactionResult> {
+  requireDatabase(databaseDirectory(dataDir));
   try {
     await createMissingLocks(dataDir);
     using held = new DisposableStack();
-    held.adopt(lockFolder(dataDir), (lock) => lock.release());
+    held.adopt(lockDirectory(dataDir), (lock) => lock.release());
     await finishCompaction(dataDir);
     try {
       return await copyAndReplace(dataDir, ports);
@@ -47,27 +47,27 @@ export async function compactFolder(dataDir: string, ports: CompactionPorts = {}
 
 /** A backup may lack the lock files. SQLite and LMDB would create them for this user, who need not be the node's. */
 async function createMissingLocks(dataDir: string): Promise<void> {
-  const folder = databaseFolder(dataDir);
-  for (const path of [lockFile(dataDir), join(folder, 'lock.mdb')]) {
-    if (!existsSync(path)) await createLike(statSync(dataFile(folder)), path);
+  const directory = databaseDirectory(dataDir);
+  for (const path of [lockFile(dataDir), join(directory, 'lock.mdb')]) {
+    if (!existsSync(path)) await createLike(statSync(dataFile(directory)), path);
   }
 }
 
 async function copyAndReplace(dataDir: string, ports: CompactionPorts): Promise<CompactionResult> {
   const { onProgress, measure = diskSpace } = ports;
-  const folder = databaseFolder(dataDir);
+  const directory = databaseDirectory(dataDir);
   const copy = compactCopy(dataDir);
-  const original = lstatSync(dataFile(folder));
+  const original = lstatSync(dataFile(directory));
   if (!original.isFile()) {
-    const message = `Expected a regular file in ${dataFile(folder)}. To use another disk, make ${folder} the link.`;
+    const message = `Expected a regular file in ${dataFile(directory)}. To use another disk, make ${directory} the link.`;
     throw new GrapevineError('DATA_DIR_UNUSABLE', message);
   }
-  requireFree(await usedBytesIn(folder), (await measure(folder))?.freeBytes);
+  requireFree(await usedBytesIn(directory), (await measure(directory))?.freeBytes);
   await createLike(original, copy);
-  await copyDatabase(folder, copy, async (progress, bytes) => {
+  await copyDatabase(directory, copy, async (progress, bytes) => {
     onProgress?.(progress);
     // Other programs may fill the disk meanwhile.
-    if (progress.step === copyingStep) requireFree(bytes, (await measure(folder))?.freeBytes);
+    if (progress.step === copyingStep) requireFree(bytes, (await measure(directory))?.freeBytes);
     // Lets the process handle signals.
     else await eventLoopRound();
   });
@@ -77,8 +77,8 @@ async function copyAndReplace(dataDir: string, ports: CompactionPorts): Promise<
 }
 
 /** Throws unless the database has this program's layout. */
-async function usedBytesIn(folder: string): Promise<number> {
-  const database = LmdbKeyValue.open(folder, { readOnly: true });
+async function usedBytesIn(directory: string): Promise<number> {
+  const database = LmdbKeyValue.open(directory, { readOnly: true });
   try {
     checkSchema(database);
     return database.usedBytes;

@@ -1,4 +1,4 @@
-import type { DataFolder } from './data-folder.ts';
+import type { DataDirectory } from './data-directory.ts';
 
 /** Names the database file to which the origin in `origin.key` writes. */
 export const originDatabaseFile = 'origin-database';
@@ -29,7 +29,7 @@ export function isOriginal(recorded: string | undefined, identity: string): bool
 }
 
 /** Returns undefined if nothing was recorded. Throws `DATA_DIR_UNUSABLE`. */
-export function readOriginDatabase(folder: DataFolder): string | undefined {
+export function readOriginDatabase(directory: DataDirectory): string | undefined {
   // The file is empty if a crash or a full disk came between creating and writing it.
-  return folder.read(originDatabaseFile) || undefined;
+  return directory.read(originDatabaseFile) || undefined;
 }

@@ -7,17 +7,17 @@ import { remainingProcesses } from '../supervisor/run-record.ts';
 import { readClusterFile } from './cluster-file.ts';
 
 /**
- * Returns the node folders of a local cluster. A folder without any is returned itself, as the data folder of one node.
- * Throws `CommandError` if the cluster runs; `work` names what needs it stopped, such as `the check`.
+ * Returns the node directories of a local cluster. A directory without any is returned itself, as the data directory of
+ * one node. Throws `CommandError` if the cluster runs; `work` names what needs it stopped, such as `the check`.
  */
-export async function stoppedNodeFolders(dataDir: string, { host }: Context, work: string): Promise<string[]> {
+export async function stoppedNodeDirectories(dataDir: string, { host }: Context, work: string): Promise<string[]> {
   if (await isRunning(dataDir, host)) {
     throw new CommandError(
       `a cluster runs from ${dataDir}; stop it first, since running nodes change their data during ${work}.`,
     );
   }
   const names = await readdir(dataDir).catch((error: NodeJS.ErrnoException) => {
-    throw new CommandError(`cannot read ${dataDir} (${error.code}); name the data folder of a node or a cluster.`);
+    throw new CommandError(`cannot read ${dataDir} (${error.code}); name the data directory of a node or a cluster.`);
   });
   const nodes = names.flatMap((name) => nodeNumbers([name]).map((number) => ({ name, number })));
   if (nodes.length === 0) return [dataDir];

@@ -8,7 +8,9 @@ export interface UseMark {
   remove(): void;
 }
 
-/** The caller holds the folder's lock. Never throws, because a node also starts and stops on a full or failed disk. */
+/**
+ * The caller holds the directory's lock. Never throws, because a node also starts and stops on a full or failed disk.
+ */
 export function markInUse(dataDir: string): UseMark {
   const path = join(dataDir, 'in-use');
   const wasLeft = existsSync(path);

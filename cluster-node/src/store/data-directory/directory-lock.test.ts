@@ -6,27 +6,27 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { lockFolder } from './folder-lock.ts';
+import { lockDirectory } from './directory-lock.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'grapevine-lock-'));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), 'grapevine-lock-'));
+after(() => rmSync(directory, { recursive: true }));
 
 function isTaken(error: unknown): boolean {
-  return error instanceof GrapevineError && error.code === 'DATA_DIR_IN_USE' && error.message.includes(folder);
+  return error instanceof GrapevineError && error.code === 'DATA_DIR_IN_USE' && error.message.includes(directory);
 }
 
-describe('the lock of a data folder', () => {
+describe('the lock of a data directory', () => {
   test('cannot be taken twice until it is released', () => {
-    const lock = lockFolder(folder);
-    assert.throws(() => lockFolder(folder), isTaken);
+    const lock = lockDirectory(directory);
+    assert.throws(() => lockDirectory(directory), isTaken);
     lock.release();
-    lockFolder(folder).release();
-    assert.deepEqual(readdirSync(folder), ['lock']);
+    lockDirectory(directory).release();
+    assert.deepEqual(readdirSync(directory), ['lock']);
   });
 
   test('excludes other processes, and ends when its process does, even after SIGKILL', async (t) => {
-    const code = `import { lockFolder } from ${JSON.stringify(new URL('folder-lock.ts', import.meta.url).href)};
-      lockFolder(${JSON.stringify(folder)});
+    const code = `import { lockDirectory } from ${JSON.stringify(new URL('directory-lock.ts', import.meta.url).href)};
+      lockDirectory(${JSON.stringify(directory)});
       // What holds the lock must not be collected.
       for (let round = 0; round < 3; round++) await new Promise((resolve) => setImmediate(() => resolve(gc())));
       console.log('locked');
@@ -36,15 +36,15 @@ describe('the lock of a data folder', () => {
     });
     t.after(() => holder.kill('SIGKILL'));
     await once(holder.stdout, 'data');
-    assert.throws(() => lockFolder(folder), isTaken);
+    assert.throws(() => lockDirectory(directory), isTaken);
     holder.kill('SIGKILL');
     await once(holder, 'exit');
-    lockFolder(folder).release();
+    lockDirectory(directory).release();
   });
 
-  test('reports a folder that cannot be locked', () => {
+  test('reports a directory that cannot be locked', () => {
     assert.throws(
-      () => lockFolder(join(folder, 'nowhere')),
+      () => lockDirectory(join(directory, 'nowhere')),
       (error) => error instanceof GrapevineError && error.code === 'DATA_DIR_UNUSABLE' && /nowhere/.test(error.message),
     );
   });

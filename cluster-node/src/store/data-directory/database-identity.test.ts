@@ -10,17 +10,17 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { retireCopiedOrigin } from '../../replication/own-origin.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from '../compaction/replace-database.ts';
 import { dataFile } from '../lmdb/lmdb-key-value.ts';
-import { databaseFolder, databaseIdentity } from './database-identity.ts';
-import { diskFolder } from './disk-folder.ts';
-import { claimFolder } from './folder-owner.ts';
+import { databaseDirectory, databaseIdentity } from './database-identity.ts';
+import { diskDirectory } from './disk-directory.ts';
+import { claimDirectory } from './directory-owner.ts';
 import { isCopy, originDatabaseFile, readOriginDatabase } from './origin-database.ts';
 import { hasLostVotes, votesFile } from './voter-state.ts';
 
 const { statSync } = fs;
-const fileOf = (path) => dataFile(databaseFolder(path));
+const fileOf = (path) => dataFile(databaseDirectory(path));
 const looksCopied = (path) => [
-  isCopy(readOriginDatabase(diskFolder(path)), databaseIdentity(path)),
-  hasLostVotes(diskFolder(path), false),
+  isCopy(readOriginDatabase(diskDirectory(path)), databaseIdentity(path)),
+  hasLostVotes(diskDirectory(path), false),
 ];
 
 /** Writes to the database until its time of change is a later one, which takes a tick of the file system's clock. */
@@ -47,8 +47,8 @@ for (const [system, birthOf] of [
     ['this release', databaseIdentity],
     ['release 0.4.0', identityOfRelease],
   ]) {
-    describe(`${system}, a data folder of ${writer}`, () => {
-      let folder: Awaited<ReturnType<typeof temporaryFolder>>;
+    describe(`${system}, a data directory of ${writer}`, () => {
+      let directory: Awaited<ReturnType<typeof temporaryFolder>>;
       let path: string;
       /** The inode that the database has instead of its own. */
       let reusedInode: bigint | undefined;
@@ -61,25 +61,25 @@ for (const [system, birthOf] of [
           return { ...stats, ino: reusedInode ?? stats.ino, birthtimeNs: birthOf(stats) };
         });
         syncBuiltinESMExports();
-        folder = await temporaryFolder();
-        path = join(folder.path, 'node-1');
-        fs.mkdirSync(databaseFolder(path), { recursive: true });
+        directory = await temporaryFolder();
+        path = join(directory.path, 'node-1');
+        fs.mkdirSync(databaseDirectory(path), { recursive: true });
         // In the order of a first start.
         fs.writeFileSync(fileOf(path), '');
-        claimFolder(diskFolder(path), 'node-1');
+        claimDirectory(diskDirectory(path), 'node-1');
         await write(path);
-        diskFolder(path).write(originDatabaseFile, identityOf(path));
+        diskDirectory(path).write(originDatabaseFile, identityOf(path));
         fs.writeFileSync(join(path, votesFile), identityOf(path));
         await write(path);
       });
       afterEach(async () => {
         mock.restoreAll();
         syncBuiltinESMExports();
-        await folder[Symbol.asyncDispose]();
+        await directory[Symbol.asyncDispose]();
       });
 
       it('is no copy after writes, a restart and a move', () => {
-        claimFolder(diskFolder(path), 'node-1');
+        claimDirectory(diskDirectory(path), 'node-1');
         fs.renameSync(path, `${path}-moved`);
         assert.deepEqual(looksCopied(`${path}-moved`), [false, false]);
       });
@@ -95,11 +95,11 @@ for (const [system, birthOf] of [
         // Release 0.4.0 recorded only the inode there, so this release has to have started once.
         if (identityOf(path).endsWith(' 0\n')) {
           retireCopiedOrigin({
-            folder: diskFolder(path),
+            directory: diskDirectory(path),
             random: systemRandom,
             logger: createLogger({ name: 'test', level: 'silent' }),
           });
-          hasLostVotes(diskFolder(path), false);
+          hasLostVotes(diskDirectory(path), false);
           await write(path);
         }
         reusedInode = statSync(fileOf(path), { bigint: true }).ino;

@@ -3,7 +3,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { unusable } from '../disk/disk-trouble.ts';
 
-export interface FolderLock {
+export interface DirectoryLock {
   release(): void;
 }
 
@@ -11,12 +11,12 @@ export interface FolderLock {
 const held = new Set<DatabaseSync>();
 
 /**
- * Locks a data folder for this process. Node has no `flock`, but its built-in SQLite locks files with the system's own
- * method. The lock ends with the process, even after a crash, and leaves nothing to clean up. The file stays empty.
+ * Locks a data directory for this process. Node has no `flock`, but its built-in SQLite locks files with the system's
+ * own method. The lock ends with the process, even after a crash, and leaves nothing to clean up. The file stays empty.
  * Throws `DATA_DIR_IN_USE` if another process has the lock, and `DATA_DIR_UNUSABLE` if the file cannot be created.
  */
-export function lockFolder(folder: string): FolderLock {
-  const path = lockFile(folder);
+export function lockDirectory(directory: string): DirectoryLock {
+  const path = lockFile(directory);
   let database: DatabaseSync | undefined;
   try {
     database = new DatabaseSync(path, { timeout: 0 });
@@ -25,16 +25,16 @@ export function lockFolder(folder: string): FolderLock {
   } catch (error) {
     database?.close();
     if (!isBusy(error)) throw unusable(`lock ${path}`, error);
-    const reason = `Another process uses the data folder ${folder}, or its file system cannot lock files.`;
+    const reason = `Another process uses the data directory ${directory}, or its file system cannot lock files.`;
     throw new GrapevineError('DATA_DIR_IN_USE', reason, { cause: error });
   }
 }
 
-export function lockFile(folder: string): string {
-  return join(folder, 'lock');
+export function lockFile(directory: string): string {
+  return join(directory, 'lock');
 }
 
-function hold(database: DatabaseSync): FolderLock {
+function hold(database: DatabaseSync): DirectoryLock {
   held.add(database);
   return {
     release: () => {

@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { DataFolder } from './data-folder.ts';
+import type { DataDirectory } from './data-directory.ts';
 
 const fileName = 'boot-epoch';
 /** Datagrams have 48 bits for the epoch. */
@@ -14,23 +14,23 @@ const maxEpoch = 2 ** 48 - 1;
  * Throws `DATA_DAMAGED` if the file contains no valid epoch, and `DATA_DIR_UNUSABLE` or `DISK_FULL` if it cannot be
  * read or written.
  */
-export function claimBootEpoch(folder: DataFolder, clock: Clock): number {
-  const epoch = Math.max(clock.wallMs(), readLast(folder) + 1);
-  writeEpoch(folder, epoch);
+export function claimBootEpoch(directory: DataDirectory, clock: Clock): number {
+  const epoch = Math.max(clock.wallMs(), readLast(directory) + 1);
+  writeEpoch(directory, epoch);
   return epoch;
 }
 
 /** Makes sure that the epoch of every later start is greater than `epoch`. */
-export function raiseBootEpoch(folder: DataFolder, epoch: number): void {
-  if (epoch > readLast(folder)) writeEpoch(folder, epoch);
+export function raiseBootEpoch(directory: DataDirectory, epoch: number): void {
+  if (epoch > readLast(directory)) writeEpoch(directory, epoch);
 }
 
-function readLast(folder: DataFolder): number {
-  const text = folder.read(fileName);
+function readLast(directory: DataDirectory): number {
+  const text = directory.read(fileName);
   if (text === undefined) return -1;
   const last = /^\d{1,15}\n$/.test(text) ? Number(text) : Number.NaN;
   if (last < maxEpoch) return last;
-  const path = folder.pathOf(fileName);
+  const path = directory.pathOf(fileName);
   throw new GrapevineError('DATA_DAMAGED', `Expected ${path} to contain one line with milliseconds below 2^48.`);
 }
 
@@ -38,7 +38,7 @@ function readLast(folder: DataFolder): number {
  * After a crash, either the old or the new epoch is there. An existing file is overwritten in place, which works on a
  * full disk: epochs never get shorter, and a disk writes one sector atomically.
  */
-function writeEpoch(folder: DataFolder, epoch: number): void {
-  if (folder.read(fileName) === undefined) folder.create(fileName, `${epoch}\n`);
-  else folder.overwrite(fileName, `${epoch}\n`);
+function writeEpoch(directory: DataDirectory, epoch: number): void {
+  if (directory.read(fileName) === undefined) directory.create(fileName, `${epoch}\n`);
+  else directory.overwrite(fileName, `${epoch}\n`);
 }

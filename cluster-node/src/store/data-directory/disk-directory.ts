@@ -1,24 +1,24 @@
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import { diskTrouble, orUnusable } from '../disk/disk-trouble.ts';
-import { flushPath, readIfPresent, syncFolder } from '../disk/durable-file.ts';
+import { flushPath, readIfPresent, syncDirectory } from '../disk/durable-file.ts';
 import { diskSpace } from '../disk/file-system-space.ts';
-import type { DataFolder, GrowingFile } from './data-folder.ts';
+import type { DataDirectory, GrowingFile } from './data-directory.ts';
 import { databaseIdentity } from './database-identity.ts';
 
 /** Only the node's user may read its keys and messages. */
 const mode = 0o600;
 
-/** The data folder at `dataDir`. The caller must hold its lock to write to it. */
-export function diskFolder(dataDir: string): DataFolder {
+/** The data directory at `dataDir`. The caller must hold its lock to write to it. */
+export function diskDirectory(dataDir: string): DataDirectory {
   const pathOf = (name: string): string => join(dataDir, name);
   const change = (name: string, write: (path: string) => void): void =>
     orUnusable(`write ${pathOf(name)}`, () => write(pathOf(name)));
   const rename = (path: string, to: string): void => {
     renameSync(path, to);
-    syncFolder(dataDir);
+    syncDirectory(dataDir);
   };
   return {
     pathOf,
@@ -26,11 +26,11 @@ export function diskFolder(dataDir: string): DataFolder {
     write: (name, text) =>
       change(name, (path) => {
         writeFileSync(path, text, { mode, flush: true });
-        syncFolder(dataDir);
+        syncDirectory(dataDir);
       }),
     create: (name, text) =>
       change(name, (path) => {
-        makeFolder(dataDir);
+        makeDirectory(dataDir);
         rmSync(`${path}.new`, { force: true });
         writeFileSync(`${path}.new`, text, { flag: 'wx', mode, flush: true });
         rename(`${path}.new`, path);
@@ -45,14 +45,14 @@ export function diskFolder(dataDir: string): DataFolder {
 }
 
 async function openFile(dataDir: string, name: string): Promise<GrowingFile> {
-  makeFolder(join(dataDir, dirname(name)));
+  makeDirectory(join(dataDir, dirname(name)));
   const file = await open(join(dataDir, name), 'a', mode);
   return {
     append: (content) => onDisk(() => file.appendFile(content)),
     flush: () =>
       onDisk(async () => {
         await file.sync();
-        // Otherwise the file, or a new folder above it, could disappear in a crash.
+        // Otherwise the file, or a new directory above it, could disappear in a crash.
         for (let below = name; below !== '.'; below = dirname(below)) await flushPath(join(dataDir, dirname(below)));
       }),
     [Symbol.asyncDispose]: () => file.close().catch(() => undefined),

@@ -21,7 +21,7 @@ before(async () => {
   original = await family.start(3);
 });
 
-test('a node that resumes while a copy of its data folder is in use stops writing, and logs the reason', async () => {
+test('a node that resumes while a copy of its data directory is in use stops writing, and logs the reason', async () => {
   await original.api.publish({ messages: [{ topic: 'a', body: 'before' }], acks: 3 });
   await original.pause();
   await until('the others suspect it', async () => {

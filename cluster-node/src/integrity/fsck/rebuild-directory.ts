@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeHeadVerifier } from '../../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
-import { databaseFolder, databaseIdentity } from '../../store/data-folder/database-identity.ts';
-import { diskFolder } from '../../store/data-folder/disk-folder.ts';
-import { lockFolder } from '../../store/data-folder/folder-lock.ts';
-import { isOriginal, originDatabaseFile, readOriginDatabase } from '../../store/data-folder/origin-database.ts';
+import { databaseDirectory, databaseIdentity } from '../../store/data-directory/database-identity.ts';
+import { diskDirectory } from '../../store/data-directory/disk-directory.ts';
+import { lockDirectory } from '../../store/data-directory/directory-lock.ts';
+import { isOriginal, originDatabaseFile, readOriginDatabase } from '../../store/data-directory/origin-database.ts';
 import { flushPath, renameDurably } from '../../store/disk/durable-file.ts';
 import { readJournaled } from '../../store/journal/journaled-key-value.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../../store/lmdb/lmdb-key-value.ts';
@@ -19,12 +19,12 @@ import { type RebuildOptions, rebuild } from './rebuild.ts';
  * one and replaces the old one once the new one is complete and flushed. If this is interrupted, the old database is
  * unchanged, and the next attempt or start removes the unfinished one. Needs as much free space as the database has.
  */
-export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
-  requireDatabase(databaseFolder(dataDir));
+export async function rebuildDirectory(dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
+  requireDatabase(databaseDirectory(dataDir));
   using held = new DisposableStack();
-  held.adopt(lockFolder(dataDir), (lock) => lock.release());
-  const unfinished = unfinishedFolder(dataDir);
-  const file = dataFile(databaseFolder(dataDir));
+  held.adopt(lockDirectory(dataDir), (lock) => lock.release());
+  const unfinished = unfinishedDirectory(dataDir);
+  const file = dataFile(databaseDirectory(dataDir));
   const original = statSync(file);
   removeUnfinishedRebuild(dataDir);
   mkdirSync(unfinished, { mode: 0o700 });
@@ -34,26 +34,26 @@ export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions[
   chmodSync(dataFile(unfinished), original.mode & 0o777);
   giveToOwnerOf(original, dataFile(unfinished));
   await flushPath(dataFile(unfinished));
-  const wasOriginal = isOriginal(readOriginDatabase(diskFolder(dataDir)), databaseIdentity(dataDir));
+  const wasOriginal = isOriginal(readOriginDatabase(diskDirectory(dataDir)), databaseIdentity(dataDir));
   await renameDurably(dataFile(unfinished), file);
   // The new file has the same logs, so the node keeps its origin.
-  if (wasOriginal) diskFolder(dataDir).write(originDatabaseFile, databaseIdentity(dataDir));
+  if (wasOriginal) diskDirectory(dataDir).write(originDatabaseFile, databaseIdentity(dataDir));
 }
 
 /**
  * Removes what an interrupted rebuild has left, because erasures would not reach the texts in it. The caller holds the
- * folder's lock. Throws a system error.
+ * directory's lock. Throws a system error.
  */
 export function removeUnfinishedRebuild(dataDir: string): void {
-  // Releases before 0.5.0 used the second folder.
-  for (const folder of [unfinishedFolder(dataDir), join(dataDir, 'db-rebuild')]) {
-    rmSync(folder, { recursive: true, force: true });
+  // Releases before 0.5.0 used the second directory.
+  for (const directory of [unfinishedDirectory(dataDir), join(dataDir, 'db-rebuild')]) {
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
 /** In the same file system as the database. The name has no dot: lmdb would treat it as a file name. */
-function unfinishedFolder(dataDir: string): string {
-  return join(databaseFolder(dataDir), 'rebuild');
+function unfinishedDirectory(dataDir: string): string {
+  return join(databaseDirectory(dataDir), 'rebuild');
 }
 
 /**
@@ -67,11 +67,11 @@ function giveToOwnerOf({ uid, gid }: Stats, path: string): void {
   }
 }
 
-async function fill(folder: string, dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
+async function fill(directory: string, dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
   await using opened = new AsyncDisposableStack();
-  const source = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: true });
+  const source = LmdbKeyValue.open(databaseDirectory(dataDir), { readOnly: true });
   opened.defer(() => source.close());
-  const target = LmdbKeyValue.open(folder, { readOnly: false });
+  const target = LmdbKeyValue.open(directory, { readOnly: false });
   opened.defer(() => target.close());
   const data = readJournaled(new CheckedReader(source), dataDir);
   checkSchema(data);

@@ -4,10 +4,10 @@ import { CommandError } from '../command-error.ts';
 import type { HostProcess } from '../context.ts';
 
 /**
- * Returns the path of the configuration file. If `config` is a folder, it becomes the working directory, so that
- * relative paths in its `grapevine.yaml` work wherever the folder was copied to.
+ * Returns the path of the configuration file. If `config` is a directory, it becomes the working directory, so that
+ * relative paths in its `grapevine.yaml` work wherever the directory was copied to.
  */
-export function enterFolder(config: string, host: HostProcess): string {
+export function enterDirectory(config: string, host: HostProcess): string {
   try {
     if (statSync(config, { throwIfNoEntry: false })?.isDirectory() !== true) return config;
     host.chdir(config);
