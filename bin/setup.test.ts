@@ -29,7 +29,11 @@ async function projectWith(directory: string, programs: Readonly<Record<string, 
   }
   return (script: string, ...args: string[]) => {
     const file = join(directory, 'bin', script);
-    const result = spawnSync(process.execPath, [file, ...args], { cwd: directory, env: { PATH: path }, encoding: 'utf8' });
+    const result = spawnSync(process.execPath, [file, ...args], {
+      cwd: directory,
+      env: { PATH: path },
+      encoding: 'utf8',
+    });
     return { code: result.status, output: result.stdout + result.stderr };
   };
 }
@@ -41,7 +45,8 @@ test('installs once, and again only when the lock file has changed', async () =>
   assert.equal(first.code, 0, first.output);
   assert.match(first.output, /^Setting up \(first start only\) … done in \d+ s\.\n$/);
   assert.deepEqual(run('setup.js'), { code: 0, output: '' });
-  const calls = async (): Promise<string[]> => (await readFile(join(directory.path, 'calls'), 'utf8')).trim().split('\n');
+  const calls = async (): Promise<string[]> =>
+    (await readFile(join(directory.path, 'calls'), 'utf8')).trim().split('\n');
   assert.match((await calls()).join(), /^ci --ignore-scripts [^,]*$/);
   await writeFile(join(directory.path, 'package-lock.json'), '{"lockfileVersion": 3, "packages": {}}');
   assert.equal(run('setup.js').code, 0);

@@ -1,7 +1,7 @@
 /**
- * `npm run pack:library [FOLDER]` packs `grapevine-library`: the libraries without the services and their native code.
- * It has the exports of the complete package, so an application that installs it under the name `grapevine` has the
- * same imports with either.
+ * `npm run pack:library [DIRECTORY]` packs `grapevine-library`: the libraries without the services and their native
+ * code. It has the exports of the complete package, so an application that installs it under the name `grapevine` has
+ * the same imports with either.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';

@@ -43,5 +43,7 @@ function filesBelow(directory) {
   return readdirSync(directory, { withFileTypes: true })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .filter(({ name }) => name !== 'dist' && !/\.(test|fixture)\.tsx?$/.test(name))
-    .flatMap((entry) => (entry.isDirectory() ? filesBelow(join(directory, entry.name)) : [join(directory, entry.name)]));
+    .flatMap((entry) =>
+      entry.isDirectory() ? filesBelow(join(directory, entry.name)) : [join(directory, entry.name)],
+    );
 }

@@ -15,7 +15,7 @@ async function onDisk(t) {
   return diskDirectory(directory.path);
 }
 
-const simulated = async () => new Disk(new SeededRandom(1)).folder({ isAlive: true, wait: async () => {} });
+const simulated = async () => new Disk(new SeededRandom(1)).directory({ isAlive: true, wait: async () => {} });
 
 for (const [kind, emptyFolder] of Object.entries({ 'on disk': onDisk, simulated })) {
   describe(`a data directory, ${kind}`, () => {

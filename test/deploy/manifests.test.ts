@@ -173,5 +173,6 @@ test('the context of the image has every directory with sources', () => {
   const directories = globSync('*/src', { cwd: root }).map(dirname);
   assert.ok(directories.length > 6);
   const allowed = read('.dockerignore').split('\n');
-  for (const directory of directories) assert.ok(allowed.includes(`!${directory}`), `add !${directory} to .dockerignore`);
+  for (const directory of directories)
+    assert.ok(allowed.includes(`!${directory}`), `add !${directory} to .dockerignore`);
 });

@@ -70,7 +70,14 @@ test('a service reports its states to systemd once, also with worker processes',
 
 test('a cluster in one process reports its states as well', async () => {
   await using directory = await temporaryFolder();
-  const args = ['up', '--single', '--data-dir', join(directory.path, 'data'), '--base-port', `${await freeBasePort(1)}`];
+  const args = [
+    'up',
+    '--single',
+    '--data-dir',
+    join(directory.path, 'data'),
+    '--base-port',
+    `${await freeBasePort(1)}`,
+  ];
   using cluster = await startUnder(directory.path, args);
   assert.equal(await cluster.next(), 'READY=1');
   assert.equal(await cluster.next(/^BARRIER=/), 'WATCHDOG=1');

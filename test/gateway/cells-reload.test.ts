@@ -55,7 +55,10 @@ test("the gateway's own key file cannot get the passphrase of a cell while a ser
   const upstreams = { web: [url], shop: { instances: [url], actsForCaller: true } };
   const file = `${directory}/grapevine.yaml`;
   await writeFile(file, JSON.stringify({ gateway: { upstreams, cells: { eu: cell('eu'), us: cell('us') } } }));
-  const gateway = await startWorkers(1, { GRAPEVINE_SECRETS__EDGE_KEY_FILE: `${directory}/own.key` }, ['--config', file]);
+  const gateway = await startWorkers(1, { GRAPEVINE_SECRETS__EDGE_KEY_FILE: `${directory}/own.key` }, [
+    '--config',
+    file,
+  ]);
   resources.defer(() => gateway.child.kill() && gateway.exit);
   await readyPorts(gateway);
   await writeFile(`${directory}/own.key`, 'eu'.repeat(32));

@@ -93,7 +93,9 @@ test('the service does not start with an invalid file', () => {
     writeFileSync(file, content);
     assert.throws(() => new PersistedOperations({ file, only: false }), { code: 'CONFIG_INVALID' }, content);
   }
-  assert.throws(() => new PersistedOperations({ file: join(directory, 'none'), only: false }), { code: 'CONFIG_INVALID' });
+  assert.throws(() => new PersistedOperations({ file: join(directory, 'none'), only: false }), {
+    code: 'CONFIG_INVALID',
+  });
 });
 
 test('the number of registered documents is limited; the oldest is removed first', () => {

@@ -163,7 +163,13 @@ test("only a gateway can open a link, and each socket on it needs its caller's i
 });
 
 test('data that violates the protocol closes the connection and does no harm', async () => {
-  const ineligible = ['nonsense', '{}', '{"type":"subscribe"}', '{"type":"subscribe","id":"1","payload":{"query":5}}', '[]'];
+  const ineligible = [
+    'nonsense',
+    '{}',
+    '{"type":"subscribe"}',
+    '{"type":"subscribe","id":"1","payload":{"query":5}}',
+    '[]',
+  ];
   for (const text of ineligible) {
     const socket = await open();
     socket.send(text);

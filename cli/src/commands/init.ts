@@ -36,7 +36,9 @@ const tokenSeconds = 2_592_000;
 export function addInit(program: Command, context: Context): void {
   program
     .command('init')
-    .description('Write configuration, keys and certificates for a cluster on several machines: one directory per host.')
+    .description(
+      'Write configuration, keys and certificates for a cluster on several machines: one directory per host.',
+    )
     .option('--nodes <hosts>', 'hosts that store messages: names or IP addresses, separated by commas', parseHosts)
     .option('--bffs <hosts>', "hosts of the BFFs (default for a new deployment: the nodes' hosts)", parseHosts)
     .option('--gateways <hosts>', "hosts of gateways (default for a new deployment: the BFFs' hosts)", parseHosts)

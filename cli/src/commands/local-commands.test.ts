@@ -43,7 +43,9 @@ test('a token for own services has further claims, and no scope of Grapevine unl
 test('--json prints tokens and keys with their id and expiry', async () => {
   await using directory = await temporaryFolder();
   await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
-  const signed = JSON.parse((await runCommand(['token', '--data-dir', directory.path, '--ttl', '2h', '--json'])).stdout);
+  const signed = JSON.parse(
+    (await runCommand(['token', '--data-dir', directory.path, '--ttl', '2h', '--json'])).stdout,
+  );
   assert.equal(decodeJwt(signed.token).sub, 'cli');
   assert.equal(signed.expiresInSeconds, 7_200);
   const made = JSON.parse((await runCommand(['api-key', '--data-dir', directory.path, '--json'])).stdout);
@@ -339,7 +341,9 @@ test('api-key and token refuse what the gateway could not read, and change no fi
 test('api-key stores every key that it prints, even if several commands run at once', async () => {
   await using directory = await temporaryFolder();
   await makeMissingSecrets(`${directory.path}/secrets`, systemRandom);
-  const made = await Promise.all(Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', directory.path])));
+  const made = await Promise.all(
+    Array.from({ length: 6 }, () => runCommand(['api-key', '--data-dir', directory.path])),
+  );
   const { keys } = JSON.parse(await readFile(`${directory.path}/secrets/api-keys.json`, 'utf8'));
   assert.deepEqual(keys.map(({ id }) => id).sort(), made.map(({ stdout }) => apiKeyIdOf(stdout.trim())).sort());
 });

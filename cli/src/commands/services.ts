@@ -25,7 +25,11 @@ export function addServices(program: Command, context: Context): void {
   program
     .command('serve')
     .description('Run all services of this host in one process: those that have a section in its configuration.')
-    .option('--config <path>', 'directory with grapevine.yaml, or a file; paths in it are relative to its directory', '.')
+    .option(
+      '--config <path>',
+      'directory with grapevine.yaml, or a file; paths in it are relative to its directory',
+      '.',
+    )
     .addHelpText('after', '\nExample:\n  grapevine serve --config /etc/grapevine')
     .action(({ config }: { config: string }) => {
       const file = resolve(context.host.cwd(), enterDirectory(config, context.host));

@@ -100,7 +100,9 @@ async function writableDirectory(directory: string): Promise<string> {
     await access(directory, constants.W_OK);
     return directory;
   } catch (cause) {
-    throw new CommandError(`cannot write the report to ${directory} (${codeOf(cause)}); choose a directory with --out.`);
+    throw new CommandError(
+      `cannot write the report to ${directory} (${codeOf(cause)}); choose a directory with --out.`,
+    );
   }
 }
 

@@ -5,7 +5,7 @@ import { nodeTreeHash as hash } from '../network/crypto/node-tree-hash.ts';
 import { tipsOver } from '../replication/core/commits/origin.fixture.ts';
 import { readStored, unlessCorrupted } from '../store/corruption.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
-import { prunedRangeOf, joinPrunedRanges } from './pruned-range.ts';
+import { joinPrunedRanges, prunedRangeOf } from './pruned-range.ts';
 import { decodeReceived } from './segment.ts';
 
 /** Returns a function that makes any pruned range of a log of 13 entries. */
@@ -23,7 +23,10 @@ test('any two pruned ranges that overlap are joined to the pruned range over bot
     for (let to = from + 2; to <= 13; to++) {
       for (let end = from + 1; end < to; end++) {
         for (let start = from; start < end; start++) {
-          assert.deepEqual(joinPrunedRanges(hash, prunedRange(from, end), prunedRange(start, to)).bytes, prunedRange(from, to).bytes);
+          assert.deepEqual(
+            joinPrunedRanges(hash, prunedRange(from, end), prunedRange(start, to)).bytes,
+            prunedRange(from, to).bytes,
+          );
         }
       }
     }

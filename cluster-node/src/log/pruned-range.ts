@@ -16,7 +16,12 @@ import { encodePrunedRange, type PrunedRange, prunedRangeNodes } from './segment
  * The pruned range from `firstSeq` to `head`, with hashes from `tree`. Undefined if they do not lead to the root of
  * `head`.
  */
-export function prunedRangeOf(hash: TreeHash, tree: NodeReader, firstSeq: number, head: SignedHead): PrunedRange | undefined {
+export function prunedRangeOf(
+  hash: TreeHash,
+  tree: NodeReader,
+  firstSeq: number,
+  head: SignedHead,
+): PrunedRange | undefined {
   const hashes = prunedRangeNodes(firstSeq, head.size).map(({ level, index }) => tree.node(level, index));
   const prunedRange = encodePrunedRange(firstSeq, head, hashes);
   return leadsToHead(hash, prunedRange) ? prunedRange : undefined;
@@ -54,10 +59,12 @@ export function joinPrunedRanges(hash: TreeHash, earlier: PrunedRange, later: Pr
   for (const [i, { level, index }] of prunedRangeNodes(earlier.firstSeq, earlier.head.size).entries()) {
     known.set(`${level}/${index}`, hashAt(earlier.prunedHashes, i));
   }
-  for (const { level, first, hashes } of treeAfterPrunedRange(hash, later).nodes) known.set(`${level}/${first}`, hashes);
+  for (const { level, first, hashes } of treeAfterPrunedRange(hash, later).nodes)
+    known.set(`${level}/${first}`, hashes);
   const node = (level: number, index: number): Uint8Array => {
     const found = known.get(`${level}/${index}`);
-    if (found === undefined) throw new RangeError('Expected a pruned range that starts inside the other and ends after it.');
+    if (found === undefined)
+      throw new RangeError('Expected a pruned range that starts inside the other and ends after it.');
     return found;
   };
   return prunedRangeOf(hash, { node }, earlier.firstSeq, later.head);

@@ -3,7 +3,7 @@
  *
  * ```
  * segment = version u8 = 1 · origin 16 · firstSeq u48 · count u16 (1 to 256) · head · record × count
- *         | version u8 = 1 · origin 16 · firstSeq u48 · count u16 = 0 · head · hash 32 × n       a pruned range, see pruned-range.ts
+ *         | version u8 = 1 · origin 16 · firstSeq u48 · count u16 = 0 · head · hash 32 × n      see pruned-range.ts
  * head    = size u48 · root 32 · hlc u64 · publicKey 32 · signature 64
  * record  = 0 u8 · length u32 · entry bytes      an entry, see entry.ts
  *         | 1 u8 · leafHash 32                   an erased entry

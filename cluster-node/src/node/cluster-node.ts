@@ -47,7 +47,7 @@ import type { LogStore } from '../store/log-store.ts';
 import type { Versions } from '../views/erasure/erased-versions.ts';
 import type { LoggedRevocations } from '../views/records/logged-revocations.ts';
 import type { Views } from '../views/views.ts';
-import type { LocalEligibility } from './own-eligibility.ts';
+import type { LocalEligibility } from './local-eligibility.ts';
 import type { QueueFacts } from './queue-facts.ts';
 import type { ReplicaDriver } from './replica-driver.ts';
 import type { StoreHealth } from './store-health.ts';

@@ -65,11 +65,16 @@ function serviceFault({ outOfService }: EligibilityFacts): Ineligibility | undef
 }
 
 function clockFault(facts: MemberFacts | undefined): Ineligibility | undefined {
-  if (facts?.isComparingClock) return ineligible('asking', 'This node is comparing its clock with those of the others.');
+  if (facts?.isComparingClock)
+    return ineligible('asking', 'This node is comparing its clock with those of the others.');
   const ms = facts?.clockWrongByMs;
   if (ms === undefined) return undefined;
   const difference = `${roughly(Math.abs(ms) / 1_000)} ${ms > 0 ? 'ahead of' : 'behind'}`;
-  return ineligible('wrong-clock', `The clock of this node is ${difference} the others.`, 'correct the clock that is wrong');
+  return ineligible(
+    'wrong-clock',
+    `The clock of this node is ${difference} the others.`,
+    'correct the clock that is wrong',
+  );
 }
 
 function memberFault(facts: MemberFacts | undefined): Ineligibility | undefined {
@@ -77,7 +82,11 @@ function memberFault(facts: MemberFacts | undefined): Ineligibility | undefined 
   if (facts.isAsking) return ineligible('asking', 'This node is asking the others what they have.');
   if (!facts.hasSharedRules) {
     const remedy = `give all nodes the same node.retention; ${ifAbsent}`;
-    return ineligible('other-rules', withPause('Most members do not have the retention rules of this node.', facts), remedy);
+    return ineligible(
+      'other-rules',
+      withPause('Most members do not have the retention rules of this node.', facts),
+      remedy,
+    );
   }
   const { otherVoters } = facts;
   if (otherVoters.length > 0) {
@@ -102,7 +111,8 @@ function settingsFault(facts: MemberFacts | undefined): Ineligibility | undefine
 
 function dataFault(facts: ComparisonFacts | undefined): Ineligibility | undefined {
   const remedy = `wait until it has compared its messages with those of the others; ${ifAbsent}`;
-  if (facts?.hasUnverifiedEntries) return ineligible('unchecked-holes', 'This node may lack messages that others keep.', remedy);
+  if (facts?.hasUnverifiedEntries)
+    return ineligible('unchecked-holes', 'This node may lack messages that others keep.', remedy);
   return facts?.hasUncomparedData ? ineligible('old-data', 'This node may keep erased messages.', remedy) : undefined;
 }
 

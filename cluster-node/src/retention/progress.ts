@@ -17,7 +17,11 @@ import type { Batch } from '../store/batch.ts';
 import { readStored, unlessCorrupted } from '../store/corruption.ts';
 import { encodeNote } from '../store/erasure-notes/pruning-notes.ts';
 import { sharedRules } from '../store/erasure-notes/shared-rules.ts';
-import { unverifiedEntries, markAllUnverified, unconfirmedEntries } from '../store/erasure-notes/unconfirmed-entries.ts';
+import {
+  markAllUnverified,
+  unconfirmedEntries,
+  unverifiedEntries,
+} from '../store/erasure-notes/unconfirmed-entries.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
 import type { TopicPlace } from '../views/postings.ts';

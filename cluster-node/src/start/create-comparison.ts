@@ -7,8 +7,8 @@ import type { ReplicaDriver } from '../node/replica-driver.ts';
 import { Comparison } from '../reconciliation/comparison/comparison.ts';
 import { observeComparison } from '../reconciliation/comparison/comparison-metrics.ts';
 import { hasHashOnlyEntries } from '../reconciliation/comparison/hash-only-entries.ts';
-import { StaleMessageFile } from '../reconciliation/comparison/stale-message-file.ts';
 import { RoundPace, usualPauseMs } from '../reconciliation/comparison/round-pace.ts';
+import { StaleMessageFile } from '../reconciliation/comparison/stale-message-file.ts';
 import type { Members } from '../reconciliation/members/members.ts';
 import { DataCorruption } from '../store/corruption.ts';
 import type { NodeData } from './open-data.ts';
@@ -97,9 +97,15 @@ function inRounds(
         hurry(soonMs);
       };
       node.driver.events.on('membersChanged', wake);
-      node.driver.events.on('committed', (segments) => segments.some(({ segment }) => hasHashOnlyEntries(segment)) && wake());
+      node.driver.events.on(
+        'committed',
+        (segments) => segments.some(({ segment }) => hasHashOnlyEntries(segment)) && wake(),
+      );
       // A status poll can make hash-only entries unverified too, for example when the agreed time has gone back.
-      node.eligibility.events.on('compared', () => pace.isCalm && node.eligibility.comparison?.hasUnverifiedEntries && wake());
+      node.eligibility.events.on(
+        'compared',
+        () => pace.isCalm && node.eligibility.comparison?.hasUnverifiedEntries && wake(),
+      );
     },
   };
 }

@@ -1,7 +1,7 @@
 import { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import { ClusterNode } from '../node/cluster-node.ts';
-import { observeNode } from '../node/node-metrics.ts';
 import { LocalEligibility } from '../node/local-eligibility.ts';
+import { observeNode } from '../node/node-metrics.ts';
 import type { QueueFacts } from '../node/queue-facts.ts';
 import type { Members } from '../reconciliation/members/members.ts';
 import type { DataCorruption } from '../store/corruption.ts';

@@ -44,7 +44,10 @@ export async function openData(startup: Startup): Promise<NodeData> {
   const identity = await waitForRoom(async () => {
     await startup.finishLeftWork(store.log);
     retireCopiedOrigin(startup);
-    return { ...openOwnOrigin(startup, store.log.heads(), clock.wallMs()), bootEpoch: claimBootEpoch(directory, clock) };
+    return {
+      ...openOwnOrigin(startup, store.log.heads(), clock.wallMs()),
+      bootEpoch: claimBootEpoch(directory, clock),
+    };
   }, startup);
 
   await observeDiskSpace(metrics, () => directory.space());

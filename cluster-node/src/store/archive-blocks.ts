@@ -7,7 +7,7 @@
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { entryLength, type PrunedRange, isPrunedRange, maxSharedRecordBytes, type Segment } from '../log/segment.ts';
+import { entryLength, isPrunedRange, maxSharedRecordBytes, type PrunedRange, type Segment } from '../log/segment.ts';
 import { lacksBodies } from './archived-segment.ts';
 import { unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
@@ -75,7 +75,9 @@ export function objectNameOf(reader: KeyValueReader, segment: Segment): string |
 /** The name of the object of the block with entry `seq`. Undefined if there is none. Throws `DataCorruption`. */
 export function sharedNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
-  return segment === undefined || isPrunedRange(segment) ? undefined : blockName(reader, origin, blockStart(segment.firstSeq));
+  return segment === undefined || isPrunedRange(segment)
+    ? undefined
+    : blockName(reader, origin, blockStart(segment.firstSeq));
 }
 
 /** The name that entry `seq` would give its own object. Undefined if it shares its segment. Throws `DataCorruption`. */

@@ -5,7 +5,7 @@
  * meta      name · …                                 → see meta-names.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
  * origins   ordinal u16                              → origin 16
- * segments  origin 16 · firstSeq u48                 → a segment or pruned range as in wire/segment.ts or archived-segment.ts
+ * segments  origin 16 · firstSeq u48                 → see log/segment.ts and archived-segment.ts
  * tiles     origin 16 · group u8 · tile u48          → hashes, see tiles.ts
  * topics    topic                                    → see topic-record.ts
  * postings  topic · 0 · hlc u64 · origin 16 · firstSeq u48 → see postings.ts

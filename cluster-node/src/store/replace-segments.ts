@@ -1,7 +1,7 @@
 /** Every change of the table `segments` passes through here. `reconciliation/README.md` says who may ask for which. */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
-import { type PrunedRange, isAllErased, isPrunedRange, type Segment, type SegmentRecord } from '../log/segment.ts';
+import { isAllErased, isPrunedRange, type PrunedRange, type Segment, type SegmentRecord } from '../log/segment.ts';
 import type { Batch } from './batch.ts';
 import { corrupted } from './corruption.ts';
 import { seqKey } from './keys.ts';
@@ -65,7 +65,8 @@ function brokenInvariant(batch: Batch, key: Uint8Array, transition: Rewrite | Ar
     case 'prune': {
       const { before } = transition;
       const adjoin = before.every(({ firstSeq }, i) => firstSeq === (before[i - 1]?.head.size ?? after.firstSeq));
-      if (!adjoin || before.at(-1)?.head.size !== after.head.size) return 'D5: the pruned range does not match these segments';
+      if (!adjoin || before.at(-1)?.head.size !== after.head.size)
+        return 'D5: the pruned range does not match these segments';
       return before.every(isAllErased) ? undefined : 'D5: some entries are not erased';
     }
     default:

@@ -15,7 +15,11 @@ const schemaKey = metaKey('schema');
  * Written with the first pruned range. Releases before 0.4.0 would take pruned ranges for corruption, and this makes
  * them refuse the data.
  */
-export const prunedRangesMark: Change = { table: 'meta', key: schemaKey, value: Uint8Array.of(0, versionWithPrunedRanges) };
+export const prunedRangesMark: Change = {
+  table: 'meta',
+  key: schemaKey,
+  value: Uint8Array.of(0, versionWithPrunedRanges),
+};
 
 export function mayHavePrunedRanges(data: KeyValueReader): boolean {
   return data.get('meta', schemaKey)?.[1] === versionWithPrunedRanges;

@@ -10,10 +10,10 @@ import type { LogPosition } from '../log/log-position.ts';
 import {
   decodeRecord,
   decodeSegment,
-  type PrunedRange,
   isPrunedRange,
   leafOf,
   minSegmentBytes,
+  type PrunedRange,
   type Segment,
   segmentFirstHlc,
   segmentFirstSeq,

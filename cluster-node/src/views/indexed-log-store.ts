@@ -113,7 +113,8 @@ export class IndexedLogStore implements LogStore {
         for (const key of rewritten) this.#segments.forget(key);
         for (const checked of fitted) {
           // A pruned range may have replaced a shorter one that is still cached.
-          if (isPrunedRange(checked.segment)) this.#segments.forget(seqKey(checked.segment.origin, checked.segment.firstSeq));
+          if (isPrunedRange(checked.segment))
+            this.#segments.forget(seqKey(checked.segment.origin, checked.segment.firstSeq));
           this.erasures.committed(checked);
           this.erasedVersions.committed(checked);
           this.schemas.committed(checked);

@@ -2,7 +2,7 @@
 
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { prunedRangeOf } from '../log/pruned-range.ts';
-import { type PrunedRange, isPrunedRange, type Segment } from '../log/segment.ts';
+import { isPrunedRange, type PrunedRange, type Segment } from '../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { corrupted } from '../store/corruption.ts';
 import { countDeadRecords } from '../store/erasure-notes/dead-records.ts';
@@ -10,7 +10,7 @@ import { forgetRequested } from '../store/erasure-notes/erased-on-request.ts';
 import { forgetBlocksIn } from '../store/erasure-notes/loose-blocks.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { replaceSegments } from '../store/replace-segments.ts';
-import { prunedRangesMark, mayHavePrunedRanges } from '../store/schema.ts';
+import { mayHavePrunedRanges, prunedRangesMark } from '../store/schema.ts';
 import { type LogChecks, treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
 
@@ -18,7 +18,12 @@ import { pruneTiles } from '../store/tree-changes.ts';
  * The pruned range from `firstSeq` to `head`. Throws `DataCorruption` unless the stored tree leads to a head with a
  * valid signature.
  */
-export function provenPrunedRange(reader: KeyValueReader, checks: LogChecks, firstSeq: number, head: SignedHead): PrunedRange {
+export function provenPrunedRange(
+  reader: KeyValueReader,
+  checks: LogChecks,
+  firstSeq: number,
+  head: SignedHead,
+): PrunedRange {
   const { origin, size } = head;
   const prunedRange = prunedRangeOf(checks.hash, treeOf(reader, origin), firstSeq, head);
   if (prunedRange !== undefined && checks.verifier.verify(head)) return prunedRange;

@@ -72,7 +72,13 @@ const gateway: RequestListener = async (request, response) => {
 const configure = (...names: string[]): Promise<void> => {
   const endpoint = { url: `${receiver}/secret`, topics: ['a'], secrets: [`whsec_${'a'.repeat(32)}`] };
   const endpoints = Object.fromEntries(names.map((name) => [name, endpoint]));
-  const webhooks = { port: 0, gateway: url, tokenFile: `${directory}/token`, allowedAddresses: ['127.0.0.1'], endpoints };
+  const webhooks = {
+    port: 0,
+    gateway: url,
+    tokenFile: `${directory}/token`,
+    allowedAddresses: ['127.0.0.1'],
+    endpoints,
+  };
   return writeFile(`${directory}/grapevine.yaml`, JSON.stringify({ webhooks }));
 };
 

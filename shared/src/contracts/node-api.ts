@@ -6,8 +6,8 @@
 import { z } from 'zod';
 import { estimateSchema } from '../progress/progress.ts';
 import { agreementSchema } from './cluster/agreement.ts';
-import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
 import { ineligibilitySchema } from './cluster/ineligibility.ts';
+import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
 import { boundedList } from './input/bounded-list.ts';
 import { expected } from './input/expected.ts';
 import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './input/identifiers.ts';

@@ -445,7 +445,8 @@ export const catalogue = {
   DATA_FORMAT_UNKNOWN: {
     status: 500,
     title: 'The data was written by an incompatible version',
-    remedy: 'Start the version that wrote it, or use an empty directory: the node then fetches everything from its peers.',
+    remedy:
+      'Start the version that wrote it, or use an empty directory: the node then fetches everything from its peers.',
     retryable: false,
   },
 } as const satisfies Record<string, ErrorDefinition>;

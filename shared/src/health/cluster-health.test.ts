@@ -152,9 +152,15 @@ test('different lists of voters are a problem, whatever the order of their names
 });
 
 test('an ineligible voter is named with its reason, its remedy and the effect on callers', () => {
-  const ineligibility = { reason: 'other-rules', found: 'Its rules differ.', remedy: 'correct them', isLastResort: false };
+  const ineligibility = {
+    reason: 'other-rules',
+    found: 'Its rules differ.',
+    remedy: 'correct them',
+    isLastResort: false,
+  };
   const problemsOf = (voters, changes = {}) =>
-    health({ nodes: [node('a', { voters, unfitness: { ...ineligibility, ...changes } }), node('b', { voters })] }).problems;
+    health({ nodes: [node('a', { voters, unfitness: { ...ineligibility, ...changes } }), node('b', { voters })] })
+      .problems;
   const [handedOver] = problemsOf(['a', 'b']);
   assert.match(handedOver.sentence, /^a is not eligible to decide, so other voters take .*: Its rules differ$/);
   assert.deepEqual(handedOver.details, ['correct them']);

@@ -9,7 +9,10 @@ import { commitOf } from './release.ts';
 test('the commit is that of the checkout itself, and unknown elsewhere', async () => {
   await using directory = await temporaryFolder();
   const git = (...args: readonly string[]): string =>
-    execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@b', ...args], { cwd: directory.path, encoding: 'utf8' });
+    execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@b', ...args], {
+      cwd: directory.path,
+      encoding: 'utf8',
+    });
   assert.equal(commitOf(directory.path), 'unknown');
   git('init', '--quiet');
   assert.equal(commitOf(directory.path), 'unknown');

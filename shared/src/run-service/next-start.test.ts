@@ -15,7 +15,9 @@ const logger = createLogger({ name: 'test', level: 'silent' });
 test('a process reports each file that would stop its next start, until it is restored', async () => {
   await using directory = await temporaryFolder();
   await using opened = new AsyncDisposableStack();
-  const [file, watched, unwatched, other] = ['grapevine.yaml', 'a', 'b', 'c'].map((name) => `${directory.path}/${name}`);
+  const [file, watched, unwatched, other] = ['grapevine.yaml', 'a', 'b', 'c'].map(
+    (name) => `${directory.path}/${name}`,
+  );
   const naming = (path) =>
     `gateway: {auth: {jwksFile: ${watched}}}\nbffWeb: {persistedOperationsFile: ${path}}\nnode: {name: own}`;
   const texts = { [file]: naming(unwatched), [watched]: '{}', [unwatched]: '{}' };

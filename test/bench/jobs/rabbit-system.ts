@@ -30,7 +30,12 @@ export async function rabbitSystem(directory: string, queue: string): Promise<Jo
   const amqp = rival('amqplib') as Amqp;
   await using resources = new AsyncDisposableStack();
   const connect = (url: string): Promise<Connection> => amqp.connect(url, { noDelay: true });
-  const { pids, connections, copies } = await startRabbitNodes(join(directory, 'rabbit'), nodeCount, resources, connect);
+  const { pids, connections, copies } = await startRabbitNodes(
+    join(directory, 'rabbit'),
+    nodeCount,
+    resources,
+    connect,
+  );
   for (const one of connections) resources.defer(() => one.close());
   const [connection] = connections;
   if (connection === undefined) throw new Error('Expected a connection to RabbitMQ.');

@@ -59,7 +59,10 @@ test('an invalid configuration is the error of the start, and leaves nothing beh
 
 test('nothing stays behind when the whole process group of a test is killed', async () => {
   await using directory = await temporaryFolder();
-  const { child, printed } = run('console.log((await startGrapevine()).dataDir); process.stdin.resume();', directory.path);
+  const { child, printed } = run(
+    'console.log((await startGrapevine()).dataDir); process.stdin.resume();',
+    directory.path,
+  );
   const pid = pidOf(await printed);
   process.kill(-child.pid, 'SIGKILL');
   await until('server and directory are gone', () => !isAlive(pid) && readdirSync(directory.path).length === 0);

@@ -69,7 +69,10 @@ test('a new rule erases nothing until most members have it, even at a node that 
   await setRules(scenario, c, { retention: mistyped });
   await scenario.run(40_000);
   assert.deepEqual(shown(), [true, true, true]);
-  assert.match(c.node.eligibility.whyIneligible('own').found, /erases nothing by rule, because it differs .* in retention/);
+  assert.match(
+    c.node.eligibility.whyIneligible('own').found,
+    /erases nothing by rule, because it differs .* in retention/,
+  );
   await setRules(scenario, b, { retention: mistyped });
   await scenario.run(5_000);
   assert.deepEqual(shown(), [true, false, false]);

@@ -82,7 +82,7 @@ export const badMemberMutants: readonly Mutant[] = [
   mutant(
     'fetches from a member that has missed an erasure',
     'reconciliation/comparison/hash-only-search.ts',
-    ['.filter(isWitness)', ''],
+    ['.filter(isAuthoritative)', ''],
     scenarios,
   ),
   mutant(

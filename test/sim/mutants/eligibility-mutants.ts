@@ -34,7 +34,11 @@ export const eligibilityMutants: readonly Mutant[] = [
   { name: 'keeps its slots while it erases nothing', patches: [ownsWhilePaused], caughtBy: scenarios },
   {
     name: 'decides with other rules or unconfirmed hash-only entries',
-    patches: [ownsWhilePaused, eligibility('!facts.hasSharedRules', 'false'), eligibility('facts?.hasUnverifiedEntries', 'false')],
+    patches: [
+      ownsWhilePaused,
+      eligibility('!facts.hasSharedRules', 'false'),
+      eligibility('facts?.hasUnverifiedEntries', 'false'),
+    ],
     caughtBy: scenarios,
   },
   mutant(

@@ -69,7 +69,12 @@ export const pruningMutants: readonly Mutant[] = [
     'lasting > 0 && ',
     'false && ',
   ),
-  mutant('destroys stale messages', 'reconciliation/comparison/stale-messages.ts', 'await setAside(messages, kind)', ''),
+  mutant(
+    'destroys stale messages',
+    'reconciliation/comparison/stale-messages.ts',
+    'await setAside(messages, kind)',
+    '',
+  ),
   mutant('shows what a pruned record has erased', 'views/append-segment.ts', 'noteMissed(batch, segment);', ''),
   mutant(
     'reconciles only after pruned ranges',

@@ -296,7 +296,12 @@ test('a message at the end of an overtaken log stays until a majority with the s
 function sendFalsePrunedRanges(liar, origin) {
   liar.alter = (message) => {
     if (message.type !== 'pull-response' || message.pieces.length === 0) return message;
-    const { bytes } = prunedRangeOf(nodeTreeHash, liar.node.log.tree(origin), 0, liar.node.replica.flushed.head(origin));
+    const { bytes } = prunedRangeOf(
+      nodeTreeHash,
+      liar.node.log.tree(origin),
+      0,
+      liar.node.replica.flushed.head(origin),
+    );
     return { ...message, pieces: [{ kind: 'segment', bytes }] };
   };
 }

@@ -95,5 +95,9 @@ export function shows({ node }: ScriptedNode, id: string): boolean {
 function isAllPruned(host: ScriptedNode): boolean {
   const { comparison, log } = host.node;
   const shapes = log.heads().map(({ origin }) => shapeOf(host, origin));
-  return comparison.isReconciled && host.erasures.size === 0 && !shapes.some((one) => /erased|pruned range \d+, pruned range/.test(one));
+  return (
+    comparison.isReconciled &&
+    host.erasures.size === 0 &&
+    !shapes.some((one) => /erased|pruned range \d+, pruned range/.test(one))
+  );
 }

@@ -1,7 +1,7 @@
 import type { Agreement } from '@grapevine/shared/contracts/cluster/agreement.ts';
 import { compareHeads, type RootAt } from '@grapevine/shared/contracts/cluster/compare-heads.ts';
-import type { DiskUsage, PruningReport } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import type { Ineligibility } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
+import type { DiskUsage, PruningReport } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type {
   CatchUp,

@@ -6,8 +6,8 @@ import { builder } from '../builder.ts';
 import { AgreementType } from './agreement.ts';
 import { ForkType } from './fork.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
-import { DiskUsageType, PruningType } from './node-space.ts';
 import { IneligibilityType } from './ineligibility.ts';
+import { DiskUsageType, PruningType } from './node-space.ts';
 
 /** Cost of a separate request to the node. */
 const headRules: FieldRules = { cost: 10 };

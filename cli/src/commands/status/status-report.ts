@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { elapsedMs, type SendDocument } from '@grapevine/shared/audit/graphql-prover.ts';
 import { agreementFields } from '@grapevine/shared/contracts/cluster/agreement.ts';
-import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { ineligibilityFields, ineligibilitySchema } from '@grapevine/shared/contracts/cluster/ineligibility.ts';
+import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';

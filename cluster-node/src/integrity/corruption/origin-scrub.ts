@@ -3,16 +3,16 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { treeBeforePrunedRange } from '../../log/pruned-range.ts';
 import type { NodeRun } from '../../log/grown-tree.ts';
+import { treeBeforePrunedRange } from '../../log/pruned-range.ts';
 import { isPrunedRange } from '../../log/segment.ts';
 import { frontierAt, withLeaves, withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValue, KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../store/keys.ts';
-import { readQuarantined, type EntryRange } from '../../store/quarantine.ts';
-import { prunedRangeAt, isMisplaced, type LogChecks, storedLeaves, treeOf } from '../../store/stored-log.ts';
+import { type EntryRange, readQuarantined } from '../../store/quarantine.ts';
+import { isMisplaced, type LogChecks, prunedRangeAt, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /** Corruption in a log. */
@@ -110,7 +110,8 @@ export class OriginScrub {
     const { head } = segment;
     const { hash } = this.#checks;
     // A pruned range contains the hashes of the tree before it, so it can be checked even after earlier corruption.
-    const candidates = isPrunedRange(segment) && !this.#isProven ? [treeBeforePrunedRange(hash, segment)] : this.#candidates;
+    const candidates =
+      isPrunedRange(segment) && !this.#isProven ? [treeBeforePrunedRange(hash, segment)] : this.#candidates;
     for (const candidate of candidates) {
       const grown = withSegment(hash, candidate, found);
       if (grown === undefined) continue;

@@ -166,9 +166,7 @@ export class RepairRun implements RepairTask {
         tried.add(range.firstSeq);
         log.damaged.add(range.firstSeq);
         const { firstSeq, endSeq, reason: damage } = range;
-        const why = this.#request.dryRun
-          ? this.#plan()
-          : await this.#parts.repairer.repair(range, this.#request.from);
+        const why = this.#request.dryRun ? this.#plan() : await this.#parts.repairer.repair(range, this.#request.from);
         if (why === undefined) log.left.delete(firstSeq);
         else log.left.set(firstSeq, { firstSeq, endSeq, damage, why });
       }

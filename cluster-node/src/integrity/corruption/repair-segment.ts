@@ -6,7 +6,7 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import { leadsToHead } from '../../log/pruned-range.ts';
-import { decodeSegment, type PrunedRange, isAllErased, isPrunedRange, type SegmentRecord } from '../../log/segment.ts';
+import { decodeSegment, isAllErased, isPrunedRange, type PrunedRange, type SegmentRecord } from '../../log/segment.ts';
 import { frontierAt, withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { postpone } from '../../retention/progress.ts';
 import { archivedNamedBy } from '../../store/archive-blocks.ts';
@@ -21,7 +21,7 @@ import { readHead } from '../../store/head-record.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey } from '../../store/keys.ts';
-import { putQuarantined, type Quarantined, readQuarantined, type EntryRange } from '../../store/quarantine.ts';
+import { type EntryRange, putQuarantined, type Quarantined, readQuarantined } from '../../store/quarantine.ts';
 import { replaceSegments } from '../../store/replace-segments.ts';
 import { mayHavePrunedRanges } from '../../store/schema.ts';
 import { type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
@@ -121,7 +121,13 @@ function prunedRangeIn(bytes: Uint8Array): PrunedRange | undefined {
  * Prunes a quarantined range as far as a peer's pruned range reaches, and returns where the new pruned range ends. Its
  * hashes come from this node's own tree, and no readable message is removed.
  */
-function repairWithPrunedRange(batch: Batch, indexes: Indexes, checks: LogChecks, range: EntryRange, copy: PrunedRange): number {
+function repairWithPrunedRange(
+  batch: Batch,
+  indexes: Indexes,
+  checks: LogChecks,
+  range: EntryRange,
+  copy: PrunedRange,
+): number {
   const { origin, firstSeq, endSeq } = range;
   const covers = copy.origin === origin && copy.firstSeq <= firstSeq && firstSeq < copy.head.size;
   if (!covers || !leadsToHead(checks.hash, copy) || !checks.verifier.verify(copy.head)) {

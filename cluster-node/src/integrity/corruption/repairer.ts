@@ -11,7 +11,7 @@ import { readHead } from '../../store/head-record.ts';
 import { seqKey } from '../../store/keys.ts';
 import type { LogStore, Maintenance } from '../../store/log-store.ts';
 import type { ParityCheck } from '../../store/parity/parity-database.ts';
-import { listQuarantined, type Quarantined, type EntryRange } from '../../store/quarantine.ts';
+import { type EntryRange, listQuarantined, type Quarantined } from '../../store/quarantine.ts';
 import type { LogChecks } from '../../store/stored-log.ts';
 import { checkSegmentViews, repairSegmentViews, type ViewFinding } from '../../views/segment-views.ts';
 import { applyFinding } from './apply-finding.ts';
@@ -78,7 +78,7 @@ export class Repairer {
       const nodes = nodesIn(finding);
       this.counts.treeNodes += nodes;
       this.#remember(nodes);
-      logger.error({ origin: finding.origin, nodes }, 'corrected corrupted tree nodes');
+      logger.error({ origin: finding.origin, nodes }, 'repaired corrupted tree nodes');
       return true;
     }
     const { origin, firstSeq, endSeq, reason } = finding;
@@ -128,7 +128,7 @@ export class Repairer {
   countRepairedViews(records: number, where: object): void {
     this.counts.viewRecords += records;
     this.#remember(records);
-    this.#parts.logger.error({ ...where, records }, 'corrected corrupted view records');
+    this.#parts.logger.error({ ...where, records }, 'repaired corrupted view records');
   }
 
   /**

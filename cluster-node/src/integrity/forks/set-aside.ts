@@ -36,7 +36,12 @@ export class SetAside {
   readonly #segments: GrowingFile;
   readonly #messages: GrowingFile;
 
-  private constructor(directory: DataDirectory, name: string, fork: Fork, [segments, messages]: [GrowingFile, GrowingFile]) {
+  private constructor(
+    directory: DataDirectory,
+    name: string,
+    fork: Fork,
+    [segments, messages]: [GrowingFile, GrowingFile],
+  ) {
     this.name = name;
     this.#directory = directory;
     this.#fork = fork;

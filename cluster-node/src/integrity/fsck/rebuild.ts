@@ -31,7 +31,13 @@ import {
 } from '../../store/keys.ts';
 import { unsignedPlace } from '../../store/old-formats/unsigned-record.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
-import { completeViews, prunedRangesMark, hasLaterViews, mayHavePrunedRanges, requireSchema } from '../../store/schema.ts';
+import {
+  completeViews,
+  hasLaterViews,
+  mayHavePrunedRanges,
+  prunedRangesMark,
+  requireSchema,
+} from '../../store/schema.ts';
 import { type LogChecks, originsIn, storedLeaves, treeOf } from '../../store/stored-log.ts';
 import { postedBytes, postedRecords } from '../../views/postings.ts';
 import { projectSegment } from '../../views/projection.ts';

@@ -7,8 +7,12 @@ import { resumeProgress } from '../../retention/progress.ts';
 import { RetentionRules } from '../../retention/rules.ts';
 import { advanceKeptSince } from '../../store/erasure-notes/kept-since.ts';
 import { beginComparison } from '../../store/erasure-notes/missed-entries.ts';
-import { unverifiedEntries, markAllUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { noteUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
+import {
+  markAllUnverified,
+  unconfirmedEntries,
+  unverifiedEntries,
+} from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Comparison } from './comparison.ts';
 

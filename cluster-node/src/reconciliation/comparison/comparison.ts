@@ -7,21 +7,21 @@ import type { Replica } from '../../replication/core/replica.ts';
 import { endOtherRules, hadOtherRules } from '../../retention/progress.ts';
 import { hasEverPruned, keptSinceMs } from '../../store/erasure-notes/kept-since.ts';
 import { hasMissed } from '../../store/erasure-notes/missed-entries.ts';
-import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { hasUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
+import { unconfirmedEntries, unverifiedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { readHeads, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
 import type { RequestedErasures } from '../../views/erasure/requested-erasures.ts';
 import type { Views } from '../../views/views.ts';
 import type { Members } from '../members/members.ts';
-import { holdingsFrom } from './holdings.ts';
 import { HashOnlySearch, type HashOnlySearchParts } from './hash-only-search.ts';
-import { StaleMessageSearch } from './stale-message-search.ts';
-import { type StaleMessageParts, StaleMessages } from './stale-messages.ts';
+import { holdingsFrom } from './holdings.ts';
 import { OpenCases } from './open-cases.ts';
 import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
 import { ReadHold } from './read-hold.ts';
+import { StaleMessageSearch } from './stale-message-search.ts';
+import { type StaleMessageParts, StaleMessages } from './stale-messages.ts';
 import { askToVerify } from './verification.ts';
 
 export interface ComparisonParts
@@ -155,7 +155,11 @@ export class Comparison {
   report(): Agreement {
     const { members } = this.#parts;
     const staleMessages = members.isAlone || this.isReconciled ? null : this.#staleMessagesReport();
-    return { ...members.differences(), leftovers: staleMessages, holes: members.isAlone ? null : this.#hashOnlyReport() };
+    return {
+      ...members.differences(),
+      leftovers: staleMessages,
+      holes: members.isAlone ? null : this.#hashOnlyReport(),
+    };
   }
 
   /**

@@ -7,9 +7,9 @@ import type { Members } from '../members/members.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { verdictOnHashOnlyEntry } from '../members/verdicts.ts';
 import { isAuthoritative, keepsMessage } from '../members/vote.ts';
-import { type FillParts, refetchBodies } from './refetch-bodies.ts';
 import { hasHashOnlyEntries, hashOnlyEntriesIn } from './hash-only-entries.ts';
 import type { OpenCases } from './open-cases.ts';
+import { type FillParts, refetchBodies } from './refetch-bodies.ts';
 import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface HashOnlySearchParts extends WalkParts, FillParts {
@@ -69,7 +69,9 @@ export class HashOnlySearch {
 
   async #decide(part: PolledPart, openCases: OpenCases): Promise<number[]> {
     const { origin, poll } = part;
-    const open = new Set(hashOnlyEntriesIn(part).filter((seq) => verdictOnHashOnlyEntry(poll.votesOn(seq)) !== 'confirm'));
+    const open = new Set(
+      hashOnlyEntriesIn(part).filter((seq) => verdictOnHashOnlyEntry(poll.votesOn(seq)) !== 'confirm'),
+    );
     const bySource = Map.groupBy(open, (seq) => {
       const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isAuthoritative);
       return witnesses[this.#rounds % witnesses.length]?.name;

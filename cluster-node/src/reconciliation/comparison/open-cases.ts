@@ -1,5 +1,5 @@
 import { verdictOnMessage } from '../members/verdicts.ts';
-import { hasOnlyHash, isSilent, isAuthoritativeOnceCurrent, keepsMessage, type Vote } from '../members/vote.ts';
+import { hasOnlyHash, isAuthoritativeOnceCurrent, isSilent, keepsMessage, type Vote } from '../members/vote.ts';
 
 /**
  * What one round of a search for stale messages or hash-only entries has left undecided, for the report to operators.

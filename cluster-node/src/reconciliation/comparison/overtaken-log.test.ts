@@ -9,9 +9,9 @@ import { RetentionRules } from '../../retention/rules.ts';
 import { noWork } from '../../retention/unfinished-work.ts';
 import { prunedRangeAt, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { provenPrunedRange } from '../../views/stored-pruned-ranges.ts';
-import { StaleMessages } from './stale-messages.ts';
 import { OpenCases } from './open-cases.ts';
 import { pruneOvertakenEnd } from './overtaken-log.ts';
+import { StaleMessages } from './stale-messages.ts';
 
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 

@@ -11,21 +11,21 @@ import type { Archive } from '../../archive/archive.ts';
 import { decodeObject, erasedIn, hasKind } from '../../archive/objects.ts';
 import { requireSegment } from '../../integrity/forks/cut-log.ts';
 import { joinPrunedRanges, treeBeforePrunedRange } from '../../log/pruned-range.ts';
-import { type PrunedRange, isAllErased, isPrunedRange, type Segment } from '../../log/segment.ts';
+import { isAllErased, isPrunedRange, type PrunedRange, type Segment } from '../../log/segment.ts';
 import { rewindProgress } from '../../retention/progress.ts';
 import { archivedNamedBy, blockStart, objectsOf } from '../../store/archive-blocks.ts';
 import { notePruned } from '../../store/erasure-notes/archived-remains.ts';
 import { sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { isQuarantined, quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
+import { type EntryRange, isQuarantined, quarantinedAt } from '../../store/quarantine.ts';
 import { entriesLeftIn, type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { isComplete } from '../../views/stored-entry.ts';
 import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { asVoteOnPrunedRange, verdictOnMessage } from '../members/verdicts.ts';
-import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 import type { OpenCases } from './open-cases.ts';
+import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 
 export interface OvertakenParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
@@ -43,7 +43,12 @@ const stepBytes = 128 * 1024;
  * continue the log. Stops at messages that this node keeps, and adds them to `openCases`, unless a majority has pruned
  * them and they are set aside. Throws `UNAVAILABLE` if the pruned range is of another branch.
  */
-export async function pruneOvertakenEnd(parts: OvertakenParts, prunedRange: PrunedRange, openCases: OpenCases, stop: AbortSignal) {
+export async function pruneOvertakenEnd(
+  parts: OvertakenParts,
+  prunedRange: PrunedRange,
+  openCases: OpenCases,
+  stop: AbortSignal,
+) {
   const { store, checks, staleMessages, members } = parts;
   const { origin } = prunedRange;
   const size = sizeOf(store.flushed, origin);
@@ -109,7 +114,11 @@ function corruptionHidesBodies(reader: KeyValueReader, prunedRange: PrunedRange,
  * Whether the archive may have bodies inside the pruned range that this node keeps only there. It checks the whole
  * blocks of `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
  */
-async function mayBeInArchive({ archive, store, staleMessages }: OvertakenParts, prunedRange: PrunedRange, segments: readonly Segment[]) {
+async function mayBeInArchive(
+  { archive, store, staleMessages }: OvertakenParts,
+  prunedRange: PrunedRange,
+  segments: readonly Segment[],
+) {
   const starts = new Set(segments.map(({ firstSeq }) => blockStart(firstSeq)));
   for (const object of [...starts].flatMap((start) => objectsOf(store.flushed, prunedRange.origin, start) ?? [])) {
     const archived = object.segments.filter((one) => one.firstSeq >= prunedRange.firstSeq && hasKind(one, 'archived'));
@@ -141,11 +150,15 @@ function continuesOwnLog({ store, checks: { hash } }: OvertakenParts, prunedRang
   const { origin, firstSeq } = prunedRange;
   if (!isQuarantined(store.flushed, origin, firstSeq)) {
     const own = segmentAt(store.flushed, origin, firstSeq);
-    if (isPrunedRange(own)) return own.head.size >= prunedRange.head.size || joinPrunedRanges(hash, own, prunedRange) !== undefined;
+    if (isPrunedRange(own))
+      return own.head.size >= prunedRange.head.size || joinPrunedRanges(hash, own, prunedRange) !== undefined;
     // In one branch, segments begin at the same entries on all nodes.
     if (own?.firstSeq !== firstSeq) return false;
   }
-  return equalBytes(rootAt(treeOf(store.flushed, origin), hash, firstSeq), treeBeforePrunedRange(hash, prunedRange).root());
+  return equalBytes(
+    rootAt(treeOf(store.flushed, origin), hash, firstSeq),
+    treeBeforePrunedRange(hash, prunedRange).root(),
+  );
 }
 
 /**

@@ -16,8 +16,8 @@ import { entriesLeftIn } from '../../store/stored-log.ts';
 import type { Members } from '../members/members.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { verdictOnMessage } from '../members/verdicts.ts';
-import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 import type { OpenCases } from './open-cases.ts';
+import type { StaleMessage, StaleMessages } from './stale-messages.ts';
 import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-range.ts';
 
 export interface StaleMessageSearchParts extends WalkParts {
@@ -102,7 +102,8 @@ export class StaleMessageSearch {
     for (const segment of part.segments) {
       const seqs: number[] = [];
       for (const entry of entriesLeftIn(segment)) {
-        if (!contains(part, entry.seq) || isInternalTopic(entry.topic) || staleMessages.isPassing(entry, segment)) continue;
+        if (!contains(part, entry.seq) || isInternalTopic(entry.topic) || staleMessages.isPassing(entry, segment))
+          continue;
         const votes = part.poll.votesOn(entry.seq);
         const verdict = verdictOnMessage(votes);
         if (verdict === 'give-up') seqs.push(entry.seq);
@@ -113,7 +114,8 @@ export class StaleMessageSearch {
       }
       if (seqs.length > 0) found.push({ origin: part.origin, seqs });
     }
-    for (let i = 0; i < found.length; i += segmentsPerStep) await staleMessages.remove(found.slice(i, i + segmentsPerStep));
+    for (let i = 0; i < found.length; i += segmentsPerStep)
+      await staleMessages.remove(found.slice(i, i + segmentsPerStep));
     return undecided;
   }
 }

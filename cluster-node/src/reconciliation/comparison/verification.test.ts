@@ -5,7 +5,11 @@ import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { resumeProgress } from '../../retention/progress.ts';
 import { RetentionRules } from '../../retention/rules.ts';
 import { noteSharedRules } from '../../store/erasure-notes/shared-rules.ts';
-import { unverifiedEntries, markUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
+import {
+  markUnverified,
+  unconfirmedEntries,
+  unverifiedEntries,
+} from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { eraseEntries } from '../../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Poll } from '../members/poll.ts';

@@ -1,5 +1,5 @@
 import type { Replica } from '../../replication/core/replica.ts';
-import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
+import { unconfirmedEntries, unverifiedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
 import type { Members } from '../members/members.ts';

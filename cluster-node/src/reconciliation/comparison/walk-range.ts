@@ -1,7 +1,7 @@
 import type { Segment } from '../../log/segment.ts';
 import { spanning } from '../../store/erasure-notes/pending-checks.ts';
 import type { LogStore } from '../../store/log-store.ts';
-import { quarantinedAt, type EntryRange } from '../../store/quarantine.ts';
+import { type EntryRange, quarantinedAt } from '../../store/quarantine.ts';
 import type { Poll } from '../members/poll.ts';
 import type { StatusPoll } from '../members/status-poll.ts';
 import { nextSegments } from './holdings.ts';

@@ -1,10 +1,10 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { markAllUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import {
   endUnconfirmedClock,
   hasUnconfirmedClock,
   noteUnconfirmedClock,
 } from '../../store/erasure-notes/unconfirmed-clock.ts';
+import { markAllUnverified, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { type AgreedClock, maxDifferenceMs } from './agreed-clock.ts';
 import type { OwnClock } from './own-clock.ts';
@@ -61,7 +61,8 @@ export class EarlyExpiry {
   /** Call this about once a second. */
   async review(clock: AgreedClock, own: OwnClock): Promise<void> {
     const store = this.#store;
-    if (this.isAboutToMarkUnverified(clock)) await store.maintain(this.#hasRunAhead ? markAllUnverified : endUnconfirmedClock);
+    if (this.isAboutToMarkUnverified(clock))
+      await store.maintain(this.#hasRunAhead ? markAllUnverified : endUnconfirmedClock);
     this.#hasRunAhead = false;
     const nowMs = clock.wallMs();
     if (nowMs > 0) {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
-import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { noteUnconfirmedClock } from '../../store/erasure-notes/unconfirmed-clock.ts';
+import { unconfirmedEntries, unverifiedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { MemberClocks } from './member-clocks.ts';
 
@@ -106,7 +106,8 @@ test('when all clocks go back, hash-only entries have to be confirmed, but stay 
   const nodes = await cluster(['a', 'b', 'c']);
   for (const { clock } of nodes) clock.jumpWall(-3_600_000);
   assert.deepEqual(await wrongAmong(nodes), []);
-  for (const node of nodes) assert.deepEqual([unconfirmedEntries.hasNew(node.log.flushed), hasUnverified(node)], [true, false]);
+  for (const node of nodes)
+    assert.deepEqual([unconfirmedEntries.hasNew(node.log.flushed), hasUnverified(node)], [true, false]);
 });
 
 test('a node whose clocks ran fast while it was cut off marks its hash-only entries as unverified', async () => {

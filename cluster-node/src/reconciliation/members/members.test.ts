@@ -5,7 +5,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
 import { sharedRules } from '../../store/erasure-notes/shared-rules.ts';
-import { unverifiedEntries, unconfirmedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
+import { unconfirmedEntries, unverifiedEntries } from '../../store/erasure-notes/unconfirmed-entries.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { Members } from './members.ts';
 

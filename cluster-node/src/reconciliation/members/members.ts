@@ -5,11 +5,11 @@ import type { AgreedClock } from './agreed-clock.ts';
 import { CatchingUp } from './catching-up.ts';
 import { FirstResponses } from './first-responses.ts';
 import { MemberClocks } from './member-clocks.ts';
-import { type PeerStatus, StatusPoll, type StatusPollParts } from './status-poll.ts';
-import { StatusPollSchedule } from './status-poll-schedule.ts';
 import { Roster } from './roster.ts';
 import { otherVotersAmong } from './settings.ts';
 import { SharedSettings, type SharedSettingsParts } from './shared-settings.ts';
+import { type PeerStatus, StatusPoll, type StatusPollParts } from './status-poll.ts';
+import { StatusPollSchedule } from './status-poll-schedule.ts';
 import { isErasedEverywhere } from './verdicts.ts';
 
 export interface MembersParts

@@ -8,8 +8,8 @@ import { confirmedSettings, noteConfirmedSettings } from '../../store/erasure-no
 import { noteSharedRules, sharedRules } from '../../store/erasure-notes/shared-rules.ts';
 import type { LogStore } from '../../store/log-store.ts';
 import { digestOf, digestsOf, type ErasingSettings, type SettingDigests } from './erasing-settings.ts';
-import type { PeerStatus } from './status-poll.ts';
 import { retentionOf, sharedRulesAmong } from './settings.ts';
+import type { PeerStatus } from './status-poll.ts';
 
 export interface SharedSettingsParts {
   readonly settings: ErasingSettings;

@@ -68,7 +68,11 @@ test('a node never gives up a message on its own word, or on that of its only pe
 test('one authoritative member keeps a message against a majority of five', () => {
   const erased = votesOfC.find((vote) => verdictOnMessage([vote, vote]) === 'give-up');
   for (const vote of votesOfB) {
-    assert.equal(verdictOnMessage([erased, erased, erased, vote]), isAuthoritative(vote) ? 'keep' : 'give-up', inspect(vote));
+    assert.equal(
+      verdictOnMessage([erased, erased, erased, vote]),
+      isAuthoritative(vote) ? 'keep' : 'give-up',
+      inspect(vote),
+    );
   }
 });
 
@@ -91,7 +95,9 @@ test('an operator is asked only if no later vote can settle the question', () =>
 });
 
 test('at the end of an overtaken log, two confirmations are enough, and nothing less', () => {
-  forAllPairs((votes) => (verdictOnMessage(votes.map(asVoteOnPrunedRange)) === 'give-up') === votes.every(hasConfirmed));
+  forAllPairs(
+    (votes) => (verdictOnMessage(votes.map(asVoteOnPrunedRange)) === 'give-up') === votes.every(hasConfirmed),
+  );
 });
 
 test('a missing body is fetched exactly if an authoritative member keeps it', () => {

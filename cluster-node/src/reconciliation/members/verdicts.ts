@@ -8,9 +8,9 @@ import { isMajority } from '../../replication/core/members/majority.ts';
 import {
   hasConfirmedErasure,
   hasOnlyHash,
-  isSilent,
   isAuthoritative,
   isAuthoritativeOnceCurrent,
+  isSilent,
   keepsMessage,
   type Vote,
 } from './vote.ts';

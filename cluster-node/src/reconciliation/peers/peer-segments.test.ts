@@ -75,7 +75,7 @@ for (const [what, forge] of Object.entries(forgeries)) {
   test(`${what} is rejected and not stored`, async (t) => {
     const { report, stored } = await repairFrom(t, forge());
     const [corrupted] = report.origins;
-    assert.deepEqual([corrupted?.state, corrupted?.corrupted, corrupted?.mended], ['damaged', 1, 0]);
+    assert.deepEqual([corrupted?.state, corrupted?.damaged, corrupted?.mended], ['damaged', 1, 0]);
     assert.match(corrupted?.left[0]?.why ?? '', /^Node node-2 sent an invalid segment: /);
     assert.equal(stored, undefined);
   });

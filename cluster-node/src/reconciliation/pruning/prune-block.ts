@@ -8,7 +8,7 @@ import { forgetNotes, hasNotes, usesArchive } from '../../store/erasure-notes/ar
 import type { ErasedBlock } from '../../store/erasure-notes/erased-blocks.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey, seqOfKey } from '../../store/keys.ts';
-import { decodeStoredSegment, prunedRangeAt, type LogChecks, segmentAt } from '../../store/stored-log.ts';
+import { decodeStoredSegment, type LogChecks, prunedRangeAt, segmentAt } from '../../store/stored-log.ts';
 import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
 
 export interface PruneParts {

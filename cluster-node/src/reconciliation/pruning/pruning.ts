@@ -8,8 +8,8 @@ import { contains } from '../../store/quarantine.ts';
 import type { Views } from '../../views/views.ts';
 import type { Comparison } from '../comparison/comparison.ts';
 import type { Members } from '../members/members.ts';
-import type { StatusPoll } from '../members/status-poll.ts';
 import { differs } from '../members/shared-settings.ts';
+import type { StatusPoll } from '../members/status-poll.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
 export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onCorruption' | 'isArchiveOff'> {

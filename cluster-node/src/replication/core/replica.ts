@@ -14,11 +14,11 @@ import { CatchUpCoordinator, type CatchUpProgress } from './gossip/catch-up.ts';
 import { Gossip, type GossipOptions } from './gossip/gossip.ts';
 import type { Endorsement } from './gossip/peer-knowledge.ts';
 import type { ReceivedSegments } from './gossip/puller.ts';
+import { HashOnlySenders } from './hash-only-senders.ts';
 import { IncompatiblePeers } from './members/incompatible-peers.ts';
 import { isMajority } from './members/majority.ts';
 import type { Membership } from './members/membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
-import { HashOnlySenders } from './hash-only-senders.ts';
 import { unlessClosed } from './unless-closed.ts';
 
 export interface ReplicaOptions extends GossipOptions {
@@ -186,7 +186,9 @@ export class Replica {
 
   /** Whether the member with this name has lately sent an entry without its message. */
   hasSentOnlyHash(name: string, origin: string, seq: number): boolean {
-    return this.members().some((member) => member.name === name && this.#hashOnlySenders.has(member.origin, origin, seq));
+    return this.members().some(
+      (member) => member.name === name && this.#hashOnlySenders.has(member.origin, origin, seq),
+    );
   }
 
   /** The ticket of the oldest publish that is not on this node's disk yet; undefined if there is none. */

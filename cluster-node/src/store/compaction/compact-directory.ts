@@ -5,7 +5,7 @@ import type { CompactionResult } from '@grapevine/shared/contracts/cluster/compa
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { OnProgress } from '@grapevine/shared/progress/progress.ts';
 import { databaseDirectory } from '../data-directory/database-identity.ts';
-import { lockFile, lockDirectory } from '../data-directory/directory-lock.ts';
+import { lockDirectory, lockFile } from '../data-directory/directory-lock.ts';
 import { unusable } from '../disk/disk-trouble.ts';
 import { diskSpace } from '../disk/file-system-space.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../lmdb/lmdb-key-value.ts';

@@ -11,8 +11,8 @@ import { retireCopiedOrigin } from '../../replication/own-origin.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from '../compaction/replace-database.ts';
 import { dataFile } from '../lmdb/lmdb-key-value.ts';
 import { databaseDirectory, databaseIdentity } from './database-identity.ts';
-import { diskDirectory } from './disk-directory.ts';
 import { claimDirectory } from './directory-owner.ts';
+import { diskDirectory } from './disk-directory.ts';
 import { isCopy, originDatabaseFile, readOriginDatabase } from './origin-database.ts';
 import { hasLostVotes, votesFile } from './voter-state.ts';
 

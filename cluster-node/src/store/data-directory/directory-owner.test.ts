@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { diskDirectory } from './disk-directory.ts';
 import { claimDirectory } from './directory-owner.ts';
+import { diskDirectory } from './disk-directory.ts';
 
 function directory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'grapevine-owner-'));

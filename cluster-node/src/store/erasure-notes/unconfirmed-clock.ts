@@ -11,7 +11,7 @@
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { noteKey } from './pruning-notes.ts';
-import { unverifiedEntries, unconfirmedEntries } from './unconfirmed-entries.ts';
+import { unconfirmedEntries, unverifiedEntries } from './unconfirmed-entries.ts';
 
 const key = noteKey('unconfirmed clock');
 

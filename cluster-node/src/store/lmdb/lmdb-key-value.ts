@@ -382,7 +382,9 @@ function openEnvironment(directory: string, options: OpenOptions): RootDatabase<
   } catch (error) {
     const explained = explainCorruption(error);
     const reason = explained instanceof Error ? explained.message : String(explained);
-    throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${directory}: ${reason}`, { cause: error });
+    throw new GrapevineError('DATA_DIR_UNUSABLE', `Cannot open the database in ${directory}: ${reason}`, {
+      cause: error,
+    });
   }
 }
 

@@ -142,7 +142,9 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
 function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
   const { origin, firstSeq, head } = segment;
   const previous =
-    isPrunedRange(segment) && firstSeq > 0 ? unlessCorrupted(() => datedSegmentAt(batch, origin, firstSeq - 1)) : undefined;
+    isPrunedRange(segment) && firstSeq > 0
+      ? unlessCorrupted(() => datedSegmentAt(batch, origin, firstSeq - 1))
+      : undefined;
   const fromHlc = isPrunedRange(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
   for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
     const place = postingOfKey(key);

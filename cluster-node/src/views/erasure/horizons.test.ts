@@ -83,7 +83,9 @@ test('so does a pruned range', async () => {
   const [author, { log, missed }] = [await openStore(), await openStore()];
   const { head } = (await author.add({}, end)).segment;
   const segment = prunedRangeOf(hash, author.log.tree(head.origin), 0, head);
-  await log.commit([{ segment, entries: [], leafHashes: new Uint8Array(), nodes: treeAfterPrunedRange(hash, segment).nodes }]);
+  await log.commit([
+    { segment, entries: [], leafHashes: new Uint8Array(), nodes: treeAfterPrunedRange(hash, segment).nodes },
+  ]);
   await log.commit([await author.add({})]);
   assert.deepEqual([missed(1, 'any'), missed(2, 'any')], [historyKinds, []]);
 });

@@ -1,7 +1,14 @@
 import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { decodeRecord, entryBytesAt, isPrunedRange, leafOf, type Segment, type SegmentRecord } from '../../log/segment.ts';
+import {
+  decodeRecord,
+  entryBytesAt,
+  isPrunedRange,
+  leafOf,
+  type Segment,
+  type SegmentRecord,
+} from '../../log/segment.ts';
 import { hashIn, locate } from '../../log/tiles.ts';
 import { unlessMalformed } from '../../log/unless-malformed.ts';
 import { corrupted, readStored } from '../../store/corruption.ts';

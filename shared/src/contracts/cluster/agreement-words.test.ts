@@ -15,7 +15,9 @@ function node(name, findings = {}, heldUpBy = undefined) {
 
 const warnings = (...nodes) => [...agreementWarnings(nodes).map(({ sentence }) => sentence), ...spaceWarnings(nodes)];
 const clock = (node, aheadSeconds) => ({ wrongClocks: [{ node, aheadSeconds }] });
-const staleMessages = (more) => ({ leftovers: { messages: 0, erasedAt: [], waitsFor: [], needsDecision: false, ...more } });
+const staleMessages = (more) => ({
+  leftovers: { messages: 0, erasedAt: [], waitsFor: [], needsDecision: false, ...more },
+});
 const hashOnlyEntries = (more) => ({ holes: { messages: 0, pruned: 0, keptAt: [], waitsFor: [], ...more } });
 
 test('a wrong clock is named once, from the reports of the others, instead of a missing response', () => {
@@ -70,10 +72,16 @@ test('a node with stale messages may show erased messages, instead of lacking me
 
 test('a dispute is one sentence with both sides and both remedies', () => {
   const keeps = (name, messages) => node(name, staleMessages({ messages, erasedAt: ['c'], needsDecision: true }));
-  assert.deepEqual(warnings(keeps('a', 50), keeps('b', 40), node('c', hashOnlyEntries({ messages: 50, keptAt: ['a', 'b'] }))), [
-    'a and b keep up to 50 messages that c has erased, and no majority can decide: if a and b were restored or away for long, stop them, then start them with empty directories; if c had a wrong rule or clock, do that with c instead; keep the old directories',
-  ]);
-  assert.match(warnings(keeps('a', 1))[0], /^a keeps 1 message that c .* stop it, then start it with an empty directory;/);
+  assert.deepEqual(
+    warnings(keeps('a', 50), keeps('b', 40), node('c', hashOnlyEntries({ messages: 50, keptAt: ['a', 'b'] }))),
+    [
+      'a and b keep up to 50 messages that c has erased, and no majority can decide: if a and b were restored or away for long, stop them, then start them with empty directories; if c had a wrong rule or clock, do that with c instead; keep the old directories',
+    ],
+  );
+  assert.match(
+    warnings(keeps('a', 1))[0],
+    /^a keeps 1 message that c .* stop it, then start it with an empty directory;/,
+  );
 });
 
 test('a node that keeps messages against more nodes may be unable to save them', () => {
@@ -86,7 +94,9 @@ test('a node with hash-only entries says what it lacks, and what it waits for or
     'a may lack messages that other nodes keep; it waits for b',
   ]);
   assert.equal(
-    warnings(node('a', { otherRules: ['b'], ...hashOnlyEntries({ messages: 9, keptAt: ['b'], waitsFor: ['b', 'c'] }) }))[1],
+    warnings(
+      node('a', { otherRules: ['b'], ...hashOnlyEntries({ messages: 9, keptAt: ['b'], waitsFor: ['b', 'c'] }) }),
+    )[1],
     'a lacks 9 messages that b keeps; it waits for c, and until all nodes have the same rules',
   );
   assert.deepEqual(warnings(node('a', hashOnlyEntries({ messages: 9, pruned: 4, keptAt: ['c', 'b'] }))), [
@@ -95,8 +105,14 @@ test('a node with hash-only entries says what it lacks, and what it waits for or
 });
 
 test('only what is known to differ counts as a difference', () => {
-  assert.equal(knownDifferences([node('a'), node('b', null), node('c', { ...hashOnlyEntries(), ...staleMessages() })]), undefined);
-  for (const found of [hashOnlyEntries({ messages: 1, keptAt: ['b'] }), staleMessages({ messages: 1, erasedAt: ['b'] })]) {
+  assert.equal(
+    knownDifferences([node('a'), node('b', null), node('c', { ...hashOnlyEntries(), ...staleMessages() })]),
+    undefined,
+  );
+  for (const found of [
+    hashOnlyEntries({ messages: 1, keptAt: ['b'] }),
+    staleMessages({ messages: 1, erasedAt: ['b'] }),
+  ]) {
     assert.equal(
       knownDifferences([node('a', { ...clock('b', 99), otherRules: ['b'], ...found })]),
       'the nodes differ in clocks, rules and readable messages',

@@ -94,7 +94,11 @@ test('a node does not start with a bucket that has versioning', async () => {
   );
   await using directory = await temporaryFolder();
   const environment = archiveEnvironment({ s3: { endpoint: s3.endpoint, bucket: 'test' } });
-  await using family = await NodeFamily.create({ dataDir: directory.path, basePort: await freeBasePort(1), environment });
+  await using family = await NodeFamily.create({
+    dataDir: directory.path,
+    basePort: await freeBasePort(1),
+    environment,
+  });
   const complaints = (await family.complaintsOf(1)) + (await family.fatalLogLines(1)).join();
   assert.match(complaints, /The bucket test cannot hold the archive: it has versioning/);
 });

@@ -13,8 +13,8 @@ import { releasedCheckout } from '../../../fixtures/released-checkout.ts';
 import { grapevine } from '../../command.ts';
 import { type Application, startApplication } from './application.ts';
 import { untilBffsRespond } from './features.ts';
-import { pruningEvents, untilNextEventIsPruned } from './pruned-ranges.ts';
 import { type OwnedWork, startOwnedWork } from './owned-work.ts';
+import { pruningEvents, untilNextEventIsPruned } from './pruned-ranges.ts';
 import { bffs, checkFeatures, nodes, startReleased, type Upgrade } from './rolling-upgrade.ts';
 
 const steps = [

@@ -17,7 +17,7 @@ scp() { # FILE root@HOST:
   cp "$1" "$HOSTS/${host%:}/"
 }
 
-rsync() { # -a --chown=grapevine: DIRECTORY/ root@HOST:FOLDER/
+rsync() { # -a --chown=grapevine: DIRECTORY/ root@HOST:DIRECTORY/
   local target=${4#*@}
   mkdir -p "$HOSTS/${target/:/}"
   cp -a "$3." "$HOSTS/${target/:/}"

@@ -127,7 +127,10 @@ test('the library installs nothing else, by the command in its README', async ()
 test('all links and pictures in the pages of each package lead to its own files and headings', async () => {
   for (const { path } of [project, libraryProject]) {
     const directory = join(path, 'node_modules/grapevine');
-    const pages = globSync('**/*.md', { cwd: directory }).map((page) => [page, readFileSync(join(directory, page), 'utf8')]);
+    const pages = globSync('**/*.md', { cwd: directory }).map((page) => [
+      page,
+      readFileSync(join(directory, page), 'utf8'),
+    ]);
     assert.ok(pages.length > 1);
     assert.deepEqual(checkLinks(makeSourceTree(Object.fromEntries(pages)), directory), []);
   }

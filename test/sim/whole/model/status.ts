@@ -15,10 +15,10 @@ export async function statusOf(world: World): Promise<{ readonly problems: strin
   const lasts = (reason: string | undefined): boolean => reason === 'dates-ahead' && world.excuses.had('wrong clock');
   const nodes = report.nodes.map((node) => ({
     ...node,
-    corruption: null,
+    damage: null,
     // A forecast from the uploads of a fault is right, and lasts for hours too.
     disk: node.disk?.daysUntilFull === 0 ? node.disk : null,
-    ...(lasts(node.ineligibility?.reason) && { ineligibility: null }),
+    ...(lasts(node.unfitness?.reason) && { unfitness: null }),
   }));
   const problems = [
     ...nodeProblems(nodes, trueWallMs(world.time.nowMs)),

@@ -3,8 +3,8 @@ import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
-import { treeAfterPrunedRange, treeBeforePrunedRange } from '../../../log/pruned-range.ts';
 import type { GrownTree, NodeRun } from '../../../log/grown-tree.ts';
+import { treeAfterPrunedRange, treeBeforePrunedRange } from '../../../log/pruned-range.ts';
 import { isPrunedRange } from '../../../log/segment.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 
@@ -24,7 +24,8 @@ export function withSegment(
   before: Frontier,
   { segment, leafHashes }: Pick<CheckedSegment, 'segment' | 'leafHashes'>,
 ): GrownTree | undefined {
-  if (isPrunedRange(segment) && !equalBytes(treeBeforePrunedRange(hash, segment).root(), before.root())) return undefined;
+  if (isPrunedRange(segment) && !equalBytes(treeBeforePrunedRange(hash, segment).root(), before.root()))
+    return undefined;
   const grown = isPrunedRange(segment) ? treeAfterPrunedRange(hash, segment) : withLeaves(before, leafHashes);
   return equalBytes(grown.frontier.root(), segment.head.root) ? grown : undefined;
 }

@@ -2,9 +2,16 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { HeadVerifier, SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { joinPrunedRanges, treeBeforePrunedRange } from '../../../log/pruned-range.ts';
 import type { NodeRun } from '../../../log/grown-tree.ts';
-import { checkSegmentContent, decodeReceived, type PrunedRange, isPrunedRange, leavesOf, type Segment } from '../../../log/segment.ts';
+import { joinPrunedRanges, treeBeforePrunedRange } from '../../../log/pruned-range.ts';
+import {
+  checkSegmentContent,
+  decodeReceived,
+  isPrunedRange,
+  leavesOf,
+  type PrunedRange,
+  type Segment,
+} from '../../../log/segment.ts';
 import { corrupted } from '../../../store/corruption.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { LogReader } from '../ports.ts';
@@ -74,7 +81,8 @@ export class LogTips {
     const content = checkSegmentContent(segment);
     if (content === undefined) return { kind: 'refused', reason: 'bad-content' };
     const leafHashes = leavesOf(this.#hash, segment.records);
-    const before = overlaps && isPrunedRange(segment) ? treeBeforePrunedRange(this.#hash, segment) : this.#tipOf(segment.origin);
+    const before =
+      overlaps && isPrunedRange(segment) ? treeBeforePrunedRange(this.#hash, segment) : this.#tipOf(segment.origin);
     const grown = withSegment(this.#hash, before, { segment, leafHashes });
     if (grown === undefined) return { kind: 'refused', reason: 'bad-root' };
     if (!this.#verifier.verify(segment.head)) return { kind: 'refused', reason: 'bad-signature' };
@@ -128,7 +136,9 @@ export class LogTips {
     const [bytes] = stored;
     const own = bytes && decodeReceived(bytes);
     if (isPrunedRange(own) && own.head.size === this.size(prunedRange.origin)) {
-      return joinPrunedRanges(this.#hash, own, prunedRange) === undefined ? { kind: 'refused', reason: 'bad-root' } : undefined;
+      return joinPrunedRanges(this.#hash, own, prunedRange) === undefined
+        ? { kind: 'refused', reason: 'bad-root' }
+        : undefined;
     }
     this.#overtaken.set(prunedRange.origin, prunedRange);
     return { kind: 'withheld' };
