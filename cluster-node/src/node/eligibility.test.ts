@@ -8,7 +8,7 @@ const factsWith = (changes) => ({
   datesAheadMs: -61_000,
   ...changes,
   members: { ...members, ...changes },
-  comparison: { hasUnverifiedEntries: false, hasUncomparedData: false, ...changes },
+  comparison: { hasUnverifiedEntries: false, blocksOwnership: false, ...changes },
 });
 
 const cases = [
@@ -22,7 +22,7 @@ const cases = [
   [{ otherVoters: ['b'] }, 'other-voters', true, false],
   [{ ahead: ['b'] }, 'behind', true, false],
   [{ hasUnverifiedEntries: true }, 'unchecked-holes', true, false],
-  [{ hasUncomparedData: true }, 'old-data', true, false],
+  [{ blocksOwnership: true }, 'old-data', true, false],
   [{ diskTrouble: 'It is full.' }, 'disk-trouble', false, true],
   [{ isAtReserve: true }, 'disk-reserve', true, true],
   [{ datesAheadMs: 1 }, 'dates-ahead', true, true],

@@ -24,7 +24,7 @@ export interface MemberFacts {
 export interface ComparisonFacts {
   readonly hasUnverifiedEntries: boolean;
   /** Whether it may keep messages whose erasure it has missed. */
-  readonly hasUncomparedData: boolean;
+  readonly blocksOwnership: boolean;
 }
 
 /** Facts are read only as far as they are needed, so getters keep the cost for a publish small. */
@@ -113,7 +113,7 @@ function dataFault(facts: ComparisonFacts | undefined): Ineligibility | undefine
   const remedy = `wait until it has compared its messages with those of the others; ${ifAbsent}`;
   if (facts?.hasUnverifiedEntries)
     return ineligible('unchecked-holes', 'This node may lack messages that others keep.', remedy);
-  return facts?.hasUncomparedData ? ineligible('old-data', 'This node may keep erased messages.', remedy) : undefined;
+  return facts?.blocksOwnership ? ineligible('old-data', 'This node may keep erased messages.', remedy) : undefined;
 }
 
 function diskFault({ diskTrouble }: EligibilityFacts): Ineligibility | undefined {

@@ -53,7 +53,7 @@ test('an interrupted comparison suspends the rules by size and by key only if it
       members: { clock: new ManualClock(), isAlone: false, newStatusPoll: () => undefined },
       replica: { overtaken: new Map() },
     });
-    return { continues: !comparison.isReconciled, suspends: comparison.mayHaveStaleMessages(log.flushed) };
+    return { continues: !comparison.isReconciled, suspends: comparison.suspendsRetention(log.flushed) };
   };
   await log.maintain(beginComparison);
   assert.deepEqual(stateAfterRestart(60), { continues: true, suspends: true });

@@ -83,23 +83,20 @@ export class Comparison {
    * of deleted keys then stay for ever, so an entry that it has received only as a hash cannot be one of them.
    */
   get isReconciled(): boolean {
-    return !this.#hasToCompare(this.#parts.store.flushed, Number.POSITIVE_INFINITY);
+    return !this.#mayHaveMissedErasure(this.#parts.store.flushed, Number.POSITIVE_INFINITY);
+  }
+
+  /** Whether this node must own no slots, because it may keep messages that the other members erased long ago. */
+  get blocksOwnership(): boolean {
+    return this.#mayHaveStaleMessages(this.#parts.store.flushed);
   }
 
   /**
-   * Like `hasUncomparedData`, but false while only an operator can decide on some messages. Retention suspends some
-   * rules while this is true, and the disk could fill during such a long wait.
+   * Whether retention must suspend the rules by size and key, under which a stale message could displace a newer one.
+   * That ends while only an operator can decide on some messages, because the disk could fill during such a long wait.
    */
-  mayHaveStaleMessages(reader: KeyValueReader): boolean {
-    return this.#staleMessages.disputed === 0 && this.#hasUncomparedData(reader);
-  }
-
-  /**
-   * Whether this node may hold messages that the other members have erased long ago. Unlike `isReconciled`, it ignores
-   * missed entries that are too new to be records of erasures, because those are kept for `pruneAfterSeconds`.
-   */
-  get hasUncomparedData(): boolean {
-    return this.#hasUncomparedData(this.#parts.store.flushed);
+  suspendsRetention(reader: KeyValueReader): boolean {
+    return this.#staleMessages.disputed === 0 && this.#mayHaveStaleMessages(reader);
   }
 
   /** Whether this node may lack messages by mistake, and no other member has confirmed yet that they are gone. */
@@ -120,7 +117,7 @@ export class Comparison {
   reviewReadHold(): boolean {
     const { store, members } = this.#parts;
     // The agreed time is 0 until a member has told its own, and gossip can bring the missed entries before that.
-    const mayHaveStaleMessages = this.#hasUncomparedData(store.flushed, members.clock.usualMs());
+    const mayHaveStaleMessages = this.#mayHaveStaleMessages(store.flushed, members.clock.usualMs());
     this.#readHold.note(mayHaveStaleMessages, members.clock.monotonicMs());
     return this.#readHold.isHolding;
   }
@@ -226,14 +223,18 @@ export class Comparison {
     await store.maintain((batch) => endOtherRules(batch, this.#rules, members.clock.wallMs()));
   }
 
-  #hasUncomparedData(reader: KeyValueReader, nowMs = this.#parts.members.clock.wallMs()): boolean {
+  /**
+   * Unlike `isReconciled`, this ignores missed entries that are too new to be records of erasures, because nodes keep
+   * such a record for `pruneAfterSeconds`.
+   */
+  #mayHaveStaleMessages(reader: KeyValueReader, nowMs = this.#parts.members.clock.wallMs()): boolean {
     const { members, pruneAfterSeconds = Number.POSITIVE_INFINITY } = this.#parts;
     const dueMs = Math.max(keptSinceMs(reader), nowMs - pruneAfterSeconds * 1_000);
-    return this.#hasToCompare(reader, dueMs) && !members.isAlone;
+    return this.#mayHaveMissedErasure(reader, dueMs) && !members.isAlone;
   }
 
   /** Whether a log is overtaken, or this node may have missed an erasure that was written at `untilMs` or before. */
-  #hasToCompare(reader: KeyValueReader, untilMs: number): boolean {
+  #mayHaveMissedErasure(reader: KeyValueReader, untilMs: number): boolean {
     const { replica, pruneAfterSeconds } = this.#parts;
     const prunes = pruneAfterSeconds !== undefined || hasEverPruned(reader);
     return replica.overtaken.size > 0 || (prunes && hasMissed(reader, untilMs));

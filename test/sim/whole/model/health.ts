@@ -88,7 +88,7 @@ export class Health {
     const wasAway = this.#afflictions.some(
       ({ hosts, startMs, endMs }) => hosts.includes(name) && endMs - startMs > pruneMs,
     );
-    return wasAway && running?.node.eligibility.comparison?.hasUncomparedData === true;
+    return wasAway && running?.node.eligibility.comparison?.blocksOwnership === true;
   }
 
   #hasMajorityAmong(nodes: readonly NodeHost[]): boolean {
