@@ -24,8 +24,8 @@ export function isOnPath(name: string, workplace: Workplace): boolean {
 }
 
 export function findOnPath(name: string, workplace: Workplace): string | undefined {
-  const folders = [programFolder(workplace), ...workplace.path.split(delimiter)];
-  return folders.map((folder) => join(folder, name)).find(isExecutable);
+  const directories = [programFolder(workplace), ...workplace.path.split(delimiter)];
+  return directories.map((directory) => join(directory, name)).find(isExecutable);
 }
 
 export function missingAmong(programs: readonly SystemProgram[], workplace: Workplace): SystemProgram[] {

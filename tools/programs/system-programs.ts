@@ -34,7 +34,7 @@ export interface DebianFile {
 export interface CondaPackage {
   readonly kind: 'conda';
   readonly package: string;
-  /** Packages whose programs are installed into the same folder. */
+  /** Packages whose programs are installed into the same directory. */
   readonly companions?: readonly string[];
 }
 

@@ -34,8 +34,7 @@ function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress)
     onProgress,
     work: queues?.checkedWork,
     // A comparison needs the node to catch up first, for which only these rules may be able to make room.
-    mayHaveStaleMessages: (reader) =>
-      node.driver.stalledMs === undefined && node.comparison.suspendsRetention(reader),
+    mayHaveStaleMessages: (reader) => node.driver.stalledMs === undefined && node.comparison.suspendsRetention(reader),
   });
   observeRetention(metrics, retention);
   return rules.all.length > 0 ? [retention] : [];

@@ -28,7 +28,7 @@ async function openStore() {
       assert.equal(keyOwner(log.views, 'ann', `key ${seq}`)?.id, id);
     }
   };
-  return { log, addRun, corruption, assertFindsAll };
+  return { log, addRun, corrupt, assertFindsAll };
 }
 
 const truncate = (bytes) => bytes.subarray(0, -1);
@@ -43,7 +43,7 @@ const corruptions = {
 
 for (const [what, change] of Object.entries(corruptions)) {
   test(`a repair reports and rebuilds a list of runs that ${what}`, async () => {
-    const { log, addRun, corruption, assertFindsAll } = await openStore();
+    const { log, addRun, corrupt, assertFindsAll } = await openStore();
     const repairs = createRepairs(log);
     const indexes = async (dryRun) => (await repairs.repair({ dryRun })).indexes;
     assert.equal(await indexes(true), 0);
@@ -56,7 +56,7 @@ for (const [what, change] of Object.entries(corruptions)) {
 }
 
 test('the scrub rebuilds a list of runs at its start, and during its pause once a read has found it corrupted', async (t) => {
-  const { log, corruption, assertFindsAll } = await openStore();
+  const { log, corrupt, assertFindsAll } = await openStore();
   await corrupt(truncate, 0);
   const options = { bytesPerSecond: 1024 ** 3, passMs: 0, pauseMs: 3_600_000 };
   const scrubber = createScrubber(log, undefined, { options });
@@ -74,7 +74,7 @@ test('the scrub rebuilds a list of runs at its start, and during its pause once 
 });
 
 test('a list of runs that cannot be read stops no write, even before the scrub finds it', async () => {
-  const { addRun, corruption, assertFindsAll } = await openStore();
+  const { addRun, corrupt, assertFindsAll } = await openStore();
   for (const index of [0, 1]) await corrupt(truncate, index);
   await addRun();
   assertFindsAll();

@@ -18,15 +18,15 @@ export interface Cgroup extends AsyncDisposable {
 /** Creates a cgroup for all pods. No namespace ends it, so the end of the scope removes it, with those below it. */
 export function createCgroup(): Cgroup {
   const name = `/grapevine-${randomUUID()}`;
-  const folders = hierarchies().map((hierarchy) => join(hierarchy, name));
-  for (const folder of folders) {
-    mkdirSync(folder, { recursive: true });
+  const directories = hierarchies().map((hierarchy) => join(hierarchy, name));
+  for (const directory of directories) {
+    mkdirSync(directory, { recursive: true });
     for (const [file, weight] of Object.entries(weights)) {
-      if (existsSync(join(folder, file))) writeFileSync(join(folder, file), `${weight}`);
+      if (existsSync(join(directory, file))) writeFileSync(join(directory, file), `${weight}`);
     }
   }
   const areRemoved = (): boolean => {
-    for (const folder of folders) if (existsSync(folder)) remove(folder);
+    for (const directory of directories) if (existsSync(directory)) remove(directory);
     return true;
   };
   // A cgroup is busy until its killed processes have ended.
@@ -36,12 +36,12 @@ export function createCgroup(): Cgroup {
 /** Version 1 has a hierarchy for each controller, and version 2 has one for all. */
 function hierarchies(): string[] {
   const mounts = readFileSync('/proc/mounts', 'utf8').matchAll(/^\S+ (\S+) cgroup2? /gm);
-  return Array.from(mounts, ([, folder = '']) => folder);
+  return Array.from(mounts, ([, directory = '']) => directory);
 }
 
-function remove(folder: string): void {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    if (entry.isDirectory()) remove(join(folder, entry.name));
+function remove(directory: string): void {
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    if (entry.isDirectory()) remove(join(directory, entry.name));
   }
-  rmdirSync(folder);
+  rmdirSync(directory);
 }

@@ -13,22 +13,22 @@ export const grapevineImage = 'registry.example/grapevine';
 
 const systemPath = '/usr/bin:/bin';
 
-export function buildSandboxImage(folder: string): void {
+export function buildSandboxImage(directory: string): void {
   const settings = { Entrypoint: ['tini', '--', 'sleep', 'infinity'], Env: [`PATH=${systemPath}`] };
-  build(join(folder, 'sandbox.tar'), sandboxImage, settings, (files) => {
+  build(join(directory, 'sandbox.tar'), sandboxImage, settings, (files) => {
     for (const program of ['/usr/bin/tini', '/bin/sleep']) copyProgram(program, files);
   });
 }
 
 /** Packs and installs a checkout as the Dockerfile does. */
-export function buildGrapevineImage(folder: string, checkout: string, tag: string): void {
+export function buildGrapevineImage(directory: string, checkout: string, tag: string): void {
   const variables = { PATH: `/opt/grapevine/node_modules/.bin:${systemPath}`, ...readImageVariables() };
   const settings = {
     User: '1000:1000',
     Entrypoint: ['tini', '--', 'grapevine'],
     Env: Object.entries(variables).map(([name, value]) => `${name}=${value}`),
   };
-  build(join(folder, `${tag}.tar`), `${grapevineImage}:${tag}`, settings, (files) => {
+  build(join(directory, `${tag}.tar`), `${grapevineImage}:${tag}`, settings, (files) => {
     using packed = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
     execFileSync('npm', ['pack', '--pack-destination', packed.path], { cwd: checkout, stdio: 'pipe' });
     const prefix = join(files, 'opt/grapevine');
@@ -38,13 +38,13 @@ export function buildGrapevineImage(folder: string, checkout: string, tag: strin
     cpSync(join(checkout, 'node_modules/@lmdb'), join(prefix, 'node_modules/@lmdb'), { recursive: true });
     for (const addon of globSync(join(prefix, '**/*.node'))) copyLibrariesOf(addon, files);
     for (const program of ['/usr/bin/tini', '/bin/sleep', '/bin/sh', '/bin/readlink']) copyProgram(program, files);
-    // Without this folder, Node prints a warning.
+    // Without this directory, Node prints a warning.
     mkdirSync(join(files, 'etc/ssl/certs'), { recursive: true });
     copyProgram(process.execPath, files, '/usr/bin/node');
   });
 }
 
-/** Writes an archive in the format of `docker save`. Its one layer has the files that `fill` puts into a folder. */
+/** Writes an archive in the format of `docker save`. Its one layer has the files that `fill` puts into a directory. */
 function build(archive: string, name: string, settings: object, fill: (files: string) => void): void {
   using work = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
   const files = join(work.path, 'files');

@@ -15,12 +15,12 @@ import { deadlineMs, type Kubernetes } from './kubernetes.ts';
 /** The pods request more CPUs than a small machine has. Their shares of the CPU time stay the same. */
 const requestDivisor = 10;
 
-/** Grapevine on Kubernetes, and the operator's terminal in a folder that looks like a checkout. */
+/** Grapevine on Kubernetes, and the operator's terminal in a directory that looks like a checkout. */
 export class Installation extends Operator {
   readonly kubernetes: Kubernetes;
 
-  static async open(folder: string, kubernetes: Kubernetes): Promise<Installation> {
-    const desk = join(folder, 'desk');
+  static async open(directory: string, kubernetes: Kubernetes): Promise<Installation> {
+    const desk = join(directory, 'desk');
     await mkdir(desk);
     await symlink(join(root, 'bin'), join(desk, 'bin'));
     return new Installation(desk, kubernetes);
@@ -37,13 +37,13 @@ export class Installation extends Operator {
 
   /** Copies the manifests of a checkout, and names the image with this tag in them. */
   async takeManifests(checkout: string, tag: string): Promise<void> {
-    const folder = join(this.desk, 'deploy/kubernetes');
-    await rm(folder, { recursive: true, force: true });
-    await cp(join(checkout, 'deploy/kubernetes'), folder, { recursive: true });
-    for (const file of await readdir(folder)) {
-      const text = await readFile(join(folder, file), 'utf8');
+    const directory = join(this.desk, 'deploy/kubernetes');
+    await rm(directory, { recursive: true, force: true });
+    await cp(join(checkout, 'deploy/kubernetes'), directory, { recursive: true });
+    for (const file of await readdir(directory)) {
+      const text = await readFile(join(directory, file), 'utf8');
       await writeFile(
-        join(folder, file),
+        join(directory, file),
         text.replace(/(?<=cpu: )\d+(?=m)/g, (request) => `${Number(request) / requestDivisor}`),
       );
     }

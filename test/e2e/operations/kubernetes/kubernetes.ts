@@ -15,7 +15,7 @@ export const deadlineMs = 900_000;
 export const secretSyncSeconds = 15;
 /** For three nodes, a replaced disk and an added node. */
 const volumeCount = 5;
-/** Kubernetes creates this folder. By default it lies in /usr, where it would outlast the namespace. */
+/** Kubernetes creates this directory. By default it lies in /usr, where it would outlast the namespace. */
 const volumePluginDir = '/var/lib/volume-plugins';
 /** Of the log of a program that has ended. */
 const shownLines = 20;
@@ -24,13 +24,13 @@ const shownLines = 20;
 export class Kubernetes {
   /** What `kubectl` needs. */
   readonly environment: Readonly<Record<string, string>>;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #kubeconfig: string;
 
-  /** Keeps configurations, logs and volumes in `folder`, and loads the images that lie there. */
-  static async start(folder: string, cgroup: string): Promise<Kubernetes> {
+  /** Keeps configurations, logs and volumes in `directory`, and loads the images that lie there. */
+  static async start(directory: string, cgroup: string): Promise<Kubernetes> {
     prepareMachine();
-    const kubernetes = new Kubernetes(folder);
+    const kubernetes = new Kubernetes(directory);
     await Promise.all([kubernetes.#startControlPlane(), kubernetes.#startContainerd()]);
     kubernetes.#startKubelet(cgroup);
     kubernetes.#startServiceNetwork();
@@ -40,16 +40,16 @@ export class Kubernetes {
     return kubernetes;
   }
 
-  private constructor(folder: string) {
-    this.#folder = folder;
-    this.#kubeconfig = join(folder, 'kubeconfig');
+  private constructor(directory: string) {
+    this.#directory = directory;
+    this.#kubeconfig = join(directory, 'kubeconfig');
     // The other programs lie beside these two.
     const programs = ['kube-apiserver', 'containerd'];
-    const folders = programs.map((name) => dirname(realpathSync(findOnPath(name, thisWorkplace) ?? name)));
+    const directories = programs.map((name) => dirname(realpathSync(findOnPath(name, thisWorkplace) ?? name)));
     this.environment = {
-      PATH: [...folders, thisWorkplace.path].join(delimiter),
+      PATH: [...directories, thisWorkplace.path].join(delimiter),
       KUBECONFIG: this.#kubeconfig,
-      KUBECACHEDIR: join(folder, 'kubectl-cache'),
+      KUBECACHEDIR: join(directory, 'kubectl-cache'),
     };
   }
 
@@ -111,16 +111,16 @@ export class Kubernetes {
     this.#write('pods.conflist', JSON.stringify({ cniVersion: '1.0.0', name: 'pods', plugins }));
     const config = `
       version = 2
-      # This plugin would create a folder in /opt.
+      # This plugin would create a directory in /opt.
       disabled_plugins = ['io.containerd.internal.v1.opt']
       [plugins.'io.containerd.grpc.v1.cri']
       sandbox_image = '${sandboxImage}'
       restrict_oom_score_adj = true
-      cni = {bin_dir = '/usr/lib/cni', conf_dir = '${this.#folder}'}
+      cni = {bin_dir = '/usr/lib/cni', conf_dir = '${this.#directory}'}
     `;
     this.#daemon('containerd', { config: this.#write('containerd.toml', config) });
     await until('containerd responds', () => this.#ctr('version'), deadlineMs);
-    for (const archive of globSync(join(this.#folder, '*.tar'))) await this.#ctr('images', 'import', archive);
+    for (const archive of globSync(join(this.#directory, '*.tar'))) await this.#ctr('images', 'import', archive);
   }
 
   #startKubelet(cgroup: string): void {
@@ -172,7 +172,7 @@ export class Kubernetes {
     const anyMachine = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
     const items = Array.from({ length: volumeCount }, (_, number) => {
       const name = `disk-${number}`;
-      const path = join(this.#folder, name);
+      const path = join(this.#directory, name);
       mkdirSync(path);
       const spec = {
         capacity: { storage: '1Ti' },
@@ -198,7 +198,7 @@ export class Kubernetes {
   /** Starts a program in a session of its own, so that it gets its share of the CPU time. */
   #daemon(program: string, flags: Readonly<Record<string, string | number | boolean>>): void {
     const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const logFile = join(this.#folder, `${program}.log`);
+    const logFile = join(this.#directory, `${program}.log`);
     const output = openSync(logFile, 'w');
     spawn(program, args, { env: this.environment, detached: true, stdio: ['ignore', output, output] }).on(
       'exit',
@@ -211,7 +211,7 @@ export class Kubernetes {
 
   /** Returns the path. */
   #write(name: string, content: string | Buffer): string {
-    const path = join(this.#folder, name);
+    const path = join(this.#directory, name);
     writeFileSync(path, content);
     return path;
   }

@@ -19,7 +19,7 @@ const kubeletSettings = [
 export function prepareMachine(): void {
   run('hostname', 'machine');
   // Kubernetes and containerd keep their state here. In memory, it ends with the namespace.
-  for (const folder of ['/run', '/var/lib', '/var/log']) run('mount', '-t', 'tmpfs', 'tmpfs', folder);
+  for (const directory of ['/run', '/var/lib', '/var/log']) run('mount', '-t', 'tmpfs', 'tmpfs', directory);
   protectKernelSettings();
   run('mount', '--make-rshared', '/');
   run('ip', 'link', 'set', 'lo', 'up');
@@ -33,7 +33,8 @@ export function prepareMachine(): void {
 
 /** Only the settings of the network belong to the namespace. The kubelet gets plain files in place of the others. */
 function protectKernelSettings(): void {
-  for (const folder of ['/proc/sys/kernel', '/proc/sys/vm']) run('mount', '--bind', '-o', 'ro', folder, folder);
+  for (const directory of ['/proc/sys/kernel', '/proc/sys/vm'])
+    run('mount', '--bind', '-o', 'ro', directory, directory);
   for (const setting of kubeletSettings) {
     const standIn = join('/run', setting.replaceAll('/', '.'));
     writeFileSync(standIn, '0');

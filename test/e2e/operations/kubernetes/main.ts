@@ -3,7 +3,7 @@
  * commands of docs/operate/kubernetes.md while an application uses Grapevine. It needs root.
  *
  * `--only PHASE,PHASE` runs some phases. If the first one is `upgrade`, the cluster begins with the manifests and the
- * image of the previous release. `--keep FOLDER` keeps the configurations, logs and volumes in a new folder.
+ * image of the previous release. `--keep DIRECTORY` keeps the configurations, logs and volumes in a new folder.
  */
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
@@ -45,9 +45,9 @@ const current = { checkout: root, tag: currentTag };
 const first = phases[0] === 'upgrade' ? { checkout: releasedCheckout('0.7.0'), tag: 'previous' } : current;
 
 if (values['in-namespace']) {
-  const folder = resolve(values.keep ?? '');
-  const kubernetes = await timed('Kubernetes', () => Kubernetes.start(folder, values.cgroup));
-  const installation = await Installation.open(folder, kubernetes);
+  const directory = resolve(values.keep ?? '');
+  const kubernetes = await timed('Kubernetes', () => Kubernetes.start(directory, values.cgroup));
+  const installation = await Installation.open(directory, kubernetes);
   try {
     await rehearse(installation);
   } catch (error) {
@@ -61,12 +61,12 @@ if (values['in-namespace']) {
 } else {
   assert.equal(process.getuid?.(), 0, 'Kubernetes needs root');
   await using temporary = await temporaryFolder();
-  const folder = resolve(values.keep ?? temporary.path);
-  mkdirSync(folder, { recursive: true });
-  buildSandboxImage(folder);
-  for (const { checkout, tag } of new Set([first, current])) buildGrapevineImage(folder, checkout, tag);
+  const directory = resolve(values.keep ?? temporary.path);
+  mkdirSync(directory, { recursive: true });
+  buildSandboxImage(directory);
+  for (const { checkout, tag } of new Set([first, current])) buildGrapevineImage(directory, checkout, tag);
   await using cgroup = createCgroup();
-  process.argv.push('--keep', folder, '--cgroup', cgroup.name);
+  process.argv.push('--keep', directory, '--cgroup', cgroup.name);
   process.exitCode = await inNamespace(import.meta.filename, 'real root');
 }
 

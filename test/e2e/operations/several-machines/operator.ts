@@ -14,9 +14,9 @@ export interface Check {
   readonly output: string;
 }
 
-/** The operator's terminal, in a folder in which `grapevine init` writes the folder `deployment`. */
+/** The operator's terminal, in a directory in which `grapevine init` writes the directory `deployment`. */
 export class Operator {
-  /** The operator's folder. */
+  /** The operator's directory. */
   readonly desk: string;
   readonly #deadlineMs: number;
   readonly #shell: Shell;
@@ -63,7 +63,7 @@ export class Operator {
     await this.checkUntil('the check passes', ({ passed }) => passed);
   }
 
-  /** Returns a file of the folder `deployment`. */
+  /** Returns a file of the directory `deployment`. */
   read(path: string): Promise<string> {
     return readFile(join(this.desk, 'deployment', path), 'utf8');
   }
