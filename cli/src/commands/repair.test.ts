@@ -211,6 +211,6 @@ test('repeats its request before it asks for the progress, because the node keep
     calls.push('repair');
     return responseWith(true, mended).data.repair;
   };
-  await waitForRepair(responseWith(false, damaged).data.repair, repeat, { graphql }, { write: () => {} });
+  await waitForRepair(responseWith(false, corrupted).data.repair, repeat, { graphql }, { write: () => {} });
   assert.deepEqual(calls, ['repair', 'progress']);
 });

@@ -163,7 +163,7 @@ test('if an earlier release has continued the log, its messages are set aside', 
 
 test('an unsigned segment that is corrupted does not prevent the start', async (t) => {
   const { directory, origin, segments } = await crashed(t);
-  const started = await start(directory, origin, corruption);
+  const started = await start(directory, origin, corrupt);
   assert.deepEqual(started.segments, segments.slice(0, 1));
   assert.match(started.errors[0].msg, /corrupted/);
 });
