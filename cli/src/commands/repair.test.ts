@@ -51,8 +51,8 @@ test('shows the planned repairs, asks for confirmation, and repairs', async () =
     stderr,
     `node-1: 1 corrupted range would be repaired
 
-origin                            state    checked  corrupted  repaired  tree nodes
-${origin}  corrupted  9 of 9   1        0         0
+origin                            state    checked  damaged  repaired  tree nodes
+${origin}  damaged  9 of 9   1        0         0
 
 ${origin}:
   entries 3 to 4: It is missing. It would be fetched from a peer that has it.

@@ -91,7 +91,7 @@ describe('a write queue', () => {
     append('a');
     await turn();
     project('bad', () => {
-      throw new Error('damaged');
+      throw new Error('corrupted');
     });
     append('b');
     await turn();
@@ -122,7 +122,7 @@ describe('a write queue', () => {
   test('rejects all writes as long as it cannot start over', async () => {
     let isCorrupted = true;
     const { disk, queue, events, append, content } = heldQueue(() => {
-      if (isCorrupted) throw new Error('damaged');
+      if (isCorrupted) throw new Error('corrupted');
     });
     append('a');
     await turn();
