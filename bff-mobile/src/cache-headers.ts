@@ -6,7 +6,8 @@ import type { IncomingMessage } from 'node:http';
 import { consistencyHeader, gatewayCacheHeader } from '@grapevine/shared/contracts/headers.ts';
 
 /**
- * Responses depend on the caller and must be revalidated. A 304 has these headers too, because caches take them over.
+ * Responses depend on the caller and must be revalidated. A 304 has these headers too, because caches copy them from a
+ * 304.
  */
 export const clientCacheHeaders = {
   'cache-control': 'private, no-cache',

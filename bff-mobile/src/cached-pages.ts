@@ -24,19 +24,19 @@ interface ReadPage<Body> {
   readonly headers: PageHeaders;
   readonly body: Body;
   readonly source: PageSource;
-  /** Whether it was read without a cursor. Few callers read the same one of the other pages. */
+  /** Whether the page was read without a cursor. Later pages are rarely read by more than a few callers. */
   readonly isFirst: boolean;
 }
 
 interface CachedPage extends CachedResponse {
   readonly headers: PageHeaders;
-  /** Without it, the cache can only confirm the copy of a client or a gateway. */
+  /** Without the content, the cache can only confirm the copy of a client or a gateway. */
   readonly content?: { readonly body: PageBody; readonly text: CachedText };
 }
 
 /** Approximate memory of a page's headers. */
 const headerBytes = 1_000;
-/** Approximate memory for each byte of a page, which is kept as objects, as text and compressed. */
+/** Approximate memory per byte of a page, which is kept as objects, as text and compressed. */
 const memoryPerByte = 4;
 /** A header of a message takes about this much more, because V8 makes a hidden class for each new name. */
 const memoryPerMessageHeader = 120;

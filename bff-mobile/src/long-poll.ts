@@ -23,7 +23,7 @@ interface Wait extends PollRequest {
 }
 
 /**
- * Returns the first delta with messages or erasures, or an empty one when `waitMs` have passed, the client has
+ * Returns the first delta with messages or erasures, or an empty delta when `waitMs` have passed, the client has
  * disconnected or the service stops. Its token always covers `since`. Throws `NOT_YET` if no node has everything that
  * `required` covers.
  */
@@ -63,7 +63,9 @@ async function fromFeed(feeds: Feeds, { identity }: Caller, wait: Wait, alarm: P
   return { items: taken.map(({ message }) => message), token, more: taken.length < events.length };
 }
 
-/** One token has to cover both messages and erasures, which come from two feeds. So these only say when to read. */
+/**
+ * One token has to cover both messages and erasures, which come from two feeds. So the feeds only signal when to read.
+ */
 async function withErasures(
   feeds: Feeds,
   { identity }: Caller,
@@ -96,7 +98,7 @@ function hasNews({ items, erased = [] }: SyncResponse): boolean {
   return items.length + erased.length > 0;
 }
 
-/** A node limits how many entries one read looks at, so an empty delta need not be the last one. */
+/** A node limits how many entries one read looks at, so an empty delta need not be the last delta. */
 async function readOn(read: ReadDelta, first: SyncResponse, alarm: PollAlarm): Promise<SyncResponse> {
   let delta = first;
   while (delta.more && !hasNews(delta) && !alarm.isOver) delta = await read(delta.token, undefined);
@@ -104,8 +106,8 @@ async function readOn(read: ReadDelta, first: SyncResponse, alarm: PollAlarm): P
 }
 
 /**
- * Reads from a node that already has the event that ended the wait. If there is none, reads from any node: missing
- * messages then come with the next sync.
+ * Reads from a node that already has the event that ended the wait. If there is no such node, reads from any node:
+ * missing messages then come with the next sync.
  */
 async function readCovered(read: ReadDelta, since: string, consistency: string | undefined): Promise<SyncResponse> {
   try {

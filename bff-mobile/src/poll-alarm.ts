@@ -21,7 +21,9 @@ export class PollAlarm implements Disposable {
     return this.#isDue || this.#signal?.aborted === true || this.#feeds.stopped;
   }
 
-  /** Resolves when it has rung since the last call. Throws the error of a subscription, unless the service stops. */
+  /**
+   * Resolves when the alarm has rung since the last call. Throws the error of a subscription, unless the service stops.
+   */
   async next(): Promise<void> {
     if (!this.isOver) await this.#rung.promise;
     this.#rung = Promise.withResolvers();

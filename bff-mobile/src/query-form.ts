@@ -16,8 +16,8 @@ const descriptions = {
 };
 
 /**
- * Returns an endpoint after its second form, if it has one. In this order, a router does not take the placeholder for a
- * name.
+ * Returns the second form of an endpoint, if it has one, followed by the endpoint itself. In this order, a router does
+ * not take the placeholder for a name.
  */
 export function withQueryForm(endpoint: Endpoint): readonly Endpoint[] {
   const { id, path, summary, parameters, query = z.strictObject({}) } = endpoint;

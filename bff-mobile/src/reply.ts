@@ -40,8 +40,8 @@ export interface TextResponse {
 }
 
 /**
- * Sends a text, or 304 to a read that already has it. Without an ETag in `headers`, it gets a weak one, which holds for
- * all encodings.
+ * Sends a text, or 304 to a read that already has it. Without an ETag in `headers`, the response gets a weak ETag,
+ * which holds for all encodings.
  */
 export async function sendText(
   request: BffRequest,

@@ -32,7 +32,7 @@ export function createMobileServer(ports: ServerPorts): Server {
   const router = Router();
   // Health checks come first, because they would fill the log of requests.
   for (const [path, serve] of bffProbes(ports)) router.get(path, serve);
-  // Before the metrics of requests, which long polls would distort.
+  // Registered before the request metrics, which long polls would distort.
   for (const [path, serve] of gatewayEndpoints(ports)) router.post(path, serve);
   const help = 'Time from the request line to the end of the response, by route.';
   router.use(observeRequests(ports, { help, byRoute: true }));

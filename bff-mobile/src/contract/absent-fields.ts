@@ -2,8 +2,8 @@ import { z } from 'zod';
 
 /**
  * Returns a request without the fields that are null although `schema` only lets them be absent. Serializers of Swift
- * and Kotlin can write `"key": null` for a field that is not set. A null with a meaning of its own stays, such as
- * `"maxDepth": null`, and so does one in JSON that the caller chooses freely, such as the body of a signal.
+ * and Kotlin can write `"key": null` for a field that is not set. A null that has a meaning stays, such as
+ * `"maxDepth": null`, and so does a null in JSON that the caller chooses freely, such as the body of a signal.
  */
 export function withoutNullFields(schema: z.core.$ZodType, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
@@ -25,7 +25,10 @@ export function withoutNullFields(schema: z.core.$ZodType, value: unknown): unkn
   return result;
 }
 
-/** The answer for each field. Finding it out takes two checks, and a long list can have many nulls. */
+/**
+ * Caches per field whether the field may be absent but not null. Finding that out takes two checks, and a long list can
+ * have many nulls.
+ */
 const onlyOptional = new WeakMap<z.ZodType, boolean>();
 
 function isOnlyOptional(field: z.ZodType): boolean {

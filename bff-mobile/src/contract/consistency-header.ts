@@ -44,7 +44,7 @@ export const earlierToken: Parameter = {
 
 /**
  * Returns the consistency token that the response must cover; undefined if the request has none. Throws
- * `INVALID_ARGUMENT` or `INVALID_CURSOR` for an invalid one.
+ * `INVALID_ARGUMENT` or `INVALID_CURSOR` for an invalid token.
  */
 export function requiredConsistency({ headers }: EndpointRequest): string | undefined {
   const token = parseInput(tokenHeaderSchema, headers[consistencyHeader], consistencyHeader);
@@ -53,8 +53,8 @@ export function requiredConsistency({ headers }: EndpointRequest): string | unde
 }
 
 /**
- * Returns a function that joins the response's token with that of `request`, so that a client that always sends its
- * last token never reads an older state. Call it before anything is stored, because it throws for an invalid token.
+ * Returns a function that joins the response's token with the token of `request`, so that a client that always sends
+ * its last token never reads an older state. Call it before anything is stored, because it throws for an invalid token.
  */
 export function tokenJoiner(request: EndpointRequest): (token: string) => string {
   const required = requiredConsistency(request);

@@ -21,7 +21,7 @@ export const describedProblemSchema = problemSchema.extend({
   node: text('The node that is unavailable, while others may work.'),
 });
 
-/** Errors that every endpoint can return, including those of the gateway. */
+/** Errors that every endpoint can return, including the gateway's errors. */
 export const commonErrors: readonly ErrorCode[] = [
   'BAD_REQUEST',
   'INVALID_ARGUMENT',

@@ -49,7 +49,7 @@ export function routeGraphQL(router: Router, ports: ServePorts & GraphQLPorts): 
     .all(serveGraphQL(yoga, ports.verifier, ports.clock));
 }
 
-/** Gives errors their codes and status, and logs unexpected ones. */
+/** Gives errors their codes and status, and logs unexpected errors. */
 function useErrorCodes(logger: Logger): Plugin<Transport, HttpContext> {
   return {
     onResultProcess({ result, setResult, serverContext: { transport } }) {

@@ -95,7 +95,7 @@ const outboxResult = builder.objectRef<OutboxResult>('OutboxResult').implement({
   description: 'Has either `error`, or all other fields.',
   fields: (t) => ({
     idempotencyKey: t.exposeString('idempotencyKey', nullable),
-    // As `id`, it would make normalizing caches store the result in place of the message.
+    // If this field were called `id`, normalizing caches would store the result in place of the message.
     messageId: t.exposeID('id', nullable),
     heldBy: t.exposeInt('heldBy', { ...nullable, description: 'Nodes that have the message on disk.' }),
     duplicate: t.exposeBoolean('duplicate', { ...nullable, description: 'Whether an earlier request had stored it.' }),

@@ -174,7 +174,7 @@ function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Json {
       if (made.type === 'integer' && (made.maximum ?? Number.POSITIVE_INFINITY) >= 2 ** 31) made.format = 'int64';
       if (made.type === 'number') made.format = 'double';
       if (made.pattern !== undefined && unportablePattern.test(made.pattern)) delete made.pattern;
-      // Later versions may add fields to responses, so clients must accept unknown ones. Types of values, as in
+      // Later versions may add fields to responses, so clients must accept unknown fields. Types of values, as in
       // `headers`, are kept.
       if (io === 'output' && Object.keys(made.additionalProperties ?? {}).length === 0)
         delete made.additionalProperties;

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import { explorerScript } from './explorer-script.ts';
 
 /**
- * RapiDoc adds the name of a scheme to "HTTP Bearer". Ours is `bearer`, which generated clients depend on, so only the
- * page's copy of the document gets another one.
+ * RapiDoc adds the name of a scheme to "HTTP Bearer". Our scheme is called `bearer`, which generated clients depend on,
+ * so only the page's copy of the document gets another name.
  */
 const script = `document.querySelector('rapi-doc').addEventListener('before-render', ({ detail }) => {
   detail.spec.components.securitySchemes.bearer.name = 'token';

@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 type Json = Readonly<Record<string, unknown>>;
 
 /**
- * The names of the objects inside other schemas, with their places. `Delta.items` is the field `items` of `Delta`, or
- * each item of that list. Without a name, generators make a type for each place.
+ * The names of the objects inside other schemas, with their locations. `Delta.items` is the field `items` of `Delta`,
+ * or each item of that list. Without a name, generators make a type per location.
  */
 const placesByName: Readonly<Record<string, readonly string[]>> = {
   Message: ['MessagePage.items', 'StatePage.items', 'Delta.items', 'TopicOverview.last'],
@@ -71,7 +71,7 @@ export function withNamedParts(schemas: ReadonlyMap<string, Json>): Json {
 
 /**
  * Writes `anyOf: [{type: string}, {type: null}]` as `type: [string, null]`. swift-openapi-generator leaves out a field
- * of the first form. A `$ref` has no second form, so objects that can be null have no name.
+ * of the first form. A `$ref` cannot be written in the second form, so nullable objects stay inline, without a name.
  */
 function withNullAsType(schema: Json): Json {
   const { anyOf, ...rest } = schema as { anyOf?: Json[] };

@@ -5,7 +5,10 @@ import { openApiDocument } from './document.ts';
 /** The documentation changes only with the version of the service. */
 const cacheHeaders = { 'cache-control': 'public, max-age=300', vary: 'accept-encoding' };
 
-/** Serves the OpenAPI document. Generates it for the first request, because most processes never get one. */
+/**
+ * Serves the OpenAPI document. Generates the document at the first request, because most processes never get such a
+ * request.
+ */
 export function serveDocument(): Middleware {
   let text: string | undefined;
   return (request, response) => {

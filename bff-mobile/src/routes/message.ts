@@ -96,7 +96,7 @@ function tokenOf({ origin, seq }: { readonly origin: string; readonly seq: numbe
   return encodeToken(new Map([[origin, seq + 1]]));
 }
 
-/** Returns the id in the path. Throws `NOT_FOUND` for a malformed one, because no message can have it. */
+/** Returns the id in the path. Throws `NOT_FOUND` for a malformed id, because no message can have it. */
 function idOf({ params }: EndpointRequest): string {
   const id = hashSchema.safeParse(params['id']);
   if (id.success) return id.data;

@@ -22,12 +22,12 @@ import { endpoint, type Parameter } from '../endpoint.ts';
 export const maxOutboxItems = 100;
 
 /**
- * Waits of up to a second for an end user's quota, in one request. If a node refuses all items one after another, they
- * count as 5,050 messages, for which the default quota needs two waits.
+ * How often one request waits, for up to a second, for an end user's quota. If a node refuses all items one after
+ * another, they are charged as 5,050 messages, for which the default quota needs two waits.
  */
 const maxQuotaWaits = 4;
 
-/** The body of an outbox. Each item is validated separately, so that an invalid one does not affect the others. */
+/** The body of an outbox. Each item is validated separately, so that an invalid item does not affect the others. */
 const outboxBodySchema = z.strictObject({
   items: z.custom<readonly unknown[]>(
     (value) => Array.isArray(value) && value.length >= 1 && value.length <= maxOutboxItems,
@@ -93,7 +93,7 @@ export const outboxSchema = z.object({
 
 type Result = z.output<typeof outboxResultSchema>;
 
-/** A valid item of the request, or the result for an invalid one. */
+/** A valid item of the request, or the result for an invalid item. */
 type Slot = { readonly item: z.output<typeof outboxItemSchema> } | { readonly rejected: Result };
 
 export const outboxEndpoints = [
@@ -137,7 +137,8 @@ export const outboxEndpoints = [
 ];
 
 /**
- * An error does not name the item's position: its result has that, and callers of the library never see the requests.
+ * An error does not name the item's position: the order of the results shows the position, and callers of the library
+ * never see the requests.
  */
 function slotOf(input: unknown, spend: Spend): Slot {
   try {
@@ -155,11 +156,11 @@ function codeOf(issues: readonly z.core.$ZodIssue[]): ErrorCode {
 
 /**
  * Publishes all valid items in one batch, so that one origin stores them in order. If a node rejects the batch because
- * of some messages, these get the error, and the others are published again. Throws if the cluster accepts no messages;
- * the client can then retry the whole request.
+ * of some messages, these messages get the error, and the other messages are published again. Throws if the cluster
+ * accepts no messages; the client can then retry the whole request.
  *
- * Each further batch counts for an end user's quota. If that runs out, a retry of the whole request would end at the
- * same point. So the remaining items wait briefly, or get `RATE_LIMITED` as their result.
+ * Each additional batch is charged to an end user's quota. If the quota runs out, a retry of the whole request would
+ * end at the same point. So the remaining items wait briefly, or get `RATE_LIMITED` as their result.
  */
 async function deliver(
   cluster: ClusterClient,

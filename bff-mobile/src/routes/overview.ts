@@ -74,7 +74,7 @@ export const overviewEndpoints = [
         headers: ['Grapevine-Consistency'],
       },
     ],
-    // Programs with generated clients can name the status of `NOT_FOUND`, so it stays in the document.
+    // Programs with generated clients can name the status of `NOT_FOUND`, so that error stays in the OpenAPI document.
     errors: [...readErrors, ...bodyErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'NOT_YET', 'NOT_FOUND'],
     async handle({ request, caller, query, body: { topics = ['*'], positions = [] } }, { cluster }) {
       requireTokens('positions', positions);

@@ -85,7 +85,7 @@ export const syncEndpoints = [
     async handle({ request, caller, query: given }, ports) {
       const { wait, since, newestPerKey = false, failIfExpired, topics = ['*'], filter, ...query } = given;
       if (since !== undefined) requireToken('since', since);
-      // A first read has no copy that could be outdated.
+      // A first read has no `since`, and the client has no cached messages that could be outdated.
       const isChecked = failIfExpired === true && since !== undefined;
       const selection = parseSelection(topics, withoutNullFields(messageFilterSchema, filter));
       const required = requiredConsistency(request);

@@ -126,7 +126,8 @@ async function readPage<Body extends PageBody>(
   const { limit, after, before } = query;
   let { key } = query;
   if (key !== undefined && getsAuthor(caller.identity, topic, key)) {
-    // A key that a service has written comes first, because it has no other name.
+    // The key is first looked up as given, as a service would have written it. If there is no such message, the
+    // caller's prefixed key is used.
     const { items } = await cluster.messages(caller, topic, { limit: 1, key, direction: 'backward', consistency });
     const own = userKey(caller.identity.subject, key);
     if (items.length === 0 && messageFilterSchema.shape.key.safeParse(own).success) key = own;
@@ -153,13 +154,13 @@ async function readPage<Body extends PageBody>(
   });
   const { items, end, hasNext, hasPrevious, token } = page;
   const [first] = items;
-  // A node that has ended its search early names the place in `stop`. Its page can be empty.
+  // A node that has ended its search early names the position in `stop`. Its page can be empty.
   const earlier = isBackward && hasPrevious ? (page.stop ?? (first && encodeCursor(first))) : undefined;
   const later = !isBackward && hasNext ? end : undefined;
   const next = earlier ?? later ?? null;
   const { digest } = page.topic;
   const headers = {
-    // The digest identifies the topic's messages, and the URL the part of them on this page. So the ETag needs no hash
+    // The digest identifies the topic's messages, and the URL which of them are on this page. So the ETag needs no hash
     // of the body.
     etag: `W/"${digest}${isPersonal ? `.${hash('sha256', caller.identity.subject, 'base64url')}` : ''}"`,
     [consistencyHeader]: token,
