@@ -1,6 +1,6 @@
 /**
  * The next item of a stream, for which the stream waits from one heartbeat to the next. `Promise.race` would leave a
- * callback on its promise for each heartbeat, for as long as the source is quiet.
+ * callback on its promise per heartbeat, for as long as the source is quiet.
  */
 export class Pending<Item> {
   readonly #item: Promise<Item>;

@@ -13,8 +13,8 @@ import type {
 type MessageResponse = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;
 
 /**
- * Milliseconds between two lookups of all callers together. One takes up to a millisecond, and a stream can ask for any
- * number without a token. A tool needs a few dozen.
+ * Milliseconds between two lookups of all callers together. A lookup takes up to a millisecond, and a stream can ask
+ * for any number without a token. A tool needs a few dozen.
  */
 const lookupGapMs = 10;
 

@@ -96,7 +96,7 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
         .service(ServerReflection, reflectionService([...ownServices, Health, ServerReflection]), publicLimits);
     },
     publicServices,
-    // Many tools still ask for the earlier version. It differs only in its name.
+    // Many tools still ask for the earlier version of reflection, which differs only in its name.
     aliases: {
       '/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo':
         '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',

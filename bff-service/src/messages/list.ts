@@ -17,13 +17,14 @@ import { callerOf } from '../rpc/rpc-call.ts';
 import { messageView } from './message-fields.ts';
 
 /**
- * `before` with this value starts at the newest message. Cursors have at least 40 characters, so none is equal to it.
+ * `before` with this value starts at the newest message. Cursors have at least 40 characters, so no cursor equals this
+ * value.
  */
 const endOfTopic = 'end';
 
 const querySchema = z.object({
   limit: z.int().min(1).max(limits.pageSize).default(limits.defaultPageSize),
-  // Longer ones would not fit into the URL of the request to a node.
+  // Longer values would not fit into the URL of the request to a node.
   key: z.string().max(256),
 });
 
@@ -90,7 +91,7 @@ function endOf(page: MessagesResponse, context: HandlerContext): MessagesRespons
   };
 }
 
-/** Returns a client's consistency token; undefined if there is none. Throws `INVALID_CURSOR` for an invalid one. */
+/** Returns a client's consistency token; undefined if there is none. Throws `INVALID_CURSOR` for an invalid token. */
 export function readToken(token: string, name = 'consistency_token'): string | undefined {
   if (token === '') return undefined;
   requireToken(name, token);

@@ -1,4 +1,4 @@
-/** Converts between the messages of the schema and those of nodes. */
+/** Converts between protobuf messages and the messages of nodes. */
 
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { EveryField } from '@grapevine/shared/contracts/input/every-field.ts';

@@ -18,19 +18,22 @@ type PublishStreamResult = MessageInitShape<typeof PublishStreamResponseSchema>;
 
 /** Messages of one stream that wait while others are being stored: enough for the next two requests to a node. */
 const maxWaiting = 2 * limits.publishBatch;
-/** The same in characters of their bodies and headers. The last one may exceed it. */
+/** The same limit in characters of the waiting messages' bodies and headers. The last message may exceed the limit. */
 const maxWaitingLength = 512 * 1024;
-/** Such characters in one request. Each takes up to three bytes, and every node accepts requests of 1 MiB. */
+/**
+ * Characters of bodies and headers in one request. A character takes up to three bytes, and every node accepts requests
+ * of 1 MiB.
+ */
 const maxRequestLength = 256 * 1024;
 
 /** Mean milliseconds between two attempts while no node accepts messages. */
 const retryMs = 250;
 
 /**
- * Stores messages of one client as they arrive, and returns one response for each, in the same order. While a request
- * to a node is in progress, the next messages are collected, so that a fast client shares each flush of the disk among
- * many. There is one request at a time, and all go to the same node while it is available, so the messages keep
- * their order.
+ * Stores messages of one client as they arrive, and returns one response per message, in the same order. While a
+ * request to a node is in progress, the next messages are collected, so that a fast client shares each flush of the
+ * disk among many messages. There is one request at a time, and all go to the same node while it is available, so the
+ * messages keep their order.
  */
 export async function* publishStream(
   ports: StreamPorts,
@@ -52,7 +55,7 @@ export async function* publishStream(
     for (let storing = storeNext(); ; ) {
       const responses = await storing;
       if (responses.length === 0) break;
-      // Begins before the client reads the responses, so that the disk does not wait for it.
+      // Storing begins before the client reads the responses, so that the disk does not wait for the client.
       storing = storeNext();
       storing.catch(() => {});
       for (const response of responses) yield response;
@@ -69,7 +72,7 @@ export async function* publishStream(
   }
 }
 
-/** Returns decoded messages, with the error in the place of an invalid one. */
+/** Yields the decoded messages. An invalid message is replaced by its error. */
 async function* publicationsOf(
   requests: AsyncIterable<PublishStreamRequest>,
 ): AsyncGenerator<Publication | GrapevineError, void, undefined> {
@@ -138,8 +141,8 @@ async function store(
         const results = (await store(ports, caller, others)).values();
         return publications.map((_, i) => (full.includes(i) ? undefined : results.next().value) ?? failed(error));
       }
-      // The node rejects all messages of a request because of one. Halving finds it in a few requests, and one
-      // half after the other keeps the order.
+      // The node rejects a whole request if one message is invalid. Halving finds that message in a few requests, and
+      // sending one half after the other keeps the order.
       if (messages.length > 1 && !catalogue[error.code].retryable && !afterStoring.has(error.code)) {
         const half = Math.ceil(messages.length / 2);
         const earlier = await store(ports, caller, publications.slice(0, half));

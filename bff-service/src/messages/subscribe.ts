@@ -51,7 +51,7 @@ async function* withHeartbeats(
   const heartbeats = setInterval(onTime, heartbeatMs);
   closing.addEventListener('abort', onTime, { once: true });
   try {
-    // The response begins with it, so that clients know that they are subscribed.
+    // The response begins with this heartbeat, so that clients know that they are subscribed.
     yield [{ token: since }];
     let next = new Pending(events.nextBatch());
     for (;;) {

@@ -45,7 +45,7 @@ export function presenceService(ports: Ports): ServiceImpl<typeof PresenceServic
 }
 
 /**
- * Returns the items of a reader, whose first one comes at once, and heartbeats while there are none. Throws
+ * Returns the items of a reader, whose first item comes at once, and heartbeats while there are none. Throws
  * `UNAVAILABLE` when the service stops.
  */
 async function* withHeartbeats<Item>(

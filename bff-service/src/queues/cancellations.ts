@@ -10,7 +10,7 @@ interface CancellationView {
   readonly fencingToken: bigint;
 }
 
-/** Time between two requests of a stream after one that failed or had no cancellation, in milliseconds. */
+/** Time between two requests of a stream after a request that failed or had no cancellation, in milliseconds. */
 const pauseMs = 1_000;
 
 /** Returns cancellations as soon as there are any. Throws `UNAVAILABLE` when the service stops. */
@@ -30,8 +30,8 @@ export async function waitForCancellations(
 }
 
 /**
- * Yields cancellations until `worker.signal` is aborted. Errors are ignored, because the calls for jobs report those
- * that last.
+ * Yields cancellations until `worker.signal` is aborted. Errors are ignored, because the calls for jobs report lasting
+ * errors.
  */
 export async function* followCancellations(
   ports: StreamPorts,

@@ -32,7 +32,7 @@ export function settingsOf(request: DefineRequest): GroupSettings {
   return parseInput(groupSettingsSchema, settings, 'request');
 }
 
-/** The result's type does not compile while `InspectResponse` lacks a setting. */
+/** The return type makes the compiler fail if a setting is missing from `InspectResponse`. */
 export function settingsView(
   settings: CurrentSettings,
 ): Pick<MessageInitShape<typeof InspectResponseSchema>, keyof CurrentSettings> {

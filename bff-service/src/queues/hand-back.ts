@@ -3,8 +3,8 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 
 /**
- * Releases jobs that their worker will never see, even if it has left. If that fails, they wait until their leases end,
- * which counts as an attempt.
+ * Releases jobs that their worker will never see, even if the worker has disconnected. If the release fails, the jobs
+ * wait until their leases end, which counts as an attempt.
  */
 export async function handBack(
   cluster: ClusterClient,

@@ -75,8 +75,8 @@ function settlementOf({
 }
 
 /**
- * A result that cannot be stored fails its job, and not the settlements of the others. Another attempt would return the
- * same.
+ * A result that cannot be stored fails its job, and not the settlements of other jobs. Another attempt would return the
+ * same result.
  */
 function doneWith(receipt: string, result: string): SettleRequestInput['settlements'][number] {
   if (result === '') return { outcome: 'done', receipt };

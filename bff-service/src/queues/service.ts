@@ -42,7 +42,7 @@ import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.
 import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';
 
-/** Has a worker's id for a `Lease` request. */
+/** The header with the id that a worker has chosen for a `Lease` request. */
 const leaseRequestHeader = 'Grapevine-Lease-Request';
 
 /** Long enough for any usual form of a random id. */
@@ -50,7 +50,7 @@ const leaseRequestIdSchema = z.string().min(1).max(128);
 
 const partSchema = z.object({
   limit: z.int().min(1).max(limits.pageSize).default(limits.defaultPageSize),
-  // Longer ones might not fit into the URL of the request to a node. `next` is a place in a topic, or a name.
+  // Longer values might not fit into the URL of the request to a node. `next` is a position in a topic, or a name.
   after: z.string().max(1_024).optional(),
 });
 
@@ -139,7 +139,8 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
       const part = parseInput(partSchema, { limit: given(limit), after: given(after) }, 'request');
       for (;;) {
         const { items, next } = await listDeadLetters(cluster, caller, groupOf(group), part);
-        // Only a node can name the place after a letter, so a page that is too large is read again with fewer.
+        // Only a node can name the position after a letter, so a page that is too large is read again with a lower
+        // limit.
         part.limit = countThatFits(items, context);
         if (part.limit === items.length) return { deadLetters: items.map(letterView), next: next ?? '' };
       }
@@ -211,8 +212,8 @@ function figuresOf({ owner, depth, oldestMs, retrying, deadLetters }: Group) {
 }
 
 /**
- * Returns the id by which nodes know a `Lease` request. It depends on the principal, so that a caller cannot abandon
- * another's requests.
+ * Returns the id by which nodes know a `Lease` request. The id depends on the principal, so that a caller cannot
+ * abandon another's requests.
  */
 function leaseCallOf({ identity }: Caller, group: string, requestId: string): string {
   return hash('sha256', JSON.stringify([identity.subject, group, requestId])).slice(0, 16);

@@ -14,10 +14,11 @@ import { waitForJobs } from './wait-for-jobs.ts';
 type Response = MessageInitShape<typeof WorkResponseSchema>;
 
 /**
- * Delivers jobs while the client has credits, and settles those that it reports. What it reports during a call to the
- * nodes is settled together by the next one. A client without open credits gets its next jobs with the confirmation:
- * this takes one call instead of two. The client is read no faster than it reads. The stream ends after the client has
- * ended its side and its settlements are confirmed. Throws `UNAVAILABLE` when the service stops.
+ * Delivers jobs while the client has credits, and settles the jobs that the client reports. Reports that arrive during
+ * a call to the nodes are settled together by the next call. A client without open credits gets its next jobs with the
+ * confirmation: this takes one call instead of two. Requests are read only as fast as the client reads the responses.
+ * The stream ends after the client has ended its side and its settlements are confirmed. Throws `UNAVAILABLE` when the
+ * service stops.
  */
 export async function* work(
   ports: StreamPorts,
@@ -124,7 +125,7 @@ class Credits {
     this.#open -= count;
   }
 
-  /** Resolves when there are more, after `ms`, or when `signal` is aborted. */
+  /** Resolves when there are more credits, after `ms`, or when `signal` is aborted. */
   change(ms: number, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
@@ -152,7 +153,7 @@ interface Delivery {
   readonly writer: WritableStreamDefaultWriter<Response>;
 }
 
-/** Sends what the client does not ask for request by request: jobs, and cancellations if it wants them. */
+/** Sends the messages that the server pushes without a request: jobs, and cancellations if the client wants them. */
 async function serve(ports: StreamPorts, delivery: Delivery, reportsCancellations: boolean): Promise<void> {
   const { worker, group, writer } = delivery;
   const report = async (): Promise<void> => {

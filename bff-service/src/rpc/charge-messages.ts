@@ -1,6 +1,6 @@
 /**
- * Charges end users for the messages of a call before Connect decodes them. It has no hook between decompressing and
- * decoding, so compressed messages are unpacked twice.
+ * Charges end users for the messages of a call before Connect decodes them. Connect has no hook between decompressing
+ * and decoding, so compressed messages are unpacked twice.
  */
 import type { DescMethod } from '@bufbuild/protobuf';
 import { base64Decode } from '@bufbuild/protobuf/wire';
@@ -79,7 +79,7 @@ async function charge(call: ChargedCall, sent: Uint8Array, { isJson, compression
     await quotas.parse(identity, async (spend) => {
       if (isStreamed) spend?.(points.streamedMessage);
       const bytes = await (packing?.decompress(sent, call.maxRequestBytes) ?? Promise.resolve(sent)).catch((error) => {
-        // It may have failed at its very end.
+        // Decompression may have failed at its very end, so the maximum size is charged.
         spend?.(call.maxRequestBytes * points.jsonCharacter);
         throw error;
       });

@@ -2,7 +2,7 @@ import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** How the decoder reads a field. `inside` is set if it has fields of its own. */
+/** How the decoder reads a field. `inside` is set if the field has nested fields. */
 interface Shape {
   readonly wireType: WireType;
   readonly inside?: Shapes;
@@ -18,7 +18,7 @@ const wireTypes = new Map<ScalarType | undefined, WireType>([
 
 /**
  * Counts the fields of a binary message at all levels without decoding it, and stops above `limit`. Throws
- * `BAD_REQUEST` for a malformed one: the decoder ignores wire types, and would find fields that were not counted.
+ * `BAD_REQUEST` for a malformed message: the decoder ignores wire types, and would find fields that were not counted.
  */
 export function countFields(bytes: Uint8Array, schema: DescMessage, limit: number): number {
   try {

@@ -8,8 +8,8 @@ const textType = /^application\/grpc-web-text(?=$|[+;\s])/i;
 const maxPaddings = 1_000;
 
 /**
- * Adds `application/grpc-web-text` to a handler: gRPC-Web with both bodies in Base64. The library of Connect lacks it,
- * and the package grpc-web reads streams in no other format.
+ * Adds `application/grpc-web-text` to a handler: gRPC-Web with both bodies in Base64. The library of Connect does not
+ * support this format, and the package grpc-web reads streams in no other format.
  */
 export function withGrpcWebText(handle: Handler): Handler {
   return async (request) => {

@@ -3,11 +3,11 @@ import { ReadAhead } from './read-ahead.ts';
 
 /** Bytes that wait to be written together: as much as one HTTP/2 frame and a busy connection can use at once. */
 const maxBytes = 64 * 1024;
-/** The same as a number of messages, because each one also takes some memory of its own. */
+/** The same limit as a number of chunks, because each chunk has some memory overhead. */
 const maxChunks = 1_024;
 
 /**
- * Joins chunks that are there at the same moment. Each message of a stream is a chunk, and writing it costs this
+ * Joins chunks that are ready at the same moment. Each message of a stream is a chunk, and writing it costs this
  * service, the gateway and the client more than the message itself.
  */
 export async function* joinChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {

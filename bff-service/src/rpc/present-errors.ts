@@ -8,7 +8,7 @@ import { connectErrorOf } from './rpc-errors.ts';
 /** What the cluster reports when the time for a call is over. */
 const timeouts: ReadonlySet<ErrorCode> = new Set(['UNAVAILABLE', 'UPSTREAM_TIMEOUT']);
 
-/** Converts errors of all methods into those of the protocols. */
+/** Converts errors of all methods into errors of the RPC protocols. */
 export function presentErrors(clock: Clock): Interceptor {
   const present = (error: unknown, { requestId, clientDeadlineMs }: RpcCall): ConnectError => {
     const isLate = clientDeadlineMs !== undefined && Math.ceil(clock.monotonicMs()) >= Math.floor(clientDeadlineMs);
@@ -44,8 +44,8 @@ async function* withErrors<Item>(
 
 /**
  * Returns the responses of a stream, and throws `DEADLINE_EXCEEDED` as soon as the client's timeout has passed. The
- * library only aborts `signal` then: a method that ends because of it would report success, and one that waits for the
- * next request would stay open.
+ * library only aborts `signal` then: a method that ends because of the signal would report success, and a method that
+ * waits for the next request would stay open.
  */
 async function* untilDeadline<Item>(
   responses: AsyncIterable<Item>,

@@ -1,7 +1,7 @@
 export interface ReadAheadLimits<Item> {
   /** Items that may wait; the source is not read while there are more. */
   readonly maxItems: number;
-  /** The same for their sizes together. The last item may exceed it. */
+  /** The limit for the total size of the waiting items. The last item may exceed it. */
   readonly maxSize: number;
   readonly sizeOf: (item: Item) => number;
 }

@@ -6,7 +6,7 @@ interface Content {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Returns how many of the messages, from the first one on, fit into one response: at least one. */
+/** Returns how many of the messages, counted from the start, fit into one response: at least one. */
 export function countThatFits(messages: readonly Content[], { protocolName }: HandlerContext): number {
   if (protocolName === 'connect') return messages.length;
   let bytes = 0;

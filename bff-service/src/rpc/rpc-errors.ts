@@ -34,7 +34,7 @@ const codesByStatus: Readonly<Record<number, Code>> = {
   504: Code.DeadlineExceeded,
 };
 
-/** Errors that the protocols raise themselves. All others of theirs mean that a message is malformed. */
+/** Errors that the protocols raise themselves. All their other errors mean that a message is malformed. */
 const protocolErrors: Partial<Record<Code, ErrorCode>> = {
   [Code.ResourceExhausted]: 'PAYLOAD_TOO_LARGE',
   [Code.DeadlineExceeded]: 'DEADLINE_EXCEEDED',

@@ -28,7 +28,7 @@ export interface RpcHandlerOptions {
   readonly routes: (router: ConnectRouter) => void;
   /** Full names of the services that need no caller. */
   readonly publicServices: ReadonlySet<string>;
-  /** Further paths of methods, with the original ones. */
+  /** Additional paths of methods, each mapped to the method's original path. */
   readonly aliases: Readonly<Record<string, string>>;
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
@@ -77,7 +77,7 @@ export function rpcHandler(options: RpcHandlerOptions): ServeCall {
       const timeoutMs = context.timeoutMs();
       if (timeoutMs !== undefined) call.clientDeadlineMs = clock.monotonicMs() + timeoutMs;
       const deadlines = [deadlineOf(request, clock), call.clientDeadlineMs].filter((one) => one !== undefined);
-      // The gateway's deadline applies only to the begin of a stream, and the client's one aborts the signal.
+      // The gateway's deadline applies only to the start of a stream, and the client's deadline aborts the signal.
       const isStream = context.method.methodKind !== 'unary';
       call.caller = {
         identity: verifyGateway(verifier, request),
@@ -128,7 +128,7 @@ export function rpcHandler(options: RpcHandlerOptions): ServeCall {
     const [path = ''] = (request.url ?? '').split('?', 1);
     const handler = handlers.get(path);
     if (handler === undefined) throw refusal ?? new GrapevineError('NOT_FOUND', `There is no method at ${path}.`);
-    // Its span is named after it, as after a route of Express.
+    // Names the call's span after its path, like the span of an Express route.
     Object.assign(request, { route: { path } });
     const call: RpcCall = { requestId: requestIdOf(request), cut: () => response.destroy() };
     requests.set(call, request);
@@ -161,8 +161,8 @@ export function rpcHandler(options: RpcHandlerOptions): ServeCall {
 }
 
 /**
- * Returns the catalogue's HTTP status for an error of Connect. The protocol's own ones are above 500 for some errors
- * that clients cause, such as a short timeout, and gateways avoid an instance with many of these.
+ * Returns the catalogue's HTTP status for an error of Connect. The protocol's statuses are above 500 for some errors
+ * that clients cause, such as a short timeout, and gateways avoid an instance with many such responses.
  */
 function statusOf({ error }: RpcCall, ofProtocol: number): number {
   return error?.cause instanceof GrapevineError ? error.cause.status : ofProtocol;

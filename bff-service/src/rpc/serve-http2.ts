@@ -10,8 +10,9 @@ import { offerHttp2 } from '@grapevine/shared/http/offer-http2.ts';
 const streamWindowBytes = 256 * 1024;
 const connectionWindowBytes = 4 * 1024 * 1024;
 /**
- * Megabytes of responses that may wait to be sent on one connection. Above it, Node refuses all further calls there,
- * and a gateway sends the calls of up to 100 clients on one. So each of them can have the largest page, of 30 MB.
+ * Megabytes of responses that may wait to be sent on one connection. Above this limit, Node refuses new calls on the
+ * connection, and a gateway sends the calls of up to 100 clients on one connection. The limit lets each client have the
+ * largest page, of 30 MB.
  */
 const maxSessionMemory = 3_000;
 
