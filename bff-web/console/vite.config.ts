@@ -21,7 +21,7 @@ export default defineConfig({
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
     target: 'es2023',
-    // The page's policy allows no data: fonts or scripts, and a file of its own is cached for good.
+    // The page's policy allows no `data:` fonts or scripts, and a separate file can be cached for good.
     assetsInlineLimit: 0,
     modulePreload: false,
     license: { fileName: 'licenses.txt' },

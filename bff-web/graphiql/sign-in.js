@@ -1,20 +1,20 @@
 /**
  * Runs in the page before GraphiQL does, and signs its requests. The token comes from the link that `npm start` prints;
- * without one, or when it is refused, requests wait while a dialog asks for another. A token in GraphiQL's own headers
- * pane takes precedence.
+ * without a token, or when it is refused, requests wait while a dialog asks for a new token. A token in GraphiQL's own
+ * headers pane takes precedence.
  */
 {
-  /** The console's, too: one sign-in is enough for a tab. */
+  /** The console uses the same key, so that one sign-in is enough for a tab. */
   const key = 'grapevine-token';
   const given = new URLSearchParams(location.hash.slice(1)).get('token');
   if (given !== null) {
     sessionStorage.setItem(key, given);
-    // It must not stay in the address bar, nor in the history.
+    // The token must not stay in the address bar, nor in the history.
     history.replaceState(null, '', location.pathname + location.search);
   }
 
   let asked;
-  /** The token that somebody types; several requests wait for the same one. */
+  /** Resolves with the token that the user types. Concurrent requests share one dialog. */
   const ask = (why) => {
     asked ??= new Promise((resolve) => {
       const dialog = document.createElement('dialog');

@@ -31,7 +31,7 @@ export const links = {
   job: (group: string, id: string) => `#/jobs/${encodeURIComponent(group)}/${encodeURIComponent(id)}`,
   message: (id: string) => `#/messages/${encodeURIComponent(id)}`,
   pair: (a: string, b: string) => `#/compare/${encodeURIComponent(a)}/${encodeURIComponent(b)}`,
-  /** The build converts the manual's page to one beside the console. */
+  /** The build converts the manual's page to an HTML page beside the console. */
   runbook: (inManual: string) => `runbooks.html${inManual.slice(inManual.indexOf('#'))}`,
 };
 

@@ -46,7 +46,7 @@ export function Shell() {
   useEffect(() => {
     // After a change of page, keyboard and screen reader start at its beginning.
     if (!first.current) {
-      // If the browser scrolled to it, the header would cover its top.
+      // If the browser scrolled to the main element, the header would cover its top.
       main.current?.focus({ preventScroll: true });
       scrollTo(0, 0);
     }

@@ -10,7 +10,7 @@ import DataLoader from 'dataloader';
  * reported as missing.
  */
 export interface Loaders {
-  /** Messages by id, in batches; `undefined` if no node has the message. Throws `ERASED` for erased ones. */
+  /** Messages by id, in batches; `undefined` if no node has the message. Throws `ERASED` for erased messages. */
   readonly messages: DataLoader<string, Message | undefined>;
   /** Proofs by message id. Nodes return one proof per request, so there are no batches. */
   readonly proofs: DataLoader<string, MessageProof | undefined>;

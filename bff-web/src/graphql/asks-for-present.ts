@@ -4,7 +4,8 @@ import { type DocumentNode, visit } from 'graphql';
 
 /**
  * Whether a document selects the token of a page without its messages. Such a token is where a subscription to any
- * topic starts, so it must be new. That of a cached page is as old as the page: other topics may have changed since.
+ * topic starts, so it must be new. The token of a cached page is as old as the page: other topics may have changed
+ * since.
  */
 export function asksForPresent(document: DocumentNode): boolean {
   const fragments = fragmentsOf(document);

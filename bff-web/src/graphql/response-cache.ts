@@ -30,14 +30,17 @@ interface CachedQuery extends CachedResponse {
   readonly cost: Cost;
 }
 
-/** Text takes up to two bytes for each character, and its compressed copies one more. */
+/** Text takes up to two bytes per character, and its compressed copies take one more byte. */
 const bytesPerCharacter = 3;
-/** Levels of arrays and objects in a key. Those of valid queries have four; `JSON.stringify` throws at thousands. */
+/**
+ * Levels of arrays and objects in a key. The keys of valid queries have four levels; `JSON.stringify` throws at
+ * thousands.
+ */
 const maxKeyDepth = 16;
 
 /**
- * Caches the responses to queries that depend only on topics, and serves them before their document is parsed. List it
- * after the operation checks: a response is cached only if its query passed them.
+ * Caches the responses to queries that depend only on topics, and serves them before their document is parsed. List
+ * this plugin after the operation checks: a response is cached only if its query passed them.
  */
 export function useResponseCache(
   ports: PageCachePorts,
@@ -90,7 +93,8 @@ export function useResponseCache(
 /** Returns the key of a request, and the token among its variables. Undefined for a request that is not cached. */
 function requestOf(params: GraphQLParams): { readonly key: string; readonly token: string | undefined } | undefined {
   const { token, others } = splitVariables(params);
-  // A document can require the variable, so a request without it may have to get an error.
+  // Whether the request has a token is part of the key: if the document requires that variable, a request without it
+  // must get an error.
   const request = [params.query, params.operationName, others, token !== undefined];
   return isDeeperThan(maxKeyDepth, request) ? undefined : { key: JSON.stringify(request), token };
 }

@@ -1,4 +1,7 @@
-/** The variable in which the library sends its consistency token. Requests that differ only in it share a page. */
+/**
+ * The variable in which the library sends its consistency token. Requests that differ only in this variable share a
+ * page.
+ */
 import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { type DocumentNode, Kind, visit } from 'graphql';
 import type { GraphQLParams } from 'graphql-yoga';
@@ -10,9 +13,12 @@ interface SplitVariables {
   readonly others: GraphQLParams['variables'];
 }
 
-/** Separates a valid token from the other variables. An invalid one stays among them, and gets its field's error. */
+/**
+ * Separates a valid token from the other variables. An invalid token stays among the variables, so that its field
+ * reports the error.
+ */
 export function splitVariables({ variables }: GraphQLParams): SplitVariables {
-  // Yoga has yet to check that `variables` is an object. The copy of a text would get a member for each character.
+  // Yoga has yet to check that `variables` is an object. Destructuring a string would create one member per character.
   if (!isToken(variables?.[tokenName])) return { others: variables };
   const { [tokenName]: token, ...others } = variables;
   return { token, others };

@@ -4,7 +4,7 @@ import type { PeerFetch, PeerRequest } from '@grapevine/shared/http-client/peer-
 /** Returns the body of the response. Rejects unless its status is 200. */
 export type AskProcess = (url: string, target: string, request: PeerRequest) => Promise<string>;
 
-/** The longest response has a failure for each of 1,024 processes. */
+/** The size limit covers the longest response, which has a failure for each of 1,024 processes. */
 const maxResponseBytes = 1024 * 1024;
 
 /** `tlsFetch` trusts the cluster's authority. */

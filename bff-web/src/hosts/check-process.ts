@@ -6,7 +6,10 @@ import { lastingLookup } from '@grapevine/shared/http-client/lasting-lookup.ts';
 import type { AskProcess } from './ask-process.ts';
 
 export interface ProcessReport extends PlannedProcess {
-  /** The port at which it does not respond, and the reason. All three are absent if it responds, or has no `url`. */
+  /**
+   * The port at which the process does not respond, and the reason. All three are absent if the process responds, or
+   * has no `url`.
+   */
   readonly silentPort?: number;
   readonly trouble?: string;
   readonly kind?: 'refused' | 'unreachable' | 'stalled' | 'large-packets' | 'rejected';
@@ -15,7 +18,7 @@ type Trouble = Required<Pick<ProcessReport, 'trouble' | 'kind'>>;
 
 /** Milliseconds in which a process must respond: as many as a node has for a report. */
 export const checkMs = 3_000;
-/** The kernel accepts a connection even for a busy process, so that takes only one round trip. */
+/** The kernel accepts a connection even for a busy process, so connecting takes only one round trip. */
 const connectMs = 500;
 
 /** Asks a process whether it runs. Never rejects. */
@@ -74,7 +77,7 @@ function troubleOf(failure: Failure, timeoutMs: number): Trouble {
   if (failure === 'timeout') return { kind: 'unreachable', trouble: `no response in ${timeoutMs} ms` };
   const trouble = failure.message || `${failure.code}`;
   if (failure.code === 'ECONNREFUSED') return { kind: 'refused', trouble };
-  // A name with several addresses fails with an error for all of them.
+  // A host name with several addresses fails with an `AggregateError`.
   const isUnconnected = failure instanceof AggregateError || ['connect', 'getaddrinfo'].includes(`${failure.syscall}`);
   return { kind: isUnconnected ? 'unreachable' : 'rejected', trouble };
 }

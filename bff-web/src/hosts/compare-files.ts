@@ -56,7 +56,7 @@ export function compareFiles(processes: readonly ProcessFiles[], rules: Comparis
 function groupOf({ option, version, path }: Copy): string {
   // Settings include their defaults, which can change from one release to the next.
   if (version !== undefined) return `${option} ${version}`;
-  // A gateway for other callers has its own credentials. They need another file name, or `init` would replace them.
+  // A gateway for other callers has separate credentials, whose file needs another name, or `init` would replace it.
   return option.startsWith('gateway.') ? `${option} ${basename(path)}` : option;
 }
 
@@ -66,7 +66,10 @@ function copiesOf({ role, host, version, report }: ProcessFiles, cell: string | 
   return options.filter(({ option }) => optionsOfRole[role].test(option)).map((one) => ({ ...one, host }));
 }
 
-/** A gateway with cells has the edge key of these BFFs under another option than they have. */
+/**
+ * A gateway with cells has the edge key under `gateway.cells.NAME.edgeKeyFile`, whereas the BFFs have it under
+ * `secrets.edgeKeyFile`. Renames the option, so that the two can be compared.
+ */
 function withEdgeKeyOf(cell: string | undefined, files: readonly SharedOption[]): readonly SharedOption[] {
   if (!files.some(({ option }) => /^gateway\.cells\..*\.edgeKeyFile$/.test(option))) return files;
   return files

@@ -14,7 +14,7 @@ export interface HostSources extends ComparisonRules {
   readonly plan: () => readonly PlannedProcess[];
   readonly checkProcesses: () => Promise<ProcessReport[]>;
   readonly ask: AskProcess;
-  /** That of this process in its `FileReport`. */
+  /** The id of this process in its `FileReport`. */
   readonly processId: string;
   /** What this host is called if it does not find itself in the plan. */
   readonly hostName: string;
@@ -28,7 +28,10 @@ type Reachable = PlannedProcess & { readonly url: string };
 
 /** Each observer checks every process. Five are enough to outvote two. */
 const maxObservers = 5;
-/** Another observer waits for a check that fails, and a first report of files has to compute the fingerprints. */
+/**
+ * Twice the time of a check, because another observer may be waiting for a check that fails, and a first report of
+ * files has to compute the fingerprints.
+ */
 const reportMs = 2 * checkMs;
 
 const responseSchema = z.object({ version: z.string(), report: fileReportSchema });
@@ -50,7 +53,7 @@ export async function compareHosts(sources: HostSources): Promise<HostComparison
     plan.map(({ url }) => url),
     [{ observer, checks }, ...others],
   );
-  // A process that does not respond at all is a problem of its own.
+  // A process that does not respond at all is reported as a separate problem.
   const unreported = responses.filter((one) => !('report' in one) && !isSilent(one.url, checks));
   const hidden = plan.filter(({ role, publicPort }) => role === 'gateway' && publicPort === undefined);
   return {
@@ -104,7 +107,7 @@ function rejectedIn(reports: readonly ProcessFiles[]): HostFacts['rejectedFiles'
   return [...new Map(all.map((one) => [`${one.host} ${one.path}`, one])).values()];
 }
 
-/** Leaves out those of gateways, which `Service.certificates` has. */
+/** Leaves out the certificates of gateways, which `Service.certificates` has. */
 function certificatesIn(reports: readonly ProcessFiles[]): HostCertificate[] {
   const all = reports.flatMap(({ host, report: { certificates = [] } }) =>
     certificates.filter(({ option }) => !option.startsWith('gateway.')).map((one) => ({ ...one, host })),

@@ -33,7 +33,7 @@ export async function fetchChecks(
   }
 }
 
-/** Returns those of the processes at `urls` that at least one observer does not reach. */
+/** Returns the processes at `urls` that at least one observer cannot reach. */
 export function silencesIn(urls: readonly string[], observations: readonly Observation[]): Silence[] {
   const all = observations.flatMap(({ observer, checks }) => checks.map((check) => ({ ...check, observer })));
   const byUrl = Map.groupBy(all, ({ url }) => url);

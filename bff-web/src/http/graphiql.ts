@@ -52,8 +52,8 @@ subscription Follow {
 `;
 
 /**
- * Serves GraphiQL to browsers that open the GraphQL URL. The page is static and needs no token, but its requests do. It
- * has nine megabytes, mostly the editor. Each encoding is created once, at the first request for it.
+ * Serves GraphiQL to browsers that open the GraphQL URL. The page is static and needs no token, but its requests do.
+ * The page has nine megabytes, mostly the editor. Each encoding is created once, at the first request for it.
  */
 export function graphiqlPage(endpoint: string): Middleware {
   const pages = new Map<Encoding | undefined, Promise<Buffer>>();

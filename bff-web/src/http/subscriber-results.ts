@@ -16,7 +16,8 @@ export interface Subscriber extends ReadTimeout {
 export type SubscriberResults = TimedItems<ExecutionResult>;
 
 /**
- * Returns results like `withReadTimeout`. For a client that reads too slowly, the last one is the error `SLOW_READER`.
+ * Returns results like `withReadTimeout`. For a client that reads too slowly, the last result is the error
+ * `SLOW_READER`.
  */
 export function subscriberResults(
   results: AsyncIterable<ExecutionResult>,

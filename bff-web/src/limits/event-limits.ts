@@ -15,8 +15,8 @@ export interface MeasuredEvent {
 }
 
 /**
- * Keeps the events of one subscription within the limit of a response, and within the quota of its end user. A feed has
- * counted the message of an event already, so only what the result has beyond that counts here.
+ * Keeps the events of one subscription within the limit of a response, and within the quota of its end user. The feed
+ * has already charged an event's message to the quota, so only the rest of the result is charged here.
  */
 export class EventLimits {
   readonly #limit: ResultLimit;
@@ -41,7 +41,7 @@ export class EventLimits {
     const counted = Math.max(ofFeed, characters);
     this.#uncounted += counted - ofFeed;
     if (this.#uncounted < stepBytes) return void this.#finish(result, counted);
-    // The quota comes before anything that reads the texts: one event reaches all subscriptions of a user at once.
+    // The quota is checked before any work on the texts, because one event reaches all subscriptions of a user at once.
     return this.#quotas.responseBytes
       .take(this.#principal, this.#takeUncounted())
       .then(() => this.#finish(result, counted));
@@ -52,7 +52,7 @@ export class EventLimits {
     if (this.#uncounted > 0) void this.#quotas.responseBytes.add(this.#principal, this.#takeUncounted());
   }
 
-  /** Quotes and escapes count with the next step. */
+  /** Quotes and escapes show only in the serialized result, so they are added to the next charge. */
   #finish(result: MeasuredEvent, counted: number): void {
     this.#requireFit(result);
     this.#uncounted += Math.max(0, (result.stringify?.().length ?? result.size.bytes) - counted);

@@ -38,8 +38,8 @@ export class PersistedOperations {
   readonly #registered = new LRUCache<string, string>({ max: maxRegistered });
 
   /**
-   * With `only`, no documents but those of the file and of the client library may be executed. Throws `CONFIG_INVALID`
-   * for an invalid file.
+   * With `only`, no documents except the documents of the file and of the client library may be executed. Throws
+   * `CONFIG_INVALID` for an invalid file.
    */
   constructor({ file, only }: { readonly file?: string | undefined; readonly only: boolean }) {
     this.#fixed = file === undefined ? new Map() : readDocuments(file);
@@ -48,7 +48,7 @@ export class PersistedOperations {
       ...Object.values(libraryDocuments),
       ...Object.values(placedDocuments()),
       ...failingDocuments(),
-      // `grapevine/apollo` sends this one through Apollo Client, which prints it in the standard form.
+      // `grapevine/apollo` sends this document through Apollo Client, which prints it in the standard form.
       print(parse(libraryDocuments.present)),
     ]);
     this.#only = only;
@@ -57,7 +57,7 @@ export class PersistedOperations {
   /**
    * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws
    * `PERSISTED_QUERY_NOT_FOUND` for an unknown hash, `OPERATION_NOT_ALLOWED` for a document that is not allowed, and
-   * `BAD_REQUEST` for a malformed hash or one that does not match the document.
+   * `BAD_REQUEST` for a malformed hash or a hash that does not match the document.
    */
   resolve(request: GraphQLParams): GraphQLParams {
     const named: unknown = request.extensions?.['persistedQuery'];

@@ -9,8 +9,8 @@ import {
 } from 'graphql';
 
 /**
- * Returns what the results of a subscription contain of each message. Measuring them would be too late: one large
- * message is encoded for all subscriptions of a user at the same moment.
+ * Returns what the results of a subscription contain of each message. Measuring the finished results would be too late:
+ * one large message is encoded for all subscriptions of a user at the same moment.
  */
 export function sentParts({
   operation,

@@ -92,7 +92,7 @@ export function joinBuckets(one: Buckets, other: Buckets): Buckets {
 
 /**
  * Returns the quantile `q`, assuming that observations are distributed evenly within their bucket; `null` if there are
- * none. Observations above all bounds count as the last bound.
+ * none. Observations above all bounds are treated as the last bound.
  */
 export function quantile(buckets: Buckets, q: number): number | null {
   const sorted = [...buckets].sort(([a], [b]) => a - b);

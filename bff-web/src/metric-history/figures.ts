@@ -11,7 +11,7 @@ export interface Figures {
   readonly publishedPerSecond: number | null;
   /** Median time from the publish to the flush at other nodes, in milliseconds. */
   readonly convergenceMs: number | null;
-  /** The same as 99th percentile. */
+  /** The 99th percentile of the same time. */
   readonly convergenceHighMs: number | null;
   /** Bytes of datagrams that all nodes sent. */
   readonly gossipBytesPerSecond: number | null;
@@ -68,7 +68,7 @@ export interface Breaker {
 
 /** How long samples are kept. For longer periods, operators use Prometheus. */
 const keptMs = 15 * 60_000;
-/** Samples of that time at the highest rate, about 1 KiB each. */
+/** The number of samples in `keptMs` at the highest rate. A sample takes about 1 KiB. */
 const maxSamples = 180;
 
 /** Stores the last samples, oldest first. */

@@ -86,7 +86,7 @@ function requestRates(pairs: readonly ScrapePair[], seconds: number): RequestRat
   return [...rates.values()].filter(({ perSecond }) => perSecond > 0).slice(0, maxRequestRates);
 }
 
-/** If gateways disagree about an instance, the worst state counts. */
+/** If gateways disagree about an instance, the worst state is reported. */
 function breakersOf(pairs: readonly ScrapePair[]): Breaker[] {
   const openness = new Map<string, Breaker & { readonly value: number }>();
   for (const { labels, value } of pairs.flatMap(({ later }) => later.series('grapevine_gateway_breaker_open'))) {

@@ -62,7 +62,8 @@ function instanceIn(exposed: Exposition, { labels: { upstream = '', target = '' 
   const own = (name: string): readonly Series[] =>
     exposed.series(name).filter(({ labels }) => labels['upstream'] === upstream && labels['target'] === target);
   const seen = own('grapevine_gateway_upstream_state').map(({ labels }) => labels['state']);
-  // Each worker judges for itself, and the worst state counts. A newer gateway may name one that is unknown here.
+  // Each worker judges for itself, and the worst state is reported. A newer gateway may name a state that is unknown
+  // here.
   const state = instanceStates.findLast((one) => seen.includes(one)) ?? (value === 1 ? 'sound' : 'unhealthy');
   return {
     upstream,

@@ -5,9 +5,9 @@ import { type GatewayReport, gatewayIn } from './gateway-list.ts';
 import { reused } from './reused.ts';
 import { type ServiceReport, servicesIn } from './service-list.ts';
 
-/** Timeout for the metrics of one process in milliseconds. Slower ones count as unavailable. */
+/** Timeout for the metrics of one process in milliseconds. Slower processes are treated as unavailable. */
 export const scrapeMs = 2_000;
-/** Limit for the metrics of one gateway: ten times as much as one with hundreds of instances exposes. */
+/** Limit for the metrics of one gateway: ten times as much as a gateway with hundreds of instances exposes. */
 const maxExpositionBytes = 4 * 1024 * 1024;
 
 interface RecentScrape {

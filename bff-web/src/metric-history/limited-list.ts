@@ -8,7 +8,7 @@ export interface LimitedReport {
   readonly refusals: number;
 }
 
-/** More than an operator reads. */
+/** The most principals in the list: more than an operator reads. */
 export const maxLimited = 100;
 
 /**

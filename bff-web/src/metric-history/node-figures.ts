@@ -40,7 +40,7 @@ export function nodeFigures(
       (total, { earlier, later }) => total + growth(earlier.sum(name, label, value), later.sum(name, label, value)),
       0,
     );
-  // Every node receives all messages, so the highest number of all nodes is the number of published ones.
+  // Every node receives all messages, so the highest number of all nodes is the number of published messages.
   const published = (when: keyof ScrapePair): number =>
     Math.max(...pairs.map((pair) => pair[when].sum('grapevine_messages')));
   const received = grown('grapevine_segments_received_total');

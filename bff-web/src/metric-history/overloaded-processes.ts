@@ -4,8 +4,8 @@ import { Exposition } from './exposition.ts';
 import { type GatewayMetrics, scrapeMs } from './gateway-metrics.ts';
 
 /**
- * Returns the names of the nodes, and the URLs of the services, that are overloaded by their own metrics or by those
- * of a BFF. Requests for metrics wait for no others, so such a process responds to them.
+ * Returns the names of the nodes, and the URLs of the services, that are overloaded according to their metrics or a
+ * BFF's metrics. Requests for metrics bypass the queues, so an overloaded process still responds to them.
  */
 export async function overloadedProcesses(
   cluster: Pick<ClusterClient, 'metrics' | 'nodeNames' | 'overloadedNodes'>,

@@ -4,8 +4,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 const reuseMs = 1_000;
 
 /**
- * Returns a function that calls `read`, unless it has just done so, or its promise is still pending. So a slow cluster
- * gets no additional requests.
+ * Returns a function that calls `read`, but reuses the last result if that is recent or still pending. So a slow
+ * cluster gets no additional requests.
  */
 export function reused<Result>(clock: Clock, read: () => Result): () => Result {
   let last: { readonly atMs: number; readonly result: Result } | undefined;

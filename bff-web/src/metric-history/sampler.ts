@@ -29,8 +29,8 @@ const firstSampleMs = 1_000;
 /** Milliseconds between two samples while they are being read. */
 const sampleMs = 5_000;
 /**
- * The same after they have not been read for this long. Samples would otherwise be a quarter of all work in an idle
- * cluster.
+ * Milliseconds between two samples once nobody has read any for this long. Samples would otherwise be a quarter of all
+ * work in an idle cluster.
  */
 const unreadSampleMs = 60_000;
 /** Timeout for the metrics of one process in milliseconds. Slower processes are missing in the sample. */
@@ -49,7 +49,7 @@ export class Sampler implements Stoppable {
   readonly #options: SamplerOptions;
   readonly #ended = new AbortController();
   readonly #running: Promise<void>;
-  /** The reads of the ring when they last grew. */
+  /** The ring's count of reads, and when that count last grew. */
   #lastRead = { count: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: SamplerOptions) {

@@ -12,7 +12,10 @@ export interface ServiceReport {
   readonly commit: string | null;
   /** Whether a gateway responds, or a BFF passes the health checks of all gateways. */
   readonly available: boolean;
-  /** Requests, streams and WebSockets that are open at a BFF, or through a gateway; `null` if that does not respond. */
+  /**
+   * Requests, streams and WebSockets that are open at a BFF, or through a gateway; `null` if the gateway does not
+   * respond.
+   */
   readonly connections: number | null;
   /** Certificates that a gateway shows. */
   readonly certificates: readonly ServiceCertificate[];
@@ -30,7 +33,7 @@ const maxInstances = 64;
 
 /**
  * Returns all gateways, and the BFFs that they know. `urls` are the metrics endpoints of the gateways, `scrapes` the
- * metrics of those that responded at `atMs`.
+ * metrics of the gateways that responded at `atMs`.
  */
 export function servicesIn(urls: readonly string[], scrapes: readonly ProcessScrape[], atMs: number): ServiceReport[] {
   const gateways = urls.map((url) => gatewayReport(url, scrapes.find(({ process }) => process === url)?.exposed, atMs));
@@ -64,7 +67,7 @@ function bffReports(scrapes: readonly ProcessScrape[]): ServiceReport[] {
       const { upstream = '', target = '' } = labels;
       const key = `${upstream} ${target}`;
       const info = infos.find((one) => one.labels['upstream'] === upstream && one.labels['target'] === target)?.labels;
-      // It is one of the operator's own services, or a new gateway has not checked its health yet.
+      // The upstream is one of the operator's own services, or a new gateway has not checked its health yet.
       if (info === undefined && value === 1) continue;
       const known = found.get(key);
       found.set(key, {

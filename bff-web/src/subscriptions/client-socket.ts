@@ -9,16 +9,16 @@ export interface SocketListener {
   onClose(): void;
 }
 
-/** The WebSocket of one client: a connection of its own (`DirectSocket`), or a part of a gateway's link. */
+/** The WebSocket of one client: a separate connection (`DirectSocket`), or a part of a gateway's link. */
 export interface ClientSocket {
   /** The subprotocol that was chosen, or an empty text. */
   readonly protocol: string;
   /** Call it once, in the turn in which the socket was opened. */
   listen(listener: SocketListener): void;
   /**
-   * Sends the text message `prefix + shared + suffix`. Pass what many sockets get as `shared`: a link carries that only
-   * once. Returns false if the client has to read before it gets more; the message is sent anyway, so the
-   * caller has to wait for `onDrain` before the next one.
+   * Sends the text message `prefix + shared + suffix`. Pass what many sockets get as `shared`: a link carries the
+   * shared text only once. Returns false if the client has to read before it gets more; the message is sent anyway, so
+   * the caller has to wait for `onDrain` before the next message.
    */
   send(prefix: string, shared: string, suffix: string): boolean;
   /** Sends a close frame after the earlier messages. No further message arrives. */

@@ -25,7 +25,7 @@ export class GatewayLink {
   readonly #open: OpenSocket;
   readonly #batch: CommandBatch<BffCommand>;
   readonly #sockets = new Map<number, LinkedSocket>();
-  /** By its shared text, the number of the latest command `send`. Only for the current turn of the event loop. */
+  /** For each shared text, the number of its latest `send` command. Covers only the current turn of the event loop. */
   readonly #sends = new Map<string, number>();
   /** The length of all waiting prefixes. Counted apart, so that a large text still crosses the link only once. */
   #prefixCharacters = 0;
@@ -60,8 +60,9 @@ export class GatewayLink {
   }
 
   /**
-   * For its sockets: adds a receiver to the waiting command with the same text, or else adds a command. Returns its
-   * number. `previous` is that of the socket's previous message, which this one must not overtake.
+   * Called by this link's sockets: adds a receiver to the waiting command with the same text, or else adds a command.
+   * Returns the command's number. `previous` is the number of the command with the socket's previous message, which
+   * this message must not overtake.
    */
   send(id: number, previous: number, prefix: string, shared: string, suffix: string): number {
     if (this.#prefixCharacters >= maxBatchCharacters) this.#batch.flush();
@@ -116,11 +117,14 @@ class LinkedSocket implements ClientSocket {
   readonly protocol: string;
   readonly #link: GatewayLink;
   readonly #id: number;
-  /** Undefined once it is closed. */
+  /** Undefined once the socket is closed. */
   #listener: SocketListener | undefined;
-  /** The number of the command with its latest message. */
+  /** The number of the command with the socket's latest message. */
   #previous = 0;
-  /** What the gateway has not confirmed yet, and what this side has not. */
+  /**
+   * The size of the sent data that the gateway has not confirmed yet, and of the received data that this side has not
+   * confirmed yet.
+   */
   #sentSize = 0;
   #receivedSize = 0;
 

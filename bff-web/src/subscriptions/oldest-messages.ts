@@ -17,8 +17,8 @@ const roundMs = 1_000;
 const readsPerRound = 500;
 const concurrentReads = 4;
 /**
- * A topic that changes is read again after this part of the age of its oldest message, and at least once a minute. Most
- * changes are publishes, and the body of an old message may have to come from the archive.
+ * A topic that changes is read again after this fraction of the age of its oldest message, and at least once a minute.
+ * Most changes are publishes, and the body of an old message may have to come from the archive.
  */
 const pausePerAge = 1 / 20;
 const maxPauseMs = 60_000;
@@ -37,7 +37,7 @@ interface Watch {
   /** The topic at the time of that read. */
   state: Omit<TopicState, 'writes'> | undefined;
   notBeforeMs: number;
-  /** Each subscription has one. */
+  /** One listener per subscription. */
   readonly listeners: Set<() => void>;
 }
 
@@ -55,7 +55,7 @@ export interface OldestMessagesParts {
 export class OldestMessages {
   readonly #parts: OldestMessagesParts;
   readonly #reader: Identity;
-  /** By topic. The one that was read last comes last. */
+  /** By topic. The topic that was read last comes last. */
   readonly #watches = new Map<string, Watch>();
   #isRunning = false;
 
@@ -66,8 +66,9 @@ export class OldestMessages {
   }
 
   /**
-   * The oldest message of a topic, and then each other one. A slow consumer gets only the latest. A topic that the
-   * caller may not read has none. Throws `RATE_LIMITED` if an end user has too many subscriptions.
+   * Yields the oldest message of a topic, and yields again whenever another message becomes the oldest. A slow consumer
+   * gets only the latest. A topic that the caller may not read appears empty. Throws `RATE_LIMITED` if an end user has
+   * too many subscriptions.
    */
   follow({ identity, signal }: Caller, topic: string): Reader<OldestMessage> {
     const release = this.#parts.quotas.subscribeAs(identity);
@@ -111,7 +112,7 @@ export class OldestMessages {
 
   #isDue({ state, notBeforeMs }: Watch): boolean {
     const { changes, cluster, clock } = this.#parts;
-    // The node reports this service's own writes like all others, and soon enough.
+    // This service's writes need no special handling: the node reports them like all other changes, and soon enough.
     const stands = state !== undefined && changes.stands({ ...state, writes: cluster.writes });
     return !stands && clock.monotonicMs() >= notBeforeMs;
   }

@@ -13,7 +13,7 @@ const selections = new WeakMap<OperationDefinitionNode, Selection | undefined>()
 
 /**
  * Returns a key that is equal for subscriptions which get the same result for the same event; undefined if results
- * depend on the caller. The arguments of the root field only choose the events, so they are not part of it.
+ * depend on the caller. The arguments of the root field only choose the events, so they are not part of the key.
  */
 export function selectionKey(args: ValidatedSubscriptionArgs): string | undefined {
   const selection = selections.getOrInsertComputed(args.operation, () => selectionOf(args));

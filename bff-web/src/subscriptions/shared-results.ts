@@ -25,8 +25,7 @@ type Execution = Executed | Promise<Executed>;
 interface SubscriptionParts {
   readonly recent: RecentResults;
   /**
-   * Each execution gets a context of its own, because the caches of its loaders would grow as long as a subscription
-   * lasts.
+   * Each execution gets a new context, because the caches of its loaders would grow as long as a subscription lasts.
    */
   readonly createContext: () => GraphContext;
   readonly maxBytes: number;
@@ -34,9 +33,9 @@ interface SubscriptionParts {
 }
 
 /**
- * Runs subscriptions without the request's deadline: that applies only to the first byte of the
- * response. An event is executed and encoded once for all subscribers that get the same object and have selected the
- * same fields. `maxBytes` limits an event as it does a response.
+ * Runs subscriptions without the request's deadline: the deadline applies only to the first byte of the response. An
+ * event is executed and encoded once for all subscribers that get the same object and have selected the same fields.
+ * `maxBytes` limits an event as it does a response.
  */
 export function useSharedResults(sources: GraphSources, maxBytes: number, quotas: Quotas): Plugin<GraphContext> {
   const recent = new RecentResults();
@@ -60,7 +59,8 @@ function subscribeWith(parts: SubscriptionParts) {
     const args = validateSubscriptionArgs({ ...unchecked, contextValue: undefined });
     if (!('schema' in args)) return { errors: args };
     const contextValue = parts.createContext();
-    // It throws for an invalid argument of a directive, and nothing would end a source that has started.
+    // Created before the source starts: the constructor throws for an invalid argument of a directive, and nothing
+    // would then end the source.
     const limits = new EventLimits(contextValue.caller.identity, args, parts.maxBytes, parts.quotas);
     const events = await createSourceEventStream({ ...args, contextValue });
     if (!isAsyncIterable(events)) return events;
@@ -68,7 +68,9 @@ function subscribeWith(parts: SubscriptionParts) {
   };
 }
 
-/** The results of one subscription. Unlike a generator, it ends its source while it waits for an event. */
+/**
+ * The results of one subscription. Unlike a generator, this iterator can end its source while it waits for an event.
+ */
 class Results implements AsyncIterableIterator<ExecutionResult> {
   readonly #events: AsyncIterator<unknown>;
   readonly #args: ValidatedSubscriptionArgs;
@@ -124,7 +126,10 @@ class Results implements AsyncIterableIterator<ExecutionResult> {
   }
 }
 
-/** A result is encoded when the first subscriber may have it. Errors are encoded after they have got their codes. */
+/**
+ * A result is encoded only when the limits admit it for a first subscriber. Errors are encoded after they have got
+ * their codes.
+ */
 function measured(result: ExecutionResult, maxBytes: number): Executed {
   const size = new ResultSize(result, maxBytes);
   if (result.errors !== undefined) return { result, size, stringify: undefined };

@@ -69,8 +69,8 @@ export async function startOperation(
 }
 
 /**
- * The gateway's limits for requests do not see what a WebSocket carries, so queries and most mutations must not use
- * one.
+ * The gateway's limits for requests do not see what a WebSocket carries, so queries and most mutations must not use a
+ * WebSocket.
  */
 function requireOverSocket(planned: PlannedOperation): void {
   const fields = rootFieldsOf(planned);

@@ -45,10 +45,10 @@ type Violation = keyof typeof violations;
 interface Operation {
   /** The id that the client has chosen. */
   readonly id: string;
-  /** What its results begin with. */
+  /** The text with which each result of the operation begins. */
   readonly prefix: string;
   readonly ended: AbortController;
-  /** Those of a subscription that has started. */
+  /** The results of a subscription that has started. */
   results: AsyncIterator<ExecutionResult> | undefined;
 }
 
@@ -152,7 +152,7 @@ export class SocketSession implements SocketListener {
     const caller = { ...this.#caller, signal: operation.ended.signal };
     const outcome = await startOperation(this.#parts, request, caller, () => this.#admitSubscription(operation));
     if (isAsyncIterable(outcome)) void this.#stream(operation, outcome[Symbol.asyncIterator]());
-    // Only errors of fields have a path. Others mean that nothing was executed.
+    // Only errors of fields have a path. Errors without a path mean that nothing was executed.
     else if (outcome.errors?.every(({ path }) => path === undefined)) this.#fail(operation, outcome.errors);
     else this.#respond(operation, outcome);
   }
@@ -208,7 +208,7 @@ export class SocketSession implements SocketListener {
     this.#send(last);
   }
 
-  /** A client may use the id of an operation again as soon as it has ended it. */
+  /** A client may reuse an id as soon as it has ended the operation, so this compares the operations, not their ids. */
   #isOpen(operation: Operation): boolean {
     return this.#operations.get(operation.id) === operation;
   }
@@ -225,7 +225,7 @@ export class SocketSession implements SocketListener {
   }
 }
 
-/** One reason for all: creating an error takes longer than ending a subscription. */
+/** All operations share one abort reason: creating an error takes longer than ending a subscription. */
 const endReason = new DOMException('The operation has ended.', 'AbortError');
 
 function stop({ ended, results }: Operation): void {

@@ -8,7 +8,7 @@ import type { ClientSocket } from './client-socket.ts';
  */
 const maxHeldResponses = 1024 * 1024;
 
-/** What an operation has for a full socket. */
+/** The messages of one operation that wait while the socket is full. */
 interface Held {
   readonly messages: Parameters<ClientSocket['send']>[];
   /** The part of the messages that counts towards `maxHeldResponses`. */
@@ -16,8 +16,8 @@ interface Held {
 }
 
 /**
- * Sends the messages of operations to a client, and limits how long it may read nothing. Messages for a full socket
- * wait here, where they can still be dropped. In the gateway, they would take memory that all routes need.
+ * Sends the messages of operations to a client, and limits how long the client may go without reading. Messages for a
+ * full socket wait here, where they can still be dropped. In the gateway, they would take memory that all routes need.
  */
 export class SocketWriter {
   readonly #socket: ClientSocket;
@@ -27,7 +27,10 @@ export class SocketWriter {
   /** Settles the promise of each subscription that waits, by its id. */
   readonly #waiting = new Map<string, (isInTime: boolean) => void>();
   #heldResponses = 0;
-  /** Whether results wait whose subscriptions have timed out. Those of new subscriptions would add to them. */
+  /**
+   * Whether results of timed-out subscriptions are still waiting. Results of new subscriptions are then dropped,
+   * because they would only add to the backlog.
+   */
   #isLate = false;
   /** Empty unless the socket is full. */
   #timers: readonly NodeJS.Timeout[] = [];
@@ -43,9 +46,9 @@ export class SocketWriter {
   }
 
   /**
-   * Sends a result of a subscription. Returns a promise if the next one has to wait. It resolves with false if the
-   * client reads nothing within the read timeout, and otherwise with true. After twice that time, the connection is
-   * closed.
+   * Sends a result of a subscription. Returns a promise if the next result has to wait. The promise resolves with false
+   * if the client reads nothing within the read timeout, and otherwise with true. After twice that time, the connection
+   * is closed.
    */
   sendResult(id: string, prefix: string, shared: string, suffix: string): Promise<boolean> | undefined {
     if (this.#isLate) return Promise.resolve(false);
@@ -75,7 +78,7 @@ export class SocketWriter {
     this.#waiting.delete(id);
   }
 
-  /** The client has read something, so its time begins again. */
+  /** The client has read something, so its read timeout starts again. */
   onProgress(): void {
     if (!this.isFull) return;
     this.#stopTimers();

@@ -34,7 +34,10 @@ const serverOptions = { noServer: true, clientTracking: false, perMessageDeflate
 export class WebSockets {
   readonly #options: WebSocketOptions;
   readonly #clientServer: WebSocketServer;
-  /** A link's messages have no size limit: each carries those of many clients, whose windows limit them. */
+  /**
+   * A link's messages have no size limit: each carries the messages of many clients, and the clients' flow-control
+   * windows limit the total.
+   */
   readonly #linkServer = new WebSocketServer({ ...serverOptions, maxPayload: 0 });
   readonly #sessions = new Map<ClientSocket, SocketSession>();
   readonly #links = new Set<GatewayLink>();
@@ -67,7 +70,10 @@ export class WebSockets {
     return { sockets: this.#sessions.size, subscriptions, links: this.#links.size };
   }
 
-  /** Closes all connections and refuses new ones. Clients reconnect elsewhere and continue with their last tokens. */
+  /**
+   * Closes all connections and refuses new connections. Clients reconnect elsewhere and continue with their last
+   * tokens.
+   */
   close(): void {
     this.#isClosed = true;
     this.#heartbeat.stop();
@@ -88,7 +94,7 @@ export class WebSockets {
   #acceptLink(request: IncomingMessage, connection: Socket, head: Buffer): void {
     this.#requireRunning();
     const { subject, scopes } = verifyGateway(this.#options.verifier, request);
-    // A route for all paths would also pass a client's request on to this one.
+    // Only a gateway may open a link. A gateway route for all paths would also forward a client's request to this path.
     if (subject !== 'gateway' || scopes.length > 0) throw new GrapevineError('FORBIDDEN', 'Only gateways open links.');
     this.#linkServer.handleUpgrade(request, connection, head, (webSocket) => {
       this.#watch(webSocket);
@@ -131,7 +137,7 @@ function ignore(): void {}
 
 /** Responds to a rejected upgrade like to any other request. */
 function refuse(request: IncomingMessage, error: unknown): void {
-  // For a request with a body, the event `upgrade` has only a wrapper of it.
+  // For a request with a body, the event `upgrade` has only a wrapper of the socket.
   const { socket } = request;
   const response = new ServerResponse(request);
   response.shouldKeepAlive = false;

@@ -3,8 +3,8 @@ import { gatewayPath } from './gateway-path.ts';
 import { token } from './session.ts';
 
 /**
- * Returns the cells of the gateway, and that of the operator; undefined if it has none. Rejects if the gateway does not
- * list them.
+ * Returns the cells of the gateway, and the operator's cell; undefined if the gateway has no cells. Rejects if the
+ * gateway does not list them.
  */
 export async function fetchCells(): Promise<CellList | undefined> {
   // Only a gateway with cells has the list, and it adds this header to every response that it forwards.

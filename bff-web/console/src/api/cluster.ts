@@ -15,12 +15,13 @@ export function pairOf(cluster: Cluster, a: string, b: string): Pair | undefined
   return { a, b, state: opposite[pair.state] ?? pair.state, by: pair.by };
 }
 
-/** Returns how many messages the node lacks compared with the most complete other node. */
+/** Returns how many messages the node is missing compared with the most complete other node. */
 export function lagOf(cluster: Cluster, name: string): number {
   const own = cluster.nodes.find((node) => node.name === name)?.messages ?? 0;
   const lags = cluster.nodes.map((other) => {
     const pair = pairOf(cluster, name, other.name);
-    // `by` is the sum of what each of the two lacks, and their totals differ by the difference of these.
+    // `by` is the sum of the messages that each node is missing. The two totals differ by the difference of these
+    // numbers, so both numbers can be computed.
     if (pair?.state === 'diverged') return (pair.by + (other.messages ?? 0) - own) / 2;
     return pair?.state === 'behind' ? pair.by : 0;
   });

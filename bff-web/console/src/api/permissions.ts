@@ -13,10 +13,10 @@ export function useOwnScopes(): readonly GrantedScope[] {
   return useMemo(() => data?.cluster.callerScopes.filter(isGrantedScope) ?? [], [data]);
 }
 
-/** Whether the operator has a scope: for the topic or group `name`, or without it, for any. */
+/** Whether the operator has a scope for the topic or group `name`. Without `name`, any topic or group is enough. */
 export type May = (scope: Scope, name?: string) => boolean;
 
-/** Pages use it to leave out what would be refused. */
+/** Pages use this hook to hide the actions that the server would refuse. */
 export function useMay(): May {
   const scopes = useContext(Scopes);
   return (scope, name) => {

@@ -2,7 +2,7 @@
 
 import { gatewayPath } from './gateway-path.ts';
 
-/** One host can serve several clusters below different paths, and none may get the token of another. */
+/** One host can serve several clusters below different paths, and no cluster may get the token of another. */
 const key = `grapevine-token${gatewayPath}`;
 let refused: string | undefined;
 const listeners = new Set<() => void>();
@@ -34,15 +34,15 @@ export function signOut(why?: string): void {
   for (const listener of listeners) listener();
 }
 
-/** Calls `listener` after every change. The returned function removes it. */
+/** Calls `listener` after every change. The returned function removes the listener. */
 export function onSession(listener: () => void): () => void {
   listeners.add(listener);
   return () => listeners.delete(listener);
 }
 
 /**
- * Reads the token from the link that `npm start` prints. It is in the URL's fragment, which browsers never send to
- * servers.
+ * Reads the token from the link that `npm start` prints. The token is in the URL's fragment, which browsers never send
+ * to servers.
  */
 export function takeTokenFromAddress(): void {
   const given = new URLSearchParams(location.hash.slice(1)).get('token');

@@ -14,7 +14,7 @@ interface Watch {
 
 /**
  * Maximum number of messages whose arrivals are remembered, because a message can arrive before its publisher knows its
- * id. It covers a second of a busy topic.
+ * id. This number covers a second of a busy topic.
  */
 const maxRecent = 10_000;
 

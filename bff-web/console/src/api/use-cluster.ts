@@ -9,7 +9,10 @@ interface Heard {
   readonly cluster: Cluster | undefined;
   /** Time of the last change of the verdict, in milliseconds since 1970. */
   readonly since: number;
-  /** Whether the verdict has changed since the page was opened. If not, `since` is the time at which it was opened. */
+  /**
+   * Whether the verdict has changed since the page was opened. If not, `since` is the time at which the page was
+   * opened.
+   */
   readonly sawChange: boolean;
   /** Time of the last event. */
   readonly heardAt: number;
@@ -17,7 +20,7 @@ interface Heard {
 
 export type ClusterNews = Heard & Subscribed;
 
-/** Returns the current state of the cluster, or the last known one while the connection is lost. */
+/** Returns the current state of the cluster, or the last known state while the connection is lost. */
 export function useCluster(): ClusterNews {
   const [heard, setHeard] = useState<Heard>({ cluster: undefined, since: 0, sawChange: false, heardAt: 0 });
   const take = useCallback(({ clusterChanged: cluster }: { readonly clusterChanged: Cluster }) => {

@@ -17,7 +17,7 @@ export interface Sampled {
   readonly problem: ApiError | undefined;
 }
 
-/** Returns what the server samples every few seconds. Loads all statistics first, then only new ones. */
+/** Returns what the server samples every few seconds. Loads all statistics first, then only new samples. */
 export function useFigures(): Sampled {
   const [figures, setFigures] = useState<readonly Figures[]>([]);
   const [services, setServices] = useState<readonly Service[] | undefined>();

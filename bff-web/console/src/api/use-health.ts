@@ -74,7 +74,10 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   return { ...health, finding, unchecked, isLoading, processes, space };
 }
 
-/** In GraphQL, the reason that holds up pruning is any text, but problems have words only for the known ones. */
+/**
+ * In GraphQL, the reason that holds up pruning is any string. The schema narrows it to the reasons that problems have
+ * words for.
+ */
 async function readSpace(): Promise<NodeSpace[]> {
   return nodeSpaceSchema.array().parse((await ask('space', {})).cluster.nodes);
 }

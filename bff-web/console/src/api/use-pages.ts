@@ -2,7 +2,7 @@ import { useHistoryState } from './use-history-state.ts';
 
 /** The position in a list whose cursors lead in one direction. */
 export interface Pages {
-  /** Cursor of the current page; undefined for the first one. */
+  /** Cursor of the current page; undefined for the first page. */
   readonly cursor: string | undefined;
   readonly forward: (cursor: string) => void;
   readonly back: () => void;

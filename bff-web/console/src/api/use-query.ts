@@ -12,7 +12,7 @@ export interface Asked<Data> {
   readonly again: () => void;
 }
 
-/** Milliseconds between a response and the next request. Nodes count the backlog of a queue for each of them. */
+/** Milliseconds between a response and the next request. Nodes count the backlog of a queue for every request. */
 const pollMs = 5_000;
 
 /** Runs a query, and again when the variables change or `again` is called. Retries after temporary errors. */
@@ -42,7 +42,7 @@ export function usePolledRead<Data>(read: () => Promise<Data>, name: string, var
 /** Polls only while the tab is visible. */
 function usePolling({ again, isAsking }: Asked<unknown>, isWanted: boolean): void {
   useEffect(() => {
-    // A new request would replace a slow one, whose error would never be shown.
+    // A new request would replace a slow request, whose error would never be shown.
     if (isAsking || !isWanted) return undefined;
     const timer = setInterval(() => {
       if (document.visibilityState === 'visible') again();
@@ -66,7 +66,8 @@ function useRequest<Data>(read: () => Promise<Data>, name: string, variables: ob
         if (!wanted) return;
         const problem = apiErrorOf(error);
         if (rejectsToken(problem.code)) return signOut(problem.message);
-        // An error takes the place of the data, and so of its dialog. A poll after the dialog shows it if it lasts.
+        // An error replaces the data, and would close an open dialog. So a temporary error is hidden while a dialog is
+        // open; a later poll shows the error if it lasts.
         const keepsData = problem.retryable && hasDialog();
         setResult((before) =>
           keepsData && before.key === key && before.data !== undefined ? { ...before, round } : { key, round, problem },

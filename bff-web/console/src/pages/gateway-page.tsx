@@ -14,7 +14,7 @@ type Route = DataOf<'routes'>['cluster']['gateways'][number]['routes'][number];
 
 const everyMethod = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'];
 
-/** The gateways, how each judges the instances of its upstreams, and its routes. */
+/** The gateways, their routes, and how each gateway judges the instances of its upstreams. */
 export function GatewayPage({ figures, services = [] }: Sampled) {
   const { data, problem } = usePolledQuery('gateways', {});
   const routes = usePolledQuery('routes', {});
@@ -111,7 +111,7 @@ const ownTargets: Record<string, string> = {
 
 function Target({ route, instances }: { readonly route: Route; readonly instances: readonly Instance[] }) {
   if (route.upstream === null) return <>{ownTargets[route.action] ?? route.action}</>;
-  // The upstreams of a cell have its name and a dot before the name that routes use.
+  // In a gateway with cells, an upstream is called `CELL.NAME`, whereas routes use only `NAME`.
   const all = instances.filter(({ upstream }) => `.${upstream}`.endsWith(`.${route.upstream}`));
   const used = all.filter(({ inUse }) => inUse);
   return (

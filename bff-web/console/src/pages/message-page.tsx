@@ -75,7 +75,7 @@ export function MessagePage({ id }: { readonly id: string }) {
   );
 }
 
-/** Names every field, so that one which the response lacks is compared too. */
+/** Names every field, so that a field that is missing from the response is compared too. */
 function shownFields({ id, topic, author, createdAt, contentType, key, origin, seq, headers, body }: Message): Message {
   return { id, topic, author, createdAt, contentType, key, origin, seq, headers, body };
 }

@@ -115,7 +115,7 @@ function startOf(verdict: Verdict, figures: readonly Figures[], openedAt: number
   return { since: Math.min(openedAt, first.at), exact: other >= 0 };
 }
 
-/** Takes the place of the verdict while there is no news of the cluster. The reason is the headline. */
+/** Replaces the verdict while there is no news of the cluster. The reason is the headline. */
 function NoVerdict({ cluster, connection, problem, heardAt }: ClusterNews) {
   const reason = problem?.replace(/\.$/, '') ?? 'Loading…';
   const tone = connection === 'lost' ? 'unreachable' : 'waiting';

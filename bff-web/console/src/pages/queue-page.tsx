@@ -23,8 +23,8 @@ import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
 
 /**
- * Shows what a group has to do, who works on it and why its jobs wait. Operators can pause and remove it, and redrive
- * or discard its dead letters.
+ * Shows a group's backlog, its workers, and why its jobs wait. Operators can pause and remove the group, and redrive or
+ * discard its dead letters.
  */
 export function QueuePage({ name }: { readonly name: string }) {
   const may = useMay();

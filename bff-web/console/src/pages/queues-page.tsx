@@ -5,7 +5,7 @@ import { ErrorNotice } from '../parts/error-notice.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { GroupTable } from '../parts/queues/group-table.tsx';
 
-/** Lists the groups of all work queues, and how much each has to do. */
+/** Lists the groups of all work queues, each with its backlog. */
 export function QueuesPage() {
   const pages = usePages('groups');
   const { data, problem } = usePolledQuery('groups', { after: pages.cursor });

@@ -35,12 +35,12 @@ const pageSize = 50;
  */
 const reloadMs = 2_000;
 /**
- * Milliseconds between two updates of the live list. If it were drawn for each message, it would fall behind a busy
- * topic.
+ * Milliseconds between two updates of the live list. If the list were drawn once per message, it would fall behind a
+ * busy topic.
  */
 const drawMs = 200;
 
-/** Shows the newest messages of a topic as they arrive, or its current state, and searches the older ones. */
+/** Shows the newest messages of a topic as they arrive, or its current state, and searches the older messages. */
 export function TopicPage({ name, cluster }: TopicPageProps) {
   const may = useMay();
   const mayPublish = may('messages:write', name) || may('messages:post', name);
@@ -113,7 +113,10 @@ interface FollowedProps {
   /** The newest messages, and the token that covers them. */
   readonly page: readonly Message[];
   readonly since: string;
-  /** Loads a new page, which is faster than to catch up with all that a busy topic has got since the last one. */
+  /**
+   * Loads a new page. That is faster than catching up with all messages that a busy topic has received since the last
+   * page.
+   */
   readonly onLost: () => void;
 }
 
@@ -128,7 +131,7 @@ function Followed({ topic, page, since, onLost }: FollowedProps) {
     return () => clearInterval(timer);
   }, []);
   useEffect(() => {
-    // Even if the connection is back by then.
+    // Reloads even if the connection is back when the timer fires.
     if (connection === 'lost') setTimeout(onLost, reloadMs);
   }, [connection]);
   return (

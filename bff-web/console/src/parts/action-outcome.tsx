@@ -1,6 +1,9 @@
 import { useEffect, useRef } from 'preact/hooks';
 
-/** Says what an action has done, and takes the focus, because its button may be gone. Shows nothing without a text. */
+/**
+ * Says what an action has done, and takes the focus, because the action's button may be gone. Shows nothing without a
+ * text.
+ */
 export function ActionOutcome({ text }: { readonly text: string }) {
   const status = useRef<HTMLParagraphElement>(null);
   useEffect(() => status.current?.focus(), [text]);

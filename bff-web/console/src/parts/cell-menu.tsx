@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { fetchCells } from '../api/cells.ts';
 import { signOut } from '../api/session.ts';
 
-/** Names the cell that the console shows, and leads to the others. Shows nothing without cells. */
+/** Names the cell that the console shows, and links to the other cells. Shows nothing without cells. */
 export function CellMenu() {
   const [list, setList] = useState<CellList>();
   // The pages report why the gateway does not respond.
@@ -27,7 +27,7 @@ export function CellMenu() {
   );
 }
 
-/** Each cell needs a token of its own. At another host name, the tab keeps both. */
+/** Each cell needs a separate token. If the other cell has another host name, the tab keeps both tokens. */
 function OtherCell({ name, hosts }: CellList['cells'][number]) {
   const host = hosts.find((one) => !one.startsWith('*'));
   if (host === undefined) {

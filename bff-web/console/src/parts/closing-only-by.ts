@@ -1,6 +1,6 @@
 /**
- * Returns the properties of a `<dialog>` with which Escape calls `cancel` instead of closing it, and does nothing
- * while `isLocked`. A dialog that closed while its action runs would look as if the action had been cancelled.
+ * Returns the properties of a `<dialog>` with which Escape calls `cancel` instead of closing the dialog, and does
+ * nothing while `isLocked`. A dialog that closed while its action runs would look as if the action had been cancelled.
  */
 export function closingOnlyBy(cancel: () => void, isLocked: boolean) {
   return {

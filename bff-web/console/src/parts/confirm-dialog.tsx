@@ -20,8 +20,9 @@ interface ConfirmDialogProps {
 }
 
 /**
- * Asks for confirmation, and runs an action. Both stay as they were when it opened: the page behind it keeps changing,
- * and "Pause" must not turn into "Resume" under the pointer. It stays open while the action runs.
+ * Asks for confirmation, and runs an action. The texts and the action stay as they were when the dialog opened: the
+ * page behind it keeps changing, and "Pause" must not turn into "Resume" under the pointer. The dialog stays open while
+ * the action runs.
  */
 export function ConfirmDialog(props: ConfirmDialogProps) {
   const { onClose } = props;

@@ -9,7 +9,7 @@ export interface Column<Row> {
 interface DataTableProps<Row> {
   /** For screen readers. */
   readonly caption: string;
-  /** The first one names the row. */
+  /** The first column names the row. */
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string;

@@ -9,7 +9,7 @@ interface PagerProps {
   readonly forward: string;
 }
 
-/** Buttons for the adjacent pages of a list; nothing if it has only one. */
+/** Buttons for the adjacent pages of a list; nothing if the list has only one page. */
 export function Pager({ pages, next, back, forward }: PagerProps) {
   if (next === undefined && pages.cursor === undefined) return null;
   const turn = (button: HTMLElement, cursor?: string): void => {

@@ -8,7 +8,9 @@ interface ShortHashProps {
   readonly digits?: number;
 }
 
-/** Shows the beginning of a hash; a click copies all of it, or shows it if the browser does not allow that. */
+/**
+ * Shows the beginning of a hash; a click copies all of it, or shows all of it if the browser does not allow copying.
+ */
 export function ShortHash({ hash, what, digits = 12 }: ShortHashProps) {
   const [copied, setCopied] = useState(false);
   const [isWhole, setWhole] = useState(false);

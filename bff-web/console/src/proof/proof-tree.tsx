@@ -15,7 +15,7 @@ const widthPx = 340;
 const boxPx = { width: 132, height: 28 };
 const offsetPx = 82;
 
-/** Draws the path as a tree. Hashes that were computed here are filled; those from the proof are not. */
+/** Draws the path as a tree. Hashes that were computed here are filled; hashes from the proof are not. */
 export function ProofTree({ steps, leaf, root, seq, size, valid }: ProofTreeProps) {
   const height = (steps.length + 1) * rowPx;
   const middle = widthPx / 2;

@@ -10,7 +10,10 @@ const intervalMs = { busy: 500, idle: 2_000 };
 /** Milliseconds between two updates of a proof's age. */
 const tickMs = 500;
 
-/** Has the nodes sign their heads while the tab is visible. Returns what that shows now: a proof expires. */
+/**
+ * Has the nodes sign their heads while the tab is visible. Returns the current finding, which changes with time because
+ * a proof expires.
+ */
 export function useAgreement(nodes: readonly ClusterNode[]): Finding {
   const [last, setLast] = useState({ finding: { kind: 'checking' } as Finding, checked: nodes });
   const [, setTick] = useState(0);

@@ -56,7 +56,7 @@ class ClusterSnapshot {
   }
 }
 
-/** A report needs only one node, so its failure must not name just the last one that was tried. */
+/** A report needs only one node, so its failure must not name just the last node that was tried. */
 function blameAllNodes(cause: unknown): never {
   if (!(cause instanceof GrapevineError) || !['UNAVAILABLE', 'UPSTREAM_TIMEOUT'].includes(cause.code)) throw cause;
   throw new GrapevineError(cause.code, 'No node responds.', { retryAfterSeconds: 1, cause });
@@ -90,7 +90,7 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
     overloaded: t.stringList({
       description:
         'The `name` of each node, and the `url` of each service, that has rejected a request for lack of CPU time in the last 10 s.',
-      // It reads the metrics of every process.
+      // This field reads the metrics of every process.
       extensions: { scope: operations.heads.scope, cost: 500 } satisfies FieldRules,
       resolve: (_look, _args, { cluster, gateways }) => overloadedProcesses(cluster, gateways),
     }),

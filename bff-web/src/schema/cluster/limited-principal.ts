@@ -16,7 +16,7 @@ builder.queryField('limitedPrincipals', (t) =>
   t.field({
     type: [LimitedPrincipalType],
     description: `Up to ${maxLimited} principals that were limited in the last 15 minutes, most refusals first. Without bffWeb.gatewayMetrics, only those of this BFF.`,
-    // It reads the metrics of every gateway and BFF.
+    // This field reads the metrics of every gateway and BFF.
     extensions: { scope: 'cluster:read', cost: 500 } satisfies FieldRules,
     resolve: async (_root, _args, { registry, gateways }) =>
       limitedIn(

@@ -48,7 +48,7 @@ const RevokePayloadType = builder.objectRef<RevokeResponse>('RevokePayload').imp
   }),
 });
 
-/** A node looks at all revocations for each of these. */
+/** A node scans all revocations for each of these fields. */
 const cost = 50;
 
 builder.queryField('revocations', (t) =>

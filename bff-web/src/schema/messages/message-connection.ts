@@ -61,7 +61,7 @@ export async function readMessages(topic: string, args: PageArguments, context: 
   const consistency = asked.consistency ?? context.consistency;
   const page = await context.cluster.messages(context.caller, requireTopicName(topic), { ...asked, consistency });
   context.reportPage(page);
-  // The page covers only its own token.
+  // The page was read with the token in its argument, so the token in the request's header is reported separately.
   if (asked.consistency !== undefined && context.consistency !== undefined) context.reportToken(context.consistency);
   return { ...page, direction: asked.direction };
 }

@@ -18,7 +18,7 @@ const MessageFilterType = builder.inputType('MessageFilter', {
 });
 type MessageFilter = typeof MessageFilterType.$inferInput;
 
-/** Longest possible author or key; longer ones would not fit into a URL either. */
+/** Longest possible author or key; longer values would not fit into a URL either. */
 const nameSchema = z
   .string()
   .max(256)

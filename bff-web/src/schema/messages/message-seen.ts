@@ -31,7 +31,7 @@ builder.subscriptionField('messageSeen', (t) =>
     args: { topic: t.arg.string({ required: true }) },
     extensions: { ...rules },
     subscribe(_root, { topic }, { cluster, caller }) {
-      // A node that refuses its stream looks like one that is down, and would be asked again for ever.
+      // A node that refuses its stream looks like a node that is down, and would be asked again for ever.
       requireScope(caller.identity, operations.stream.scope);
       return cluster.sightings(caller, requireTopicName(topic));
     },

@@ -54,7 +54,10 @@ export const MessageType = builder.objectRef<Message>('Message').implement({
     }) satisfies EveryField<PublicMessage>,
 });
 
-/** The nodes that are asked first may all lack a new message. With a token for it, only those that have it respond. */
+/**
+ * The nodes that are asked first may all be missing a new message. With a token for the message, only nodes that have
+ * the message respond.
+ */
 async function proofOf({ id, origin, seq }: Message, context: GraphContext): Promise<MessageProof | undefined> {
   const { cluster, caller, consistency, loaders } = context;
   const proof = await loaders.proofs.load(id);

@@ -141,8 +141,8 @@ async function payloadsOf(
   const { consistency } = context;
   const token = joinTokens(written, consistency === undefined ? undefined : decodeToken(consistency));
   context.reportToken(token);
-  // The first message with a key may have just arrived from another node. With the token, only a node that has it
-  // responds.
+  // The first message with a key may have just arrived from another node. With the token, only a node that has that
+  // message responds.
   const isRepeated = results.some(({ duplicate }) => duplicate);
   const earlier = isRepeated ? createLoaders(context.cluster, asReader(context.caller), written).messages : undefined;
   const payloads = results.map(async (result, i): Promise<PublishPayload> => {

@@ -2,8 +2,8 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import { readToken } from '../page-arguments.ts';
 
 /**
- * Returns the token at which a subscription starts: `since`, or one for the current state. The response begins only
- * after that, so a client gets everything that is published after it.
+ * Returns the token at which a subscription starts: `since`, or a token for the current state. The response begins only
+ * after the token is known, so a client gets everything that is published once the response has begun.
  */
 export async function startToken(cluster: ClusterClient, since: string | null | undefined): Promise<string> {
   return readToken(since, 'since') ?? (await cluster.currentToken());

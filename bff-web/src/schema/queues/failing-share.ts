@@ -2,7 +2,7 @@ import type { GroupActivity } from '@grapevine/shared/contracts/queues/queue-api
 
 /** Fewer failed attempts in a minute say little about a group, whatever their share. */
 const minFailed = 5;
-/** Retries hide occasional failures. From this share on, they slow a group down and soon become dead letters. */
+/** Retries hide occasional failures. From this share on, failures slow a group down and soon become dead letters. */
 const minShare = 0.1;
 
 type Attempts = Pick<GroupActivity, 'doneLastMinute' | 'failedLastMinute'>;

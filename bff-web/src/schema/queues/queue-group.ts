@@ -110,11 +110,11 @@ const QueueGroupPageType = builder.objectRef<GroupPage>('QueueGroupPage').implem
  * both.
  */
 export const queueRules: FieldRules = { scope: operations.defineGroup.scope };
-/** The same for reads. */
+/** Like `queueRules`, for reads. */
 export const inspectionRules: FieldRules = { scope: operations.inspectGroup.scope };
 /**
- * Milliseconds for which a list waits for the owners of its groups. One that hangs must not hide the groups of the
- * others.
+ * Milliseconds for which a list waits for the owners of its groups. An owner that hangs must not hide the groups of
+ * other owners.
  */
 const ownersMs = 2_000;
 /** A node counts what each group has not settled. */
@@ -149,7 +149,7 @@ builder.queryFields((t) => ({
   }),
 }));
 
-/** Replaces the groups of a page by those in the same page of their owners, as far as these respond. */
+/** Replaces each group of a page by its owner's version of the group, if the owner responds. */
 async function fromOwners(
   cluster: ClusterClient,
   caller: Caller,

@@ -26,7 +26,7 @@ const heightPx = 170;
 const shortestSeconds = 3 * 60;
 const longestSeconds = 15 * 60;
 
-/** A line chart of the last 15 minutes, with the newest values below the title, or those at the pointer. */
+/** A line chart of the last 15 minutes, with the newest values below the title, or the values at the pointer. */
 export function Chart({ title, note, moments, lines, format }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
@@ -100,7 +100,7 @@ function optionsFor(box: HTMLElement, lines: readonly Line[], format: (value: nu
   return {
     width: box.clientWidth,
     height: heightPx,
-    // Leaves room on the right for half of the last time label.
+    // Leaves space on the right for half of the last time label.
     padding: [8, 16, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 6 } },
@@ -120,7 +120,7 @@ function optionsFor(box: HTMLElement, lines: readonly Line[], format: (value: nu
         stroke: colour(stroke),
         width: 1.5,
         spanGaps: false,
-        // A single value between two unknown ones has no line, so it is drawn as a point.
+        // A single value between two unknown values has no line, so it is drawn as a point.
         points: { show: true, size: 4, filter: (shown: uPlot, at: number) => lonely(shown.data[at] ?? []) },
         ...(lines.length === 1 && index === 0 ? { fill: colour(`${stroke}-fill`) } : {}),
       })),

@@ -6,7 +6,7 @@ import { Card } from '../card.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
 import { ErrorNotice } from '../error-notice.tsx';
 
-/** What takes the space of each node, and when its disk is full. */
+/** Shows what uses the disk space of each node, and when each disk will be full. */
 export function DiskSpace({ space }: { readonly space: Asked<NodeSpace[]> }) {
   const { data: nodes = [], problem } = space;
   return (

@@ -4,11 +4,11 @@ import { links } from '../../route.ts';
 
 interface MatrixProps {
   readonly cluster: Cluster;
-  /** Whether the nodes lack only the newest messages, as they always do while messages arrive. */
+  /** Whether the nodes are missing only the newest messages, as they always do while messages arrive. */
   readonly isInStep: boolean;
 }
 
-/** Shows the state of every node compared with every other one. */
+/** Shows the state of every node compared with every other node. */
 export function Matrix({ cluster, isInStep }: MatrixProps) {
   const names = cluster.nodes.map(({ name }) => name);
   return (

@@ -14,7 +14,7 @@ interface NodeTableProps {
   readonly cluster: Cluster;
   /** The newest statistics. */
   readonly sample: Figures | undefined;
-  /** Whether the nodes lack only the newest messages. */
+  /** Whether the nodes are missing only the newest messages. */
   readonly isInStep: boolean;
 }
 

@@ -3,7 +3,7 @@ interface ReleaseProps {
   readonly commit: string | null;
 }
 
-/** Digits of a commit that are shown. The title has all. */
+/** Digits of a commit that are shown. The tooltip has the whole hash. */
 const shownDigits = 7;
 
 /** Shows the version and the commit that a process runs. */

@@ -17,7 +17,8 @@ interface RepairDialogProps {
 
 /** Shows what a repair would do, asks for confirmation, and shows the result. */
 export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
-  // The plan that it shows is for these nodes, whatever the page compares by now.
+  // The dialog keeps the nodes that it was opened with, because its plan is for these nodes, even if the page now
+  // compares others.
   const [{ origin, keep, node }] = useState(chosen);
   const dialog = useRef<HTMLDialogElement>(null);
   const [plan, setPlan] = useState<RepairReport | undefined>();

@@ -16,7 +16,7 @@ export interface Start {
 interface VerdictBannerProps {
   readonly cluster: Cluster;
   readonly health: ShownHealth;
-  /** Of the server's verdict. */
+  /** The start of the server's verdict. */
   readonly reported: Start;
 }
 

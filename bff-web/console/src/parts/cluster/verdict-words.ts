@@ -9,7 +9,10 @@ export interface VerdictWords {
   readonly detail: string;
 }
 
-/** What a problem means for the replicas. In other states, it does not concern them. */
+/**
+ * The tone and the explanation for each replica state that is itself a fault. In all other states, the problem does not
+ * concern the replicas.
+ */
 const faults: Partial<Record<ReplicaState, readonly [tone: string, detail: string]>> = {
   invalid: ['damaged', 'A response was changed or replayed on its way here, so do not trust this page.'],
   forked: ['forked', 'This is a fork, not lag. An operator must resolve it.'],

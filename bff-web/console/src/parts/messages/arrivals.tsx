@@ -6,7 +6,7 @@ interface ArrivalsProps {
   readonly seen: ReadonlyMap<string, number>;
 }
 
-/** Shows the delay of each node after the first one. */
+/** Shows the delay of each node after the first node. */
 export function Arrivals({ nodes, seen }: ArrivalsProps) {
   const first = Math.min(...seen.values());
   return (

@@ -7,7 +7,9 @@ export interface TypedMessage {
   readonly headers: string;
 }
 
-/** The content type of a body for which none is given. Only objects and arrays count as JSON: `42` may be a text. */
+/**
+ * The content type of a body for which none is given. Only objects and arrays are treated as JSON: `42` may be a text.
+ */
 export function detectedType(body: string): string {
   return /^\s*[[{]/.test(body) && isJson(body) ? 'application/json' : 'text/plain';
 }

@@ -9,7 +9,10 @@ import { mayDiscard, mayRedrive } from './letter-actions.tsx';
 
 interface BulkActionsProps {
   readonly group: QueueGroup;
-  /** How many dead letters the operator sees, and how their ids are found. A dialog keeps both as it got them. */
+  /**
+   * How many dead letters the operator sees, and how their ids are found. A dialog keeps the values that both had when
+   * it opened.
+   */
   readonly total: number;
   readonly find: (after: string | null) => Promise<FoundLetters>;
   /** Follows the verb on the buttons, such as `all`. */
@@ -73,7 +76,7 @@ export function BulkActions({ group, total, find, which, fullWhich = which, chil
   );
 }
 
-/** Returns what became of the dead letters. `stop` ends it after the request in progress. */
+/** Returns what became of the dead letters. `stop` ends the work after the request in progress. */
 async function clearAll(
   { operation, past }: Action,
   group: string,

@@ -38,7 +38,7 @@ export function DeadJob({ group, id }: DeadJobProps) {
 }
 
 function Letter({ group, id, letter }: DeadJobProps & { readonly letter: Message }) {
-  // A dead letter is a job of the group that has the name of its topic, until it is redriven or discarded.
+  // Until it is redriven or discarded, a dead letter is a job of the group that is named like the dead-letter topic.
   const { data, problem, again } = usePolledQuery('job', { group: letter.topic, id: letter.id });
   const [outcome, setOutcome] = useState('');
   const isOpen = data?.job.state === 'waiting' || data?.job.state === 'running';

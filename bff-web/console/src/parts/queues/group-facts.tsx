@@ -9,7 +9,7 @@ interface GroupProps {
   readonly group: QueueGroup;
 }
 
-/** What a group has to do at present. */
+/** Shows a group's current backlog and activity. */
 export function GroupFigures({ group }: GroupProps) {
   const { depth, maxDepth, oldestAt, inFlight, maxInFlight, activity, retrying, deadLetters, owner } = group;
   return (

@@ -19,10 +19,16 @@ interface LetterReasonsProps {
   readonly onDone: (outcome: string) => void;
 }
 
-/** Up to this many dead letters, they are counted again whenever their number changes. More take a node too long. */
+/**
+ * Up to this many dead letters, the summary is read again whenever their number changes. Counting more takes a node too
+ * long.
+ */
 const maxFollowed = 2_000;
 
-/** Shows dead letters by their reasons, and redrives or discards those of one reason, or all that were counted. */
+/**
+ * Shows dead letters by their reasons, and redrives or discards the letters with one reason, or all letters that were
+ * counted.
+ */
 export function LetterReasons({ group, summary: { data, problem, isAsking, again }, onDone }: LetterReasonsProps) {
   const may = useMay();
   const summary = data?.deadLetterSummary;

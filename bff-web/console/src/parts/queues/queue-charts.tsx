@@ -12,7 +12,7 @@ interface Sample {
   readonly group: QueueGroup | undefined;
 }
 
-/** Charts of a group since its page was opened. No server keeps a history for each group. */
+/** Charts of a group since its page was opened. No server keeps a history per group. */
 export function QueueCharts({ group }: Pick<Sample, 'group'>) {
   const [samples, setSamples] = useState<readonly Sample[]>([]);
   useEffect(() => setSamples((before) => [...before, { group, at: Date.now() }].slice(-maxSamples)), [group]);

@@ -7,7 +7,7 @@ import { Untrusted } from '../untrusted.tsx';
 export function WorkerTable({ workers }: { readonly workers: readonly Worker[] | undefined }) {
   if (workers === undefined) return <p class="note">The node that delivers its jobs does not report workers.</p>;
   if (workers.length === 0) return <p class="note">No worker has asked the node that delivers its jobs.</p>;
-  // In the order of their last requests, the rows would swap all the time.
+  // Sorted by name. In the order of their last requests, the rows would swap all the time.
   const byName = workers.toSorted((a, b) => a.principal.localeCompare(b.principal));
   return (
     <>
