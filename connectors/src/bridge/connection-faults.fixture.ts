@@ -12,13 +12,13 @@ import type { Target } from './outgoing/target.ts';
 export interface TestSource {
   /** `host:port` of the server. */
   readonly address: string;
-  /** Reaches the server at `address`. It should give up on a silent one within about a second. */
+  /** Reaches the server at `address`. The source should give up on a silent server within about a second. */
   openSource(address: string, start: Start, receipts: ReceiptTopic): Promise<Source>;
   /** Bypasses the relay, as another program would. */
   add(body: string): Promise<unknown>;
 }
 
-/** The same in a system that can also be a target. */
+/** A `TestSource` in a system that can also be a target. */
 export interface TestStream extends TestSource {
   /** For the topic `topic`. */
   openTarget(address: string): Promise<Target>;
@@ -87,7 +87,7 @@ async function incoming(stream: TestSource, relay: Relay, beforeEach: () => void
   for (const body of bodies) {
     beforeEach();
     await stream.add(body);
-    // No later message helps to reveal the loss of this one.
+    // No later message helps to reveal the loss of this message.
     await until(`${body} is copied`, () => cluster.bodiesIn('copies').includes(body));
   }
   await until('the route has recovered', async () => (await route.report()).state === 'copying');

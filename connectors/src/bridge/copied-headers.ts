@@ -40,7 +40,7 @@ interface Others {
 }
 
 const reserved: ReadonlySet<string> = new Set([...Object.values(copyHeaders), pathHeader]);
-/** They say when and to whom queues deliver a message. */
+/** These headers say when and to whom queues deliver a message. */
 const deliveryHeaders = [...timeHeaders, groupHeader, jobAuthorHeader, jobKeyHeader, runHeader];
 /** Headers that are not copied: they apply only to the original, or the bridge replaces them. */
 const dropped: ReadonlySet<string> = new Set([...deliveryHeaders, encodingHeader, pathHeader]);
@@ -55,8 +55,8 @@ const jobHeaders: ReadonlySet<string> = new Set([
 const isPlain = (value: string): boolean => value !== '' && value === value.trim() && !/[\r\n\0]/.test(value);
 
 /**
- * Returns the headers with which another system stores a message. `path`: the places where it was. `bodyName`: the name
- * that the system needs for the body, if any.
+ * Returns the headers with which another system stores a message. `path`: the locations that the message has passed.
+ * `bodyName`: the name that the system needs for the body, if any.
  */
 export function headersOfCopy(
   { id, topic, key, author, contentType, headers }: Job,
@@ -83,8 +83,8 @@ export function headersOfCopy(
 }
 
 /**
- * Returns the headers of a copy in another topic, which has a key and a content type of its own, and holds bytes in the
- * same form.
+ * Returns the headers of a copy in another topic. Such a copy needs no headers for its key and content type, and stores
+ * bytes like the original.
  */
 export function headersInTopic({ id, topic, author, headers }: Job, path: readonly string[]): Headers {
   return {
@@ -103,7 +103,7 @@ export interface CopiedParts {
   readonly headers: Headers;
 }
 
-/** The reverse of `headersOfCopy`. Other programs need none of its headers. */
+/** The reverse of `headersOfCopy`. All these headers are optional, because other programs do not write them. */
 export function partsInHeaders(copied: Headers): CopiedParts {
   const { [copyHeaders.contentType]: contentType, [copyHeaders.key]: plainKey } = copied;
   const others = othersIn(copied[copyHeaders.others]);
@@ -121,7 +121,7 @@ export function withoutJobHeaders(headers: Headers): Headers {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !jobHeaders.has(name)));
 }
 
-/** Ignores what no bridge has written. */
+/** Ignores a value that is not in the format that bridges write. */
 function othersIn(text = '{}'): Others {
   try {
     const { key, headers } = Object(JSON.parse(text)) as Others;

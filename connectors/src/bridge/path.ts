@@ -1,6 +1,6 @@
 /**
- * Names the places in which a message was before it was copied to this one, separated by spaces. A message is never
- * copied to a place where it was.
+ * Lists the locations (topics and streams) that a message has passed before it was copied here, separated by spaces. A
+ * message is never copied back to one of these locations.
  */
 export const pathHeader = 'grapevine-path';
 

@@ -36,7 +36,8 @@ export class RouteMetrics {
   }
 
   /**
-   * `name`: that of a route, or of a part of it, such as `ROUTE/TOPIC`. The route fails while one of its parts does.
+   * `name`: the name of a route, or of a part of a route, such as `ROUTE/TOPIC`. The route fails while one of its parts
+   * does.
    */
   setFailing(name: string, isFailing: boolean): void {
     const route = routeOf(name);

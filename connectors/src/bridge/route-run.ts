@@ -47,7 +47,7 @@ export class RouteRun implements Stoppable {
     return this.#stopping.signal;
   }
 
-  /** The next pause is a short one again. */
+  /** Resets the backoff, so that the next pause is short. */
   succeeded(): void {
     this.#attempt = 0;
     this.state.succeeded();

@@ -29,7 +29,7 @@ export function startRoute(
   return new PatternRoute(name, config, { ...ports, startRoute: startTopic });
 }
 
-/** `whole`: the route that this one is a part of. Its topics say what a new stream is for. */
+/** `whole`: the route that this route is a part of. Its topics say what a new stream is for. */
 function startOutgoing(
   name: string,
   config: OutgoingConfig,

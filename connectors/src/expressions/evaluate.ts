@@ -9,8 +9,8 @@ import jsonata from 'jsonata';
 import type { Evaluation, Input, Verdict } from './evaluation.ts';
 
 /**
- * Nested expressions, of which a recursive call takes about three, and items of a list. They end common mistakes sooner
- * than the limits of the process, and with a position.
+ * The maximum depth of nested expressions (a recursive call takes about three levels), and the maximum length of a
+ * list. These limits stop common mistakes sooner than the limits of the process do, and report a position.
  */
 const limits = { stack: 2_000, sequence: 1_000_000 };
 /** Bytes of a new body: the most that a node can be configured to accept. */
@@ -45,8 +45,8 @@ export async function evaluate({ expressions: { filter, body }, input }: Evaluat
 }
 
 /**
- * JSONata has no options for these. `$now`, `$millis` and `$toMillis` use `new Date()`; `$random` and `$shuffle` use
- * `Math.random`.
+ * JSONata has no options for its clock and its random numbers. `$now`, `$millis` and `$toMillis` use `new Date()`;
+ * `$random` and `$shuffle` use `Math.random`.
  */
 function fixTimeAndRandomness({ timeMs = 0, seed }: Input): void {
   globalThis.Date = new Proxy(SystemDate, {

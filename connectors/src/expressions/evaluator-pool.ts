@@ -8,14 +8,14 @@ import { Evaluator } from './evaluator.ts';
  */
 export type Evaluate = (input: Input, signal: AbortSignal) => Promise<Verdict>;
 
-/** Processes of one service. At their limit of memory, they leave it a quarter of 1 GiB. */
+/** The most evaluator processes of one service. At their memory limit, they leave the service a quarter of 1 GiB. */
 const maxEvaluators = 3;
 
 /** The evaluators that the routes or endpoints of a service share. They start when they are needed. */
 export class EvaluatorPool {
-  /** The one that was used last is at the end, so that the others stay idle and end. */
+  /** The evaluator that was used last is at the end, so that the others stay idle and end. */
   readonly #idle: Evaluator[] = [];
-  /** At most one for each route or endpoint. */
+  /** At most one waiting call per route or endpoint. */
   readonly #waiting: (() => void)[] = [];
   #busy = 0;
 

@@ -21,7 +21,7 @@ export class Evaluator {
   readonly #child = fork(program, { execArgv, env: { TZ: 'UTC' }, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   #pending: (PromiseWithResolvers<Verdict> & Evaluation) | undefined;
   #timer: NodeJS.Timeout | undefined;
-  /** Until then, no message can be the reason why it ends. */
+  /** Until the process is ready, no message can be the reason why it ends. */
   #isReady = false;
   #hasEnded = false;
 
@@ -72,7 +72,7 @@ export class Evaluator {
 
 function limitOf(signal: NodeJS.Signals | null, { expressions }: Evaluation): string | undefined {
   if (signal === limitSignals.time) return `jsonata: took more than ${expressions.timeoutMs} ms of CPU time`;
-  // V8 ends a process with one of the last two if its heap is full, or an object is too large.
+  // V8 ends a process with one of the last two signals if its heap is full, or an object is too large.
   const isMemory = signal === limitSignals.memory || signal === 'SIGABRT' || signal === 'SIGTRAP';
   return isMemory ? `jsonata: needed more memory than its process has (${maxMemoryMiB} MiB)` : undefined;
 }

@@ -21,7 +21,7 @@ export async function reshapeJob(job: Job, evaluate: Evaluate, signal: AbortSign
   return verdict.kind === 'unchanged' ? job : undefined;
 }
 
-/** A new body is text, even if the old one was bytes in base64. */
+/** A new body is text, even if the old body was bytes in base64. */
 export function headersOfText(headers: Job['headers']): Job['headers'] {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== encodingHeader));
 }

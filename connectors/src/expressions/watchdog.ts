@@ -1,10 +1,10 @@
 /**
- * Limits an evaluation from a second thread, because the first one cannot interrupt a regular expression or a built-in
- * function.
+ * Limits an evaluation from a second thread, because the first thread cannot interrupt a regular expression or a
+ * built-in function.
  */
 import { type limitSignals, maxMemoryMiB } from './evaluation.ts';
 
-/** Time between two checks, in milliseconds. A process can fill about 20 MiB in it. */
+/** Time between two checks, in milliseconds. A process can fill about 20 MiB in that time. */
 const checkMs = 10;
 /**
  * The cells of the shared memory. `running` has the number of the current evaluation, `idle`, or `ended` once it has
@@ -41,7 +41,7 @@ export class Watched {
   }
 }
 
-/** Blocks until an evaluation exceeds a limit, and returns which one. Sleeps while none runs. */
+/** Blocks until an evaluation exceeds a limit, and returns which limit. Sleeps while none runs. */
 export function watch(cells: Int32Array, usage: Usage): keyof typeof limitSignals {
   for (;;) {
     Atomics.wait(cells, running, idle);

@@ -67,7 +67,9 @@ export class EndpointBreaker {
   }
 }
 
-/** Whether the receiver works, but does not accept this message. 408 and 429 say that it is too busy for any. */
+/**
+ * Whether the receiver works, but does not accept this message. 408 and 429 say that it is too busy for any message.
+ */
 function isRefusal(status: number | undefined): boolean {
   return status !== undefined && status >= 400 && status < 500 && status !== 408 && status !== 429;
 }

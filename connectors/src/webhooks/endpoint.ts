@@ -59,7 +59,7 @@ export interface EndpointReport extends State, Partial<GroupReport> {
  * Time for open requests to finish when the endpoint stops, in milliseconds. The whole process must stop within 9 s.
  */
 const drainMs = 5_000;
-/** Time for this, and for the work queue to learn what became of the requests. */
+/** Time for `drainMs`, and for reporting the outcomes of the requests to the work queue. */
 const stopMs = 7_000;
 /** Pause after an error of the work queue that retries cannot solve, such as a missing permission. */
 const problemPauseMs = 10_000;
@@ -122,7 +122,8 @@ export class Endpoint implements Stoppable {
   async #run(): Promise<void> {
     const { signal } = this.#stopping;
     const { queue, metrics, logger } = this.#ports;
-    // Only a new group skips something: it begins with the messages since the first attempt to define it.
+    // `skipBefore` has an effect only on a new group, which begins with the messages since the first attempt to define
+    // it.
     let skipBefore: Date | undefined;
     while (!signal.aborted) {
       try {
@@ -217,7 +218,7 @@ export class Endpoint implements Stoppable {
     const reason = outcome.kind === 'gone' ? 'the receiver wants no more webhooks (410)' : outcome.reason;
     this.#reason = reason;
     if (outcome.kind === 'gone') {
-      // Every node remembers it, so it lasts until an operator lets the group continue.
+      // Every node stores the pause, so the pause lasts until an operator lets the group continue.
       await queue.define({ paused: true });
       logger.error({ ...delivery, reason }, 'this endpoint is paused until an operator lets it continue');
       throw new JobPostponed(reason, 0);
@@ -240,8 +241,8 @@ function maxAttemptsOf(delaysMs: readonly number[]): number {
 
 /**
  * Returns how long to wait after attempt number `attempt` (from 1) has failed. Up to a fifth of the delay is random, so
- * that webhooks that failed together do not return together. If an operator has allowed further attempts, these get the
- * last delay.
+ * that webhooks that failed together do not return together. If an operator has allowed more attempts, these attempts
+ * get the last delay.
  */
 function retryDelayMs(delaysMs: readonly number[], attempt: number, random: Random): number {
   return (delaysMs[attempt - 1] ?? delaysMs.at(-1) ?? 0) * (1 - random.float() / 5);

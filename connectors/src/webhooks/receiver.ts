@@ -12,14 +12,14 @@ import { release } from '@grapevine/shared/process/release.ts';
 import type { Failure } from './endpoint-breaker.ts';
 
 const secretPrefix = 'whsec_';
-/** Longer waits count as an hour: a mistake of the receiver must not stop its webhooks for days. */
+/** Longer waits are shortened to an hour: a mistake of the receiver must not stop its webhooks for days. */
 const longestWaitMs = 3_600_000;
 
 /** A webhook as the headers describe it. */
 interface SignedContent {
   /** Stays the same when the webhook is sent again, so that receivers can recognise repetitions. */
   readonly id: string;
-  /** When it is sent. Receivers refuse old ones. */
+  /** When the webhook is sent. Receivers refuse old timestamps. */
   readonly atMs: number;
   readonly body: string;
 }
@@ -51,7 +51,7 @@ export interface ReceiverOptions {
 /** The server that an endpoint's URL names. */
 export class Receiver {
   readonly #config: EndpointConfig;
-  /** With names in lower case, so that a configured header replaces the default one. */
+  /** With names in lower case, so that a configured header replaces the default header. */
   readonly #headers: Readonly<Record<string, string>>;
   readonly #url: URL;
   readonly #rules: TargetRules;
@@ -75,7 +75,8 @@ export class Receiver {
   async send(webhook: Webhook, nowMs: number, signal: AbortSignal): Promise<WebhookOutcome> {
     const { url, secrets, timeoutMs, concurrency } = this.#config;
     const { id, topic, text, contentType } = webhook;
-    // The timeout begins when there is room for the request. Those before it end within their own.
+    // The timeout begins only when a connection is free for the request. Earlier requests end within their own
+    // timeouts, so this wait is bounded.
     while (this.#open.size >= concurrency) await Promise.race(this.#open);
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     this.#open.add(ended);
@@ -109,7 +110,7 @@ export class Receiver {
 
   #post(headers: Readonly<Record<string, string>>, body: string, signal: AbortSignal): Promise<StreamedResponse> {
     const { hostname, pathname, search } = this.#url;
-    // Sockets look names up, but not addresses, so these are checked here.
+    // Sockets call the lookup function only for names, not for IP addresses, so addresses are checked here.
     const reason = isIP(hostname.replace(/^\[|\]$/g, '')) === 0 ? undefined : this.#rules.reasonAgainst(hostname);
     if (reason !== undefined) return Promise.reject(new Error(reason));
     const request = {
@@ -136,8 +137,8 @@ function outcomeOf({ status, headers }: StreamedResponse, nowMs: number, url: st
 }
 
 /**
- * Returns the headers with which a receiver verifies a webhook, as in Standard Webhooks 1.0. There is one signature for
- * each secret, so that receivers can change to a new one at any time.
+ * Returns the headers with which a receiver verifies a webhook, as in Standard Webhooks 1.0. There is one signature per
+ * secret, so that receivers can change to a new secret at any time.
  */
 function signatureHeaders({ id, atMs, body }: SignedContent, secrets: readonly string[]): Record<string, string> {
   const timestamp = Math.floor(atMs / 1_000).toString();

@@ -28,7 +28,7 @@ export class ConfiguredParts<Settings, Part extends Stoppable> implements Stoppa
     return this.#running.has(name);
   }
 
-  /** Starts new parts, stops removed ones, and restarts those whose settings have changed. */
+  /** Starts new parts, stops removed parts, and restarts the parts whose settings have changed. */
   apply(all: Readonly<Record<string, Settings>>): Promise<void> {
     this.#applied = this.#applied.then(async () => {
       const ended = [...this.#running].filter(([name, { settings }]) => !isDeepStrictEqual(settings, all[name]));

@@ -7,7 +7,7 @@ import type { Registry } from '@prometheus-io/client';
 
 export interface OperationsSources {
   readonly registry: Registry;
-  /** Further pages by path, such as `/endpoints`. Each returns what is sent as JSON. */
+  /** Additional pages by path, such as `/endpoints`. Each returns what is sent as JSON. */
   readonly reports: Readonly<Record<string, () => Promise<object>>>;
   /** Why the gateway does not respond; undefined if it does. */
   readonly failure: () => { readonly message: string } | undefined;

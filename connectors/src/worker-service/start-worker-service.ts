@@ -11,7 +11,7 @@ import { ConfiguredParts } from './configured-parts.ts';
 import { connectToGateway } from './connect-to-gateway.ts';
 import { createOperationsServer } from './operations-server.ts';
 
-/** A service that is a client of the gateway, and runs one part for each name in its configuration. */
+/** A service that is a client of the gateway, and runs one part per name in its configuration. */
 export interface WorkerService<Settings> {
   /** The name of the service, and of its section in the configuration. */
   readonly name: 'webhooks' | 'bridge';

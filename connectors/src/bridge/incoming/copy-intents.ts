@@ -1,7 +1,7 @@
 /**
  * A write-ahead record for routes whose idempotency keys have no marks. If their stream loses copied messages
- * unnoticed, new messages get the keys of those, and are skipped. The saved position lags behind, so such a route
- * records the last message of each batch before it publishes it.
+ * unnoticed, new messages get the keys of the lost messages, and are skipped. The saved position lags behind, so such a
+ * route records the last message of each batch before it publishes it.
  */
 import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
 import { z } from 'zod';
@@ -11,7 +11,7 @@ import type { Copied, SourceMessage } from './source.ts';
 const intentSchema = z.object({ place: z.string(), keyPlace: z.string(), position: z.string(), mark: z.string() });
 type Intent = z.output<typeof intentSchema>;
 
-/** Processes whose last intents are read: one page. Earlier ones were overtaken long ago. */
+/** Processes whose last intents are read: one page. The intents of earlier processes were overtaken long ago. */
 const maxProcesses = 100;
 /** Orders the sequence numbers of JetStream and the entry ids of Redis. */
 const { compare } = new Intl.Collator('en', { numeric: true });
@@ -19,7 +19,7 @@ const { compare } = new Intl.Collator('en', { numeric: true });
 /** The furthest message that any instance of a route has begun to copy. */
 export class CopyIntents {
   readonly #topic: string;
-  /** Each process has its own, so that a slow instance does not replace the intent of a faster one. */
+  /** Each process has its own key, so that a slow instance does not replace the intent of a faster instance. */
   readonly #key = crypto.randomUUID();
   #furthest: Intent | undefined;
 

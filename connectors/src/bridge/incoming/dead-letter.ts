@@ -16,7 +16,7 @@ const maxOriginLength = 1_024;
 
 /**
  * Returns the dead letter for a message of an incoming route, in forms to try in turn: as the message is, as JSON with
- * all its parts, and without content. The cluster accepts the last one for every message. `route`: `bridge/NAME`.
+ * all its parts, and without content. The cluster accepts the last form for every message. `route`: `bridge/NAME`.
  */
 export function deadLetterForms(route: string, draft: Draft, reason: string): readonly Publication[] {
   const { topic, idempotencyKey, ...content } = draft.original ?? draft.publication;

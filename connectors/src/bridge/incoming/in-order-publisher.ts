@@ -10,16 +10,16 @@ import type { Draft } from './incoming-drafts.ts';
 const maxRequestItems = 100;
 /** Bytes of JSON in a request with several messages: well below the API's limit of 2 MiB. */
 const maxRequestBytes = 512 * 1024;
-/** Requests at the same time. More of them hide the time that each one takes; a node stores them together. */
+/** Requests at the same time. Concurrent requests hide the latency of each request; a node stores them together. */
 const lanes = 4;
 /** A queue that is full for a few seconds only slows the route down, as it is meant to. */
 const attemptsBeforeWarning = 10;
-/** Reasons besides its size for which a whole request can be refused because of one message in it. */
+/** Error codes, apart from size limits, with which a whole request can be refused because of one message in it. */
 const causedByContent: readonly string[] = ['INVALID_ARGUMENT', 'FORBIDDEN'];
 /** Reasons that lie in the configuration, not in the message. */
 const causedByCredentials: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'UNKNOWN_CELL', 'WRONG_CELL'];
 
-/** The messages that a source with receipts has returned together. Those that were left out have no draft. */
+/** The messages that a source with receipts has returned together. Messages that were left out have no draft. */
 export interface Batch {
   readonly count: number;
   readonly receiptOf: (start: number, end: number) => Publication;
@@ -32,8 +32,8 @@ interface RequestOptions {
 }
 
 /**
- * Publishes the messages of an incoming route. Those with the same key go in one request after the other, so that they
- * keep their order, and so do all without a key.
+ * Publishes the messages of an incoming route. Messages with the same key are sent in consecutive requests, so that
+ * they keep their order. The same holds for all messages without a key.
  */
 export class InOrderPublisher {
   readonly #route: string;
@@ -55,8 +55,8 @@ export class InOrderPublisher {
   }
 
   /**
-   * Returns how many messages were rejected. These are in the dead-letter topic, with the reason. Throws if the cluster
-   * accepts nothing at present, or not from this bridge; repeating the call stores nothing twice.
+   * Returns how many messages were rejected. Rejected messages are in the dead-letter topic, with the reason. Throws if
+   * the cluster accepts nothing at present, or not from this bridge; repeating the call stores nothing twice.
    */
   async publish(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
     for (const draft of drafts) if (draft.defect !== undefined) await this.#bury(draft, draft.defect, signal);
@@ -65,7 +65,8 @@ export class InOrderPublisher {
     const ended = AbortSignal.any([signal, failed.signal]);
     const publishing = lanesOf(intact).map((lane) => this.#publishInOrder(lane, ended));
     const rejected = await Promise.all(publishing).catch((error: unknown) => {
-      // A lane that waits for room would otherwise continue beside the next attempt, and after the route has stopped.
+      // A lane that waits for free space would otherwise continue beside the next attempt, and after the route has
+      // stopped.
       failed.abort();
       throw error;
     });
@@ -74,7 +75,7 @@ export class InOrderPublisher {
 
   /**
    * Like `publish`, but one request after the other, each with the receipt for its messages. A request that is refused
-   * is halved until the cause is alone, and its dead letter then goes with the receipt.
+   * is halved until the refused message is alone. That message's dead letter then goes with the receipt.
    */
   async publishWithReceipts(drafts: readonly Draft[], batch: Batch, signal: AbortSignal): Promise<number> {
     const open = drafts.length === 0 ? [drafts] : [...requestsOf(drafts, maxRequestItems - 1)];
@@ -99,7 +100,10 @@ export class InOrderPublisher {
     return rejected;
   }
 
-  /** Publishes drafts with their receipt, or returns why not. A single one is refused only for good. */
+  /**
+   * Publishes drafts with their receipt, or returns why they were refused. For a single draft, only a permanent refusal
+   * is returned.
+   */
   async #reasonAgainst(
     drafts: readonly Draft[],
     receipt: Publication,
@@ -107,7 +111,7 @@ export class InOrderPublisher {
   ): Promise<string | undefined> {
     const messages = [...drafts.map(({ publication }) => publication), receipt];
     const options = { signal, atomic: true };
-    // A queue may never have room for all of them at once.
+    // A queue may never have enough free space for the whole batch, so a batch does not wait for `QUEUE_FULL` to end.
     const refusals = await (drafts.length > 1
       ? this.#refusalsOf(messages, options).catch((error) => (isQueueFull(error) ? [error] : Promise.reject(error)))
       : this.#refusalsWhenRoom(messages, options));
@@ -165,7 +169,8 @@ export class InOrderPublisher {
   }
 
   /**
-   * Publishes messages, and returns for each why it was refused for good, or undefined. Throws for all other failures.
+   * Publishes messages, and returns per message why it was refused for good, or undefined. Throws for all other
+   * failures.
    */
   async #refusalsOf(
     messages: readonly Publication[],

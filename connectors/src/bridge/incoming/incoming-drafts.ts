@@ -13,11 +13,11 @@ export interface Draft {
   /** The publication before an expression has reshaped it. */
   readonly original?: Draft['publication'];
   readonly storedMs?: number | undefined;
-  /** Among the messages that were read with it. */
+  /** The message's index in the batch that it was read with. */
   readonly index: number;
-  /** The place and the position at which the source has it. */
+  /** The stream and the position at which the source has the message. */
   readonly origin: string;
-  /** Why it must not be published. */
+  /** Why the message must not be published. */
   readonly defect: string | undefined;
 }
 
@@ -43,14 +43,15 @@ export class IncomingDrafts {
     this.#topic = topic;
     this.#allowsJobHeaders = allowJobHeaders;
     this.#cluster = cluster;
-    // Two routes can copy the same messages to different topics. A hash, because a name can be longer than a key.
+    // Two routes can copy the same messages to different topics. The prefix is a hash, because a name can be longer
+    // than a key.
     const parts = renumberings === 0 ? [keyPlace, topic] : [keyPlace, topic, renumberings];
     if (keyRoute !== undefined) parts.push(keyRoute);
     this.#keyPrefix = hash('sha256', JSON.stringify(parts)).slice(0, 32);
     this.#hasMarkedKeys = hasMarkedKeys;
   }
 
-  /** Leaves out messages that were in their topic before. */
+  /** Leaves out messages that have already passed through their target topic, so that no message loops. */
   draftsOf(messages: readonly SourceMessage[]): Draft[] {
     return messages.flatMap((message, index) => {
       const topic = this.#topic.replaceAll('{subject}', () => message.subject.replaceAll('.', '/'));

@@ -81,9 +81,9 @@ export class IncomingRoute implements Stoppable {
     const { signal: cancelled } = this.#cancelling;
     const { grapevine, openSource, evaluate, clock, metrics, logger } = this.#ports;
     if (this.#start === 'new') {
-      // If the source is away, the next attempt copies what arrives in the meantime.
+      // If the source is unreachable, the next attempt copies what arrives in the meantime.
       this.#start = new Date(clock.wallMs());
-      // Before the calls to the gateway, which can take long.
+      // Finds the end before the calls to the gateway, which can take long.
       this.#start = await this.#findEnd();
     }
     const cluster = await clusterName(grapevine, clock.wallMs());
@@ -146,14 +146,17 @@ export class IncomingRoute implements Stoppable {
     this.#ports.metrics.setDelay(this.name, delay?.seconds);
   }
 
-  /** Returns where the stream ends now. Unlike a time, that needs no clock, and no ids that are made from one. */
+  /**
+   * Returns the current end of the stream. Unlike a start time, a position depends neither on a clock nor on ids that
+   * are made from a clock.
+   */
   async #findEnd(): Promise<Copied> {
     const source = await this.#ports.openSource('new', this.#receipts);
     await source.close();
     return { place: source.place, ...source.start };
   }
 
-  /** Whether the stream has lost this message, so that another one can get its position. */
+  /** Whether the stream has lost this message, so that another message can get its position. */
   async #hasLost(message: Copied | undefined): Promise<boolean> {
     if (message === undefined) return false;
     const source = await this.#ports.openSource(message, this.#receipts);

@@ -14,11 +14,12 @@ interface KeyPorts {
 const reviewMs = 10_000;
 
 /**
- * Decides whether the idempotency keys of a route contain its name. Without it, they are those of release 0.5.0, and
- * equal for all routes from one source to one topic. A route keeps these if it can, to recognize what that release has
- * copied. It claims them in the cluster, and gives way to an earlier claim of a route that makes other bodies.
+ * Decides whether the idempotency keys of a route contain its name. Without the name, the keys have the format of
+ * release 0.5.0, and are equal for all routes from one source to one topic. A route keeps the old keys if it can, to
+ * recognize what that release has copied. The route claims the old keys in the cluster, and gives way to an earlier
+ * claim of a route that makes other bodies.
  *
- * This class can go once no saved position lacks `keyRoute`. That needs a release that gives every route its own keys,
+ * This class can go once every saved position has `keyRoute`. That needs a release that gives every route its own keys,
  * after which a route that reads its source again no longer recognizes its earlier copies.
  */
 export class OwnKeys {

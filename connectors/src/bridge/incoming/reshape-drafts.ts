@@ -3,8 +3,8 @@ import { headersOfText } from '../../expressions/reshape-job.ts';
 import type { Draft } from './incoming-drafts.ts';
 
 /**
- * Applies the expressions of an incoming route. A message for which one fails keeps its body and gets a defect, so that
- * it becomes a dead letter. Throws like `evaluate`.
+ * Applies the expressions of an incoming route. A message for which an expression fails keeps its body and gets a
+ * defect, so that it becomes a dead letter. Throws like `evaluate`.
  */
 export async function reshapeDrafts(
   drafts: readonly Draft[],

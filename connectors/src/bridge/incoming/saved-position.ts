@@ -11,7 +11,7 @@ const progressSchema = z
     position: z.string(),
     mark: z.string().optional(),
     anchors: z.unknown().optional(),
-    /** The name of the stream in idempotency keys. It stays when only the name changes. */
+    /** The name of the stream in idempotency keys. This name is kept when the stream is only renamed. */
     keyPlace: z.string().optional(),
     /**
      * Whether idempotency keys contain marks, so that two messages with one position have different keys. A route that
@@ -20,11 +20,14 @@ const progressSchema = z
      */
     hasMarkedKeys: z.boolean().default(false),
     /**
-     * How often the stream has begun again under the same name. Part of the keys, because the marks of Redis entries
-     * can repeat too.
+     * How often the stream has begun again under the same name. This count is part of the keys, because the marks of
+     * Redis entries can repeat too.
      */
     renumberings: z.int().default(0),
-    /** The name of the route, once its keys contain it. It stays when the configuration changes. */
+    /**
+     * The name of the route, once the idempotency keys contain the name. The value is kept when the configuration
+     * changes.
+     */
     keyRoute: z.string().optional(),
   })
   .transform(({ keyPlace, ...rest }) => ({ ...rest, keyPlace: keyPlace ?? rest.place }));
@@ -34,7 +37,7 @@ export type Progress = Readonly<z.output<typeof progressSchema>>;
 
 /**
  * Returns the progress with which a route begins to read a source. New messages never get the idempotency keys of
- * copied ones.
+ * copied messages.
  */
 export function progressAt({ place, start }: Source, before: Progress | undefined, isRenumbered: boolean): Progress {
   const { keyPlace = place, hasMarkedKeys = true, renumberings = 0, keyRoute } = before ?? {};
@@ -51,8 +54,8 @@ const key = 'position';
  */
 const saveMs = 5_000;
 /**
- * Saves that can follow each other without a pause. A route with few messages then knows its last one after a crash,
- * and notices its loss.
+ * Saves that can follow each other without a pause. A route with few messages then knows its last message after a
+ * crash, and notices if the source has lost that message.
  */
 const maxBurst = 20;
 /** The position is stored again after this time, because retention may erase old messages. In milliseconds. */
@@ -90,7 +93,7 @@ export class SavedPosition {
     return saved?.keyPlace === own?.keyPlace && saved?.renumberings === own?.renumberings ? own : saved;
   }
 
-  /** Returns the message that saves a position, if it is time to do so. The first call always does. */
+  /** Returns the message that saves a position, if it is time to do so. The first call always returns the message. */
   drafts(now: Progress): Publication[] {
     const nowMs = this.#clock.monotonicMs();
     const isSame = this.#saved?.position === now.position;

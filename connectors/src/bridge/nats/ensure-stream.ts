@@ -6,8 +6,8 @@ import { covers } from './subjects.ts';
 const description = 'Created by the Grapevine bridge';
 
 /**
- * Creates the stream with these subjects if there is none with its name, and adds those that are missing if a bridge
- * has created it. Of two calls at the same time, one can undo the other: call it again if no stream takes a message.
+ * Creates the stream with these subjects if no stream has its name. If a bridge has created the stream, adds the
+ * missing subjects. Two concurrent calls can undo each other's change, so call this again if no stream takes a message.
  */
 export async function ensureStream(stream: NatsStream, subjects: readonly string[]): Promise<StreamInfo> {
   const { streams } = stream.manager;

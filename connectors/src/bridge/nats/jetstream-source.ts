@@ -95,7 +95,7 @@ function messageOf({ seq, timeNs, message }: Delivery): SourceMessage | undefine
 }
 
 function headersOf({ headers }: Msg): Record<string, string> {
-  // Those of NATS were meant for the server.
+  // Headers that begin with `Nats-` were meant for the server.
   const own = [...(headers ?? [])].filter(([name]) => !/^nats-/i.test(name));
   const byName = Map.groupBy(own, ([name]) => name.toLowerCase());
   return Object.fromEntries([...byName].map(([name, all]) => [name, all.flatMap(([, values]) => values).join(', ')]));

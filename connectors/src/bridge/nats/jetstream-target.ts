@@ -32,7 +32,7 @@ interface Copy extends CopyName {
   readonly path: readonly string[];
 }
 
-/** Says that an earlier attempt may have stored a message. */
+/** Records that an earlier attempt may have stored a message. */
 interface Doubt {
   /** When that attempt began; undefined once the stream was searched for its copy. */
   readonly sinceMs: number | undefined;
@@ -54,7 +54,7 @@ export class JetStreamTarget implements Target {
   readonly #doubts = new Map<string, Doubt>();
   /** The names that the stream has had. */
   readonly #places = new Set<string>();
-  /** The last places that turned out to be other streams with its name. */
+  /** The most recent `place` names that turned out to belong to other streams with the same name. */
   #otherPlaces = '';
   #session: Promise<Session> | undefined;
 
@@ -151,20 +151,22 @@ export class JetStreamTarget implements Target {
 }
 
 /**
- * Believes that the message is a duplicate only if the stream has its copy, or if there is a doubt and a copy with an
- * id of its own may have been consumed.
+ * Publishes a copy. The server's reply "duplicate" is believed if the stream has the copy. It is also believed if the
+ * message with one of this route's ids has left the stream, for example through a consumer, provided that an earlier
+ * attempt is in doubt or no other id is left to try.
  */
 async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefined): Promise<void> {
   const { message, subject, copyId, maker } = copy;
   const round = doubt?.round ?? 0;
   const ownIds = natsIdsOf(copy, message, round);
-  // All routes, and release 0.5.0, use the plain copy id. So only a copy that stays in the stream shows whose it is.
+  // All routes, and release 0.5.0, use the plain copy id. So only a copy that stays in the stream shows which route has
+  // stored it.
   const keepsCopies = session.info.config.retention === RetentionPolicy.Limits;
   for (const natsId of keepsCopies && round === 0 ? [copyId, ...ownIds] : ownIds) {
     const { duplicate, seq } = await publish(copy, natsId, session);
     if (!duplicate) return;
-    // Replicated streams know an id before they store its message. With NATS 2.10, they keep it if they refuse the
-    // message.
+    // Replicated streams know an id before they store its message. With NATS 2.10, they keep the id even if they refuse
+    // the message.
     if (seq === 0 && doubt !== undefined) break;
     if (seq === 0) continue;
     const first = await session.stream.messageAt(seq);
@@ -190,7 +192,8 @@ async function publish(copy: Copy, msgID: string, { stream, info }: Session): Pr
   // refuse messages with it.
   const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
   const copied = natsHeaders({
-    // These come first, because NATS 2.9 overlooks a header whose name occurs in the value of an earlier one.
+    // These headers come first, because NATS 2.9 overlooks a header whose name occurs in the value of an earlier
+    // header.
     'Nats-Msg-Id': msgID,
     ...(isTaken ? {} : { 'Nats-Expected-Stream': stream.name }),
     ...headersOfCopy(message, path),

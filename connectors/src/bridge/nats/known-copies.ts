@@ -22,10 +22,10 @@ export class KnownCopies {
   readonly #copies = new Map<string, StoredCopy>();
   #sinceMs = Number.POSITIVE_INFINITY;
   #reading: Promise<unknown> = Promise.resolve();
-  /** The read that begins when the current one has ended. */
+  /** The read that begins when the current read has ended. */
   #queued: { sinceMs: number; readonly done: Promise<void> } | undefined;
 
-  /** Messages that were published earlier can have copies that are not known. */
+  /** Copies are known from this time on. A message that was published earlier can have a copy that is not known. */
   get sinceMs(): number {
     return this.#sinceMs;
   }
@@ -82,7 +82,7 @@ export class KnownCopies {
     }
   }
 
-  /** Slower, because it needs a request for each message and also receives the bodies. */
+  /** Slower, because it needs a request per message and also receives the bodies. */
   async #readEach(stream: NatsStream, after: number, last: number): Promise<void> {
     for (let seq = after; seq < last; ) {
       const requests = Array.from({ length: maxRequests }, (_, i) => stream.messageFrom(seq + 1 + i));
@@ -98,8 +98,8 @@ function keyOf({ subject, copyId, maker }: CopyName): string {
 }
 
 /**
- * With other kinds of retention, a consumer takes messages away. With a limit for consumers, it takes the place of an
- * application's.
+ * Whether the bridge may create a temporary consumer. With retention other than `Limits`, a consumer removes messages.
+ * With a limit on consumers, the bridge's consumer could displace an application's consumer.
  */
 function allowsConsumer({ config }: StreamInfo): boolean {
   return config.retention === RetentionPolicy.Limits && config.max_consumers <= 0;

@@ -19,16 +19,17 @@ const connectMs = 5_000;
 /** A connection without a response to two pings is lost. */
 const pingMs = 10_000;
 
-/** The other servers of its cluster that the last connection with a configuration was told about. */
+/** Per configuration, the other servers of the NATS cluster that the last connection has discovered. */
 const discovered = new WeakMap<NatsServerConfig, readonly string[]>();
 
 /**
- * Connects to a NATS cluster. Throws if none of its servers accepts the connection. One that is lost later is closed
- * for good: what was on its way is lost too, and the stream may be another one, so the caller has to begin again.
+ * Connects to a NATS cluster. Throws if none of its servers accepts the connection. A connection that is lost later is
+ * closed for good: what was on its way is lost too, and the stream may have been replaced, so the caller has to begin
+ * again.
  */
 export async function connectToNats(config: NatsServerConfig, timeoutMs = connectMs): Promise<NatsConnection> {
   const { servers, tls, ...credentials } = config;
-  // The library ignores the scheme. Without its option `tls`, it signs in at a server that offers no TLS.
+  // The library ignores the scheme. Without its option `tls`, the library would sign in at a server that offers no TLS.
   const requiresTls = tls !== undefined || servers.some((url) => /^tls:/i.test(url));
   const connection = await connect({
     servers: [...servers, ...(discovered.get(config) ?? [])],
@@ -36,7 +37,7 @@ export async function connectToNats(config: NatsServerConfig, timeoutMs = connec
     timeout: Math.min(timeoutMs, connectMs),
     reconnect: false,
     pingInterval: pingMs,
-    // It would collect a stack for every message, which takes a fifth of the time.
+    // The library would otherwise collect a stack trace per message, which takes a fifth of the time.
     noAsyncTraces: true,
     ...(requiresTls ? { tls: definedOnly(tls ?? {}) } : {}),
     ...credentialsOf({ ...credentialsInUrls(config), ...definedOnly(credentials) }),
@@ -45,7 +46,10 @@ export async function connectToNats(config: NatsServerConfig, timeoutMs = connec
   return connection;
 }
 
-/** The library ignores them. As for other clients of NATS, a name without a password is a token. */
+/**
+ * Returns the credentials in the server URLs, which the library ignores. As for other clients of NATS, a name without a
+ * password is a token.
+ */
 function credentialsInUrls({ servers, user, password, passwordFile }: NatsServerConfig): {
   user?: string;
   token?: string;

@@ -7,8 +7,8 @@ export const responseMs = 10_000;
 export const nanosPerMs = 1_000_000;
 
 /**
- * A stream of JetStream on a connection of its own. It need not exist. Every request fails after `timeoutMs` without a
- * response.
+ * A stream of JetStream with a dedicated connection. The stream need not exist. Every request fails after `timeoutMs`
+ * without a response.
  */
 export class NatsStream {
   readonly name: string;
@@ -55,8 +55,8 @@ export class NatsStream {
   }
 
   /**
-   * Returns the sequence number before that of the first message that was stored at or after a time, or the last one if
-   * there is no such message. A binary search, because a consumer could tell it only for streams that allow one.
+   * Returns the sequence number just before the first message that was stored at or after a time. If there is no such
+   * message, returns the last sequence number. Uses a binary search, because not every stream allows a consumer.
    */
   async sequenceBefore(timeNs: bigint, { state }: StreamInfo): Promise<number> {
     let before = state.last_seq;
@@ -78,14 +78,14 @@ export class NatsStream {
 }
 
 /**
- * Returns a name for a stream that another one never has, even if it was deleted and created again. It can change
- * although the stream stays: servers report another time of creation after an edit and a restart.
+ * Returns a unique name for a stream: a stream that is deleted and created again gets another name. The name can also
+ * change although the stream stays, because servers report another creation time after an edit and a restart.
  */
 export function placeOf({ config, created }: StreamInfo): string {
   return placePrefix(config.name) + created;
 }
 
-/** Returns the start of the places of all streams with this name. */
+/** Returns the common prefix of `placeOf` for all streams with this name. */
 export function placePrefix(stream: string): string {
   return `nats:${stream}@`;
 }

@@ -7,13 +7,13 @@ import { digestOf, repeatMs } from '../outgoing/copy-id.ts';
 /** What tells a copy in a stream from others. */
 export interface StoredCopy {
   readonly copyId: string;
-  /** With which it was published. The server may store it with another one. */
+  /** The subject with which the copy was published. The server may store the copy under another subject. */
   readonly subject: string;
   /** The id of the original. */
   readonly messageId: string;
   /** Empty in copies of release 0.2.0. */
   readonly digest: string;
-  /** Empty in copies of releases up to 0.5.0, which count for every route. */
+  /** Empty in copies of releases up to 0.5.0, which every route treats as its copies. */
   readonly maker: string;
   readonly storedMs: number;
 }
@@ -24,8 +24,8 @@ export type CopyName = Pick<StoredCopy, 'copyId' | 'subject' | 'maker'>;
 const separator = '+';
 
 /**
- * Returns the values for `Nats-Msg-Id` that no route with another subject or other bodies has. The first may belong to
- * an erased message with the same idempotency key. Each `round` has other values.
+ * Returns the values for `Nats-Msg-Id` that no route with another subject or other bodies has. The first value may
+ * belong to an erased message with the same idempotency key. Each `round` has other values.
  */
 export function natsIdsOf({ copyId, subject, maker }: CopyName, { id }: Job, round: number): readonly string[] {
   const variant = (...parts: readonly unknown[]): string =>
@@ -57,9 +57,9 @@ export function copyIn(
 }
 
 /**
- * Whether a copy with the copy id of a message stands for that message. One that was stored before the message was
- * published does so only if the publish was a repetition. Otherwise, it belongs to an earlier message with the
- * idempotency key, which has been erased since.
+ * Whether a stored copy with the same copy id is a copy of this message. A copy that was stored before the message was
+ * published qualifies only if the publish was a retry. Otherwise the copy belongs to an earlier message with the same
+ * idempotency key, which has since been erased.
  */
 export function isCopyOf(message: Job, { messageId, digest, storedMs }: StoredCopy): boolean {
   const laterMs = message.createdAt.getTime() - storedMs;

@@ -8,7 +8,7 @@ const maxBatchBytes = 4 * 1024 * 1024;
 /** The server removes the consumer of a reader that was not closed after this time, in milliseconds. */
 const abandonedMs = 30_000;
 
-/** A message with its place in the stream. */
+/** A message with its position in the stream. */
 export interface Delivery {
   readonly seq: number;
   /** When it was stored, in nanoseconds since 1970. */
@@ -17,9 +17,9 @@ export interface Delivery {
 }
 
 /**
- * Reads a stream in order, with a temporary pull consumer. It repairs nothing: after an error, the caller opens another
- * one at the position that it knows. The library's consumers cannot do this job. They limit either messages or bytes,
- * and start again at places of their own choice.
+ * Reads a stream in order, with a temporary pull consumer. It repairs nothing: after an error, the caller opens a new
+ * reader at the position that it knows. The library's consumers cannot do this job. They limit either messages or
+ * bytes, and start again at positions that they choose.
  */
 export class StreamReader {
   readonly #stream: NatsStream;
@@ -73,7 +73,7 @@ export class StreamReader {
     const silence = setTimeout(() => responses.unsubscribe(), timeoutMs);
     const deliveries: Delivery[] = [];
     try {
-      // With both options, the server waits for the first message, but not for further ones.
+      // With both options, the server waits for the first message, but not for more messages.
       const request = { ...limit, no_wait: true, expires: Math.round(timeoutMs / 2) * nanosPerMs };
       connection.publish(`$JS.API.CONSUMER.MSG.NEXT.${name}.${this.#consumer}`, JSON.stringify(request), { reply });
       for await (const message of responses) {

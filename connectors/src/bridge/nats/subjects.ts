@@ -9,8 +9,8 @@ export function subjectOf(template: string, topic: string): string {
 
 /**
  * Returns the subjects with which a stream takes the copies of these topics and patterns. The wildcard `>` stands only
- * for whole parts at the end, and alone it would take the server's own subjects too. Patterns such as `orders-*` and
- * `*` therefore have no subject: each of their topics needs one.
+ * for whole parts at the end, and alone it would match the server's own subjects too. Patterns such as `orders-*` and
+ * `*` therefore have no subject: each of their topics needs a separate subject.
  */
 export function subjectsFor(template: string, topics: readonly string[]): string[] {
   const subjects = new Set(topics.map((topic) => fill(template, topic.replace(/\*$/, '>'))));
@@ -19,7 +19,7 @@ export function subjectsFor(template: string, topics: readonly string[]): string
   return valid.filter((subject) => !valid.some((other) => other !== subject && covers(other, subject)));
 }
 
-/** Whether a subject with wildcards matches everything that another one does. */
+/** Whether a subject with wildcards matches everything that another subject matches. */
 export function covers(filter: string, subject: string): boolean {
   const wanted = filter.split('.');
   const found = subject.split('.');

@@ -26,7 +26,7 @@ export interface OutgoingPorts extends CopyingPorts {
   readonly queue: RouteQueue;
   /**
    * Connects to the target. Messages published since a time may have been copied already, without the queue knowing it.
-   * `cluster`: the name of this one in paths.
+   * `cluster`: the name of this cluster in paths.
    */
   readonly openTarget: (since: Date, cluster: string) => Promise<Target>;
 }
@@ -40,8 +40,8 @@ export interface OutgoingReport extends Partial<GroupReport> {
 }
 
 /**
- * Messages in progress: the most that one worker can have, and workers. Together they have less than half of what a
- * group can.
+ * Each worker has as many messages in progress as the library allows. Together, the workers of a route have less than
+ * half of a group's limit.
  */
 const concurrency = 100;
 const workers = 4;
@@ -57,7 +57,7 @@ export class OutgoingRoute implements Stoppable {
   readonly #config: OutgoingConfig;
   readonly #ports: OutgoingPorts;
   readonly #run: RouteRun;
-  /** Messages whose last attempt failed. The route fails while there are any, whatever happens to others. */
+  /** Messages whose last attempt failed. The route fails while there are any, even if other messages are copied. */
   readonly #stuck = new Set<Job>();
   /** When the route first tried to define its group, until that succeeds. */
   #definingSince: Date | undefined;
@@ -77,7 +77,7 @@ export class OutgoingRoute implements Stoppable {
       const { paused, ...figures } = await this.#ports.queue.inspect({ signal: AbortSignal.timeout(inspectMs) });
       return { ...route, ...(paused ? { state: 'paused' } : health), ...figures };
     } catch (error) {
-      // Workers wait for a queue that is away, without an error.
+      // Workers wait for an unreachable queue without reporting an error, so the report uses this error.
       return { ...route, ...(health.state === 'copying' ? failing(error) : health) };
     }
   }
@@ -93,7 +93,7 @@ export class OutgoingRoute implements Stoppable {
     const now = new Date(clock.wallMs());
     this.#definingSince ??= now;
     const skipBefore = start === 'new' ? this.#definingSince : new Date(start === 'all' ? 0 : start);
-    // Only a new group skips something.
+    // `skipBefore` has an effect only on a new group.
     await queue.define({ topics, filter, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
     this.#definingSince = undefined;
     const cluster = await clusterName(grapevine, clock.wallMs());
@@ -107,7 +107,7 @@ export class OutgoingRoute implements Stoppable {
     }
   }
 
-  /** Returns when the route stops. Throws if one of the workers fails, when all have ended. */
+  /** Returns when the route stops. If a worker fails, throws after all workers have ended. */
   async #work({ signal: stopping }: RouteRun, copy: (job: Job) => Promise<void>): Promise<void> {
     const failed = new AbortController();
     const signal = AbortSignal.any([stopping, failed.signal]);
@@ -138,7 +138,8 @@ export class OutgoingRoute implements Stoppable {
         if (!signal.aborted) state.failed(error);
         await pause(jitteredBackoffMs(routeBackoff, attempt, random), AbortSignal.any([signal, job.signal]));
         if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
-        // After a lost lease, the message returns. After a cancellation, nothing else may come to end the failure.
+        // After a lost lease, the message is delivered again. After a cancellation it is not, and no other message may
+        // come to clear the route's failure.
         if (job.signal.reason instanceof JobCancelled) this.#responded(job, state);
         if (job.signal.aborted) throw error;
       }

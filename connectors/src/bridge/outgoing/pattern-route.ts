@@ -32,11 +32,11 @@ export interface PatternReport {
 
 /** Time between two looks for new topics, in milliseconds. */
 const lookMs = 5_000;
-/** Maximum number of topics that one route copies. Each has a connection and requests of its own. */
+/** Maximum number of topics that one route copies. Each topic has a separate connection and separate requests. */
 const maxTopics = 100;
 
 /**
- * Copies all topics that match a pattern, also those that are new. Each has a route and a work queue of its own,
+ * Copies all topics that match a pattern, including new topics. Each topic has a separate route and work queue,
  * `bridge/NAME/TOPIC`.
  */
 export class PatternRoute implements Stoppable {
@@ -86,8 +86,8 @@ export class PatternRoute implements Stoppable {
   }
 
   /**
-   * Returns the topics to copy. Those that are running come first, and then those that were copied before a restart, so
-   * that a user who creates many topics cannot displace them.
+   * Returns the topics to copy. Topics with a running route come first, and then the topics that were copied before a
+   * restart, so that a user who creates many topics cannot displace them.
    */
   async #choose(topics: readonly string[], signal: AbortSignal): Promise<readonly string[]> {
     if (topics.length <= maxTopics) return topics;

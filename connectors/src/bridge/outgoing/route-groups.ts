@@ -19,8 +19,9 @@ interface GroupPage {
 export type RouteQueue = Pick<Queue, 'define' | 'work' | 'inspect'>;
 
 /**
- * Returns the group of an outgoing route. A hash replaces the end of a name that a long topic would make too long. It
- * also follows a topic of dead letters, because the group `bridge/NAME/TOPIC.dead` lists those of `bridge/NAME/TOPIC`.
+ * Returns the group of an outgoing route. A hash replaces the end of a name that a long topic would make too long. A
+ * hash is also appended for a dead-letter topic, because the group `bridge/NAME/TOPIC.dead` lists the dead letters of
+ * `bridge/NAME/TOPIC`.
  */
 export function groupOf(route: string): string {
   const group = `bridge/${route}`;

@@ -7,7 +7,10 @@ import { placeOfTopic } from '../path.ts';
 import { copyIdOf, digestOf } from './copy-id.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
 
-/** Refusals besides its size that lie in the message. After all others, such as a full queue, it waits. */
+/**
+ * Error codes, apart from size limits, that are caused by the message. After any other error, such as a full queue, the
+ * route waits and retries.
+ */
 const causedByContent: readonly string[] = ['SCHEMA_MISMATCH', 'INVALID_ARGUMENT'];
 
 /**
@@ -23,8 +26,8 @@ export function topicTarget(
     isAmong: async (places) => places.includes(placeOfTopic(cluster, topic)),
     async store(message: Job, path, route) {
       const { key, text, contentType, signal } = message;
-      // Two routes can make different copies of one message. The digest tells it from an erased one with the same
-      // idempotency key.
+      // Two routes can make different copies of one message. The digest tells the message from an erased message with
+      // the same idempotency key.
       const idempotencyKey = hash('sha256', JSON.stringify([route, topic, copyIdOf(message, path), digestOf(message)]));
       const parts = { ...(key !== undefined && { key }), contentType, headers: headersInTopic(message, path) };
       try {

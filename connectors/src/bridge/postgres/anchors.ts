@@ -1,7 +1,7 @@
 /**
  * How far a route has come in an outbox. The rows that one server wrote are published in the order of `turn` and `id`,
- * and the last published one is the *anchor* of that server. A table that still has an anchor continues the history
- * in which it was published, so the rows before it are published too.
+ * and the last published row is the *anchor* of that server. A table that still has an anchor continues the history in
+ * which it was published, so the rows before the anchor are published too.
  */
 import { z } from 'zod';
 
@@ -15,12 +15,14 @@ export const anchorsSchema = z.array(
     id: bigintText,
     /** `hashOfRow`. After a failover, another row can have the same server, turn and id. */
     hash: z.string(),
-    /** The highest id of the server's rows up to the anchor. A higher one before it was never read. */
+    /**
+     * The highest id of the server's rows up to the anchor. A row before the anchor with a higher id was never read.
+     */
     maxId: bigintText,
   }),
 );
 export type Anchor = Readonly<z.output<typeof anchorsSchema>[number]>;
-/** At most one for each server. */
+/** At most one per server. */
 export type Anchors = readonly Anchor[];
 export type RowName = Omit<Anchor, 'maxId'>;
 
@@ -44,7 +46,7 @@ export function nextAnchor(before: Anchor | undefined, { server, turn, id, hash 
   return { server, turn, id, hash, maxId };
 }
 
-/** Returns the last of each server. */
+/** Returns the last anchor of each server. */
 export function furthest(anchors: Iterable<Anchor>): Anchors {
   const byServer = new Map<string, Anchor>();
   for (const anchor of anchors) {

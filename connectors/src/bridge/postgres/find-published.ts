@@ -12,13 +12,13 @@ export interface Known {
 
 export interface Published {
   readonly anchors: Anchors;
-  /** That of the newest receipt. */
+  /** The `count` of the newest receipt. */
   readonly count: number;
 }
 
 /**
- * Finds the last published rows that the table has, whatever has happened to it. Throws if it has rows of which the
- * receipts cannot tell whether they were published. `table`: quoted. `pages`: newest first.
+ * Finds the last published rows that the table has, even after a failover or restore. Throws if the table has rows for
+ * which the receipts cannot tell whether they were published. `table`: quoted. `pages`: newest first.
  */
 export async function findPublished(
   connection: PostgresConnection,
@@ -46,7 +46,7 @@ export async function findPublished(
   return { anchors, count };
 }
 
-/** Returns those that the table has, each with its present `server`, which `releaseStatement` changes. */
+/** Returns the anchors whose rows the table has, each with its present `server`, which `releaseStatement` changes. */
 async function findRows(connection: PostgresConnection, table: string, anchors: Anchors): Promise<Map<Anchor, Anchor>> {
   const rows = await connection.query<{ id: string; hash: string; server: string | null; turn: string | null }>(
     `SELECT id::text, ${hashOfRow} AS hash, server::text, turn::text FROM ${table}

@@ -32,8 +32,8 @@ const defaultTimes: OutboxTimes = { waitMs: 5_000, timeoutMs: 30_000 };
 /** The table's trigger notifies this channel. */
 const channel = 'grapevine_outbox';
 /**
- * Nothing announces the end of a transaction that rows wait for. The pauses between reads grow from the first to the
- * second, in milliseconds.
+ * Nothing announces the end of a transaction that rows wait for. The pauses between reads grow from `minPollMs` to
+ * `maxPollMs`, in milliseconds.
  */
 const minPollMs = 10;
 const maxPollMs = 1_000;
@@ -59,7 +59,7 @@ export class OutboxSource implements Source {
   readonly #keepSeconds: number | undefined;
   readonly #waitMs: number;
   #isListening = false;
-  /** After the last row that was read, and the `count` of its receipt. */
+  /** The anchors after the last row that was read, and the `count` of that row's receipt. */
   #anchors: Anchors = [];
   #count = 0;
   /** The rows of the last read, each with the anchors before it. */
@@ -99,16 +99,16 @@ export class OutboxSource implements Source {
     await this.#deleteCopied();
     const endMs = performance.now() + this.#waitMs;
     for (let pollMs = this.delay ? maxPollMs : minPollMs, waitedBefore = false; ; pollMs *= 2) {
-      // Before the read, so that a commit during it ends the pause.
+      // Taken before the read, so that a commit during the read ends the pause.
       const wakeUp = this.#connection.nextWakeUp();
       const { messages = [], delay } = await this.#inSnapshot(() => this.#read());
       if (messages.length > 0 || performance.now() >= endMs) {
-        // Seen once, it can be a transaction of some milliseconds.
+        // A delay is reported only when it is seen twice. A single sighting can be a transaction of a few milliseconds.
         this.delay = waitedBefore ? delay : undefined;
         return messages;
       }
       waitedBefore = delay !== undefined;
-      // While rows wait, notifications are ignored: each further commit would cause a read that finds nothing.
+      // While rows wait, notifications are ignored: each additional commit would cause a read that finds nothing.
       if (waitedBefore) await pause(Math.min(pollMs, maxPollMs), this.#connection.ended);
       else if (this.#isListening) await pause(Math.ceil(endMs - performance.now()) + 1, wakeUp);
       else await pause(Math.min(pollMs, pooledPollMs), this.#connection.ended);
@@ -155,7 +155,8 @@ export class OutboxSource implements Source {
   async #read(): Promise<{ readonly messages?: SourceMessage[]; readonly delay?: Delay | undefined }> {
     const bodyType = await checkDefinition(this.#connection, this.#table.name);
     let waiting = await this.#findWaiting();
-    // Before the first batch too: a second restore can bring back published rows, and leave the anchors as they are.
+    // The receipts are compared before the first batch too: a second restore can bring back published rows, and leave
+    // the anchors as they are.
     const isCompared = waiting !== undefined && !waiting.delay && performance.now() >= this.#nextCompareMs;
     if (isCompared && (await this.#compareWithReceipts({ anchors: this.#anchors })))
       waiting = await this.#findWaiting();
@@ -201,7 +202,7 @@ function placeOf({ url, schema, table }: OutboxConfig): string {
   return `postgres:${new URL(url).pathname.slice(1)}/${encodeURIComponent(schema)}/${encodeURIComponent(table)}`;
 }
 
-/** Returns a warning if every role, or one for requests from the web, can read or change rows. `table`: quoted. */
+/** Returns a warning if every role, or a role for requests from the web, can read or change rows. `table`: quoted. */
 async function findOpenAccess(connection: PostgresConnection, table: string): Promise<string | undefined> {
   const [open] = await connection.query<{ part: string; role: string }>(
     `${withParts}

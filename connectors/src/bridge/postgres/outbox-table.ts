@@ -16,8 +16,8 @@ export class OutboxTable {
   readonly name: string;
   readonly #connection: PostgresConnection;
   /**
-   * Follows the size of recent rows, because the server converts all that a statement selects, also those that do not
-   * fit.
+   * Follows the size of recent rows, because the server converts all that a statement selects, including rows that do
+   * not fit.
    */
   #batchRows = maxBatch;
 

@@ -57,8 +57,9 @@ export class PostgresConnection {
   }
 
   /**
-   * Runs the only statement of a transaction, and returns how many rows it has changed. If it meets a lock, it changes
-   * none: waiting could cause a deadlock, for which PostgreSQL may abort the application's transaction.
+   * Runs the only statement of a transaction, and returns how many rows it has changed. If it meets a lock, the
+   * statement changes no rows: waiting could cause a deadlock, for which PostgreSQL may abort the application's
+   * transaction.
    */
   async changeUnlessLocked(table: string, text: string, values: readonly unknown[]): Promise<number> {
     try {
@@ -70,8 +71,9 @@ export class PostgresConnection {
   }
 
   /**
-   * Runs `work` in a transaction in which `table` cannot be altered or replaced. Settings last only as long, because
-   * a pooler gives the session to other clients afterwards. If `work` throws, the caller must close the connection.
+   * Runs `work` in a transaction in which `table` cannot be altered or replaced. Settings last only as long as the
+   * transaction, because a pooler gives the session to other clients afterwards. If `work` throws, the caller must
+   * close the connection.
    */
   async transaction<Result>(mode: TransactionMode, table: string, work: () => Promise<Result>): Promise<Result> {
     // - The server does not notice that a client has given up while a statement waits for a lock.
@@ -93,7 +95,7 @@ export class PostgresConnection {
 
   /**
    * Returns whether notifications of the channel will arrive. Behind a pooler, which announces another process id than
-   * the server has, it does not listen: other clients would get them.
+   * the server has, this method does not listen, because other clients would get the notifications.
    */
   async listen(channel: string): Promise<boolean> {
     const [server] = await this.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');
@@ -134,7 +136,7 @@ export class PostgresConnection {
 }
 
 /**
- * Reads the current password and certificates. Names each option, because the library takes missing ones from the
+ * Reads the current password and certificates. Names each option, because the library takes missing options from the
  * environment.
  */
 async function serverOptions({ url, password, passwordFile, tls = {} }: OutboxConfig): Promise<pg.ClientConfig> {

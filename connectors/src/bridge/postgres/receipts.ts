@@ -8,7 +8,7 @@ const receiptSchema = z.object({
   count: z.int(),
   before: anchorsSchema,
   server: bigintText,
-  /** The turn, id and hash of each. */
+  /** The turn, id and hash of each row. */
   rows: z.array(z.tuple([bigintText, bigintText, z.string()])),
 });
 
@@ -21,15 +21,18 @@ export interface Receipt {
 }
 
 /**
- * Rows that receipts cover: far more than a replica lacks. Keys repeat after that many, so that `keep: newest-per-key`
- * limits the topic to some tens of megabytes.
+ * How many rows the receipts cover: far more than a PostgreSQL replica can be missing. The receipts' keys repeat after
+ * that many rows, so that `keep: newest-per-key` limits the topic to some tens of megabytes.
  */
 const rememberedRows = 100_000;
 /** Receipts in the first page. It is nearly always enough, and covers the batches of two instances. */
 const firstPage = 10;
 const laterPages = 100;
 
-/** The record of published rows. Unlike their messages, it is not erased or replaced, and has none of their content. */
+/**
+ * The record of published rows. Unlike the rows' messages, receipts are not erased or replaced, and have none of the
+ * rows' content.
+ */
 export class Receipts {
   readonly #topic: ReceiptTopic;
 
@@ -52,7 +55,7 @@ export class Receipts {
     for (;;) {
       const all = page.messages.flatMap(({ body }) => receiptIn(body) ?? []).reverse();
       newestCount = Math.max(newestCount, ...all.map(({ count }) => count));
-      // Older ones have gaps, because some of their keys were used again.
+      // Older receipts have gaps, because some of their keys were used again.
       const recent = all.filter(({ count }) => count > newestCount - rememberedRows);
       if (recent.length > 0) yield recent;
       if (recent.length < all.length || !page.hasPreviousPage || page.startCursor === undefined) return;
@@ -61,7 +64,7 @@ export class Receipts {
   }
 }
 
-/** Ignores what no bridge has written. */
+/** Ignores a message that is not in the format that bridges write. */
 function receiptIn(body: unknown): Receipt | undefined {
   const { data } = receiptSchema.safeParse(body);
   if (data === undefined) return undefined;

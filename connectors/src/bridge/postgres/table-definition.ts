@@ -6,7 +6,7 @@ interface Definition {
   readonly type: string | null;
   readonly encoding: string;
   readonly isReplica: boolean;
-  /** These two name the table, a partition or a child. */
+  /** `foreign` and `withoutTrigger` name the table, a partition or a child. */
   readonly foreign: string | null;
   readonly withoutTrigger: string | null;
   readonly mayHideRows: boolean;

@@ -3,9 +3,7 @@ import { type Anchor, type Anchors, anchorOf, anchorsTable, hasAnchor } from './
 import type { PostgresConnection } from './postgres-connection.ts';
 import { firstTurn, horizon, releaseStatement, thisServer } from './turns.ts';
 
-/**
- * The rows to publish next. Ids continue across a restore, so the server whose next row has the lowest one is first.
- */
+/** The rows to publish next. Ids continue across a restore, so the server whose next row has the lowest id is first. */
 export interface Waiting {
   readonly server: string;
   /** Where the rows of another server continue. */
@@ -21,7 +19,7 @@ interface ServerState {
   readonly isHeld: boolean | null;
   readonly seconds: number | null;
   readonly lacksTurns: boolean;
-  /** Whether new rows have got lower turns than older ones, or will. */
+  /** Whether new rows have got lower turns than older rows, or will. */
   readonly isOutOfTurn: boolean | null;
 }
 
@@ -34,7 +32,10 @@ interface TableState {
   readonly pid: number | null;
 }
 
-/** Each has an anchor in every receipt. A table gets one more with each upgrade, or restore on a new server. */
+/**
+ * Each server has an anchor in every receipt. A table gets one more server with each upgrade, or restore on a new
+ * server.
+ */
 const maxServers = 64;
 /** New rows that each read checks for turns before the anchor: more than two batches. */
 const checkedRows = 1_000;
@@ -69,7 +70,7 @@ export async function findWaiting(
   return { server: first.server, untilId: second?.nextId ?? undefined, delay };
 }
 
-/** Reads only a few entries of the indexes for each server. In descending order, NULL comes first. */
+/** Reads only a few entries of the indexes per server. In descending order, NULL comes first. */
 function stateStatement(table: string): string {
   const ofServer = `FROM ${table} WHERE server = one.server`;
   return `WITH RECURSIVE servers (server) AS (
@@ -107,7 +108,7 @@ function rowsWithoutTurns(table: string): Error {
   );
 }
 
-/** The published rows keep their turns, so that the anchor is found again. The others follow it. */
+/** The published rows keep their turns, so that the anchor is found again. The other rows follow the anchor. */
 function rowsOutOfTurn(table: string, server: string, anchor: Anchor | undefined): Error {
   const turn =
     anchor &&

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { SourceMessage } from '../incoming/source.ts';
 
-/** The field of an entry that contains the body of a message. The others are its headers. */
+/** The field of an entry that contains the body of a message. The other fields are the message's headers. */
 export const bodyField = 'body';
 /**
  * Bytes of the longest entry that is converted. Far more than a message can have; the longest entries of Redis do not

@@ -9,7 +9,8 @@ const defaultPingMs = 5_000;
 /** Far more than one route has in progress. */
 const maxCommands = 1_000;
 /**
- * Holds a random name for each Redis. A stream is another one after the data was lost, although its key is the same.
+ * Holds a random name per Redis server. After a loss of data, the name changes, so a stream with the same key is
+ * recognized as a different stream.
  */
 const nameKey = 'grapevine:bridge';
 const typeMapping = { [RESP_TYPES.BLOB_STRING]: Buffer };
@@ -69,7 +70,7 @@ export class RedisConnection {
   }
 
   /**
-   * Returns a name for the stream that no other one has. Writes only the first time, because a full server refuses
+   * Returns a name for the stream that no other stream has. Writes only the first time, because a full server refuses
    * writes.
    */
   async place(): Promise<string> {
@@ -89,7 +90,7 @@ export class RedisConnection {
   }
 }
 
-/** How the place of a stream with this key ends, in any Redis. */
+/** Returns the suffix of `place()` for a stream with this key, which is the same in every Redis. */
 export function placeSuffix({ key }: RedisStreamConfig): string {
   return `/${encodeURIComponent(key)}`;
 }

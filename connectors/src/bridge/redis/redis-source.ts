@@ -47,7 +47,7 @@ export class RedisSource implements Source {
   async next(): Promise<readonly SourceMessage[]> {
     const connection = this.#connection;
     const entries = await entriesAfter(connection, this.#last.position, maxBatch, this.#waitMs);
-    // After the read, because the stream can be replaced while it waits.
+    // Checked after the read, because the stream can be replaced while the read waits.
     const [place, isLost] = await Promise.all([connection.place(), hasLost(connection, this.#last)]);
     if (place !== this.place || isLost) throw new Error('The stream was replaced, or has lost entries.');
     const { position, mark } = entries.at(-1) ?? this.#last;
@@ -82,8 +82,8 @@ async function beginningOf(connection: RedisConnection, place: string, start: St
   if (!(await hasLost(connection, start)))
     return mark === undefined ? after(position) : { start: { position, mark }, isRenumbered: false };
   if (!isTime(position) || (await markAt(connection, position)) !== undefined) return renumbered;
-  // It was deleted or restored, or a replica without the last entries took over. There can already be new entries with
-  // earlier ids.
+  // The stream was deleted or restored, or a replica without the last entries took over. There can already be new
+  // entries with earlier ids.
   return after(idBefore(Number.parseInt(notAfterLast(position), 10) - rereadMs));
 }
 
@@ -102,7 +102,7 @@ async function hasLost(connection: RedisConnection, { position, mark }: SourcePo
 }
 
 /**
- * Whether an id looks like those that Redis makes from its clock, which do not come again. Producers can also number
+ * Whether an id looks like the ids that Redis makes from its clock, which never repeat. Producers can also number
  * entries themselves.
  */
 function isTime(id: string): boolean {

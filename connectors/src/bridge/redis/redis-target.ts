@@ -10,12 +10,12 @@ import { placeSuffix, RedisConnection } from './redis-connection.ts';
 
 /**
  * Adds an entry and remembers its message in one step, or does nothing if Redis has a copy. KEYS: the stream, and the
- * names of the copies by the time of their entries. ARGV: two names of the copy and the two that releases up to
- * 0.5.0 gave it, each with the earliest time at which it counts; how many names to keep; how many entries to keep and
- * for how long, or nothing; the fields.
+ * names of the copies by the time of their entries. ARGV: two names of the copy and the two that releases up to 0.5.0
+ * gave it, each with the earliest time at which a copy with that name is accepted; how many names to keep; how many
+ * entries to keep and for how long, or nothing; the fields.
  *
  * Redis does not undo a script that fails. The first ZADD changes nothing: it fails before the entry is added if the
- * last one would fail. Trimming comes last for the same reason, and leaves the names alone, so that a removed copy is
+ * last ZADD would fail. Trimming comes last for the same reason, and leaves the names alone, so that a removed copy is
  * not added again.
  */
 const addOnce = `
@@ -36,8 +36,8 @@ if ARGV[11] ~= '' then redis.call('XTRIM', KEYS[1], 'MINID', string.format('%.0f
 type TargetConfig = NonNullable<OutgoingConfig['redis']>;
 
 /**
- * Longest wait for a reply, in milliseconds. The connection's own limit does not end it while other messages are being
- * sent.
+ * Longest wait for a reply, in milliseconds. The connection's own limit does not end the wait while other messages are
+ * being sent.
  */
 const defaultReplyMs = 15_000;
 
@@ -116,8 +116,8 @@ export class RedisTarget implements Target {
 }
 
 /**
- * Returns the names of a message for `addOnce`. A copy from before its time stands for it only if the publish was a
- * repetition. Otherwise, the copy belongs to an earlier message with the idempotency key, which has been erased since.
+ * Returns the names of a message for `addOnce`. A copy that is older than the message matches only if the publish was a
+ * retry. Otherwise, the copy belongs to an earlier message with the idempotency key, which has been erased since.
  */
 function namesOf(message: Job, id: string): (readonly [name: string, earliestMs: number])[] {
   if (message.idempotencyKey === undefined)

@@ -1,4 +1,4 @@
-/** Reads the entries of a stream, with commands that a user who may only read has. */
+/** Reads the entries of a stream, using only commands that a read-only user has. */
 import { createHash } from 'node:crypto';
 import type { SourcePosition } from '../incoming/source.ts';
 import type { RedisConnection } from './redis-connection.ts';
@@ -14,17 +14,17 @@ export interface Entry extends SourcePosition {
 
 /** Ids of a stream. */
 export interface StreamIds {
-  /** The last one that it has ever had. */
+  /** The last id that the stream has ever had. */
   readonly last: string;
-  /** That of its first entry. */
+  /** The id of the stream's first entry. */
   readonly first: string | undefined;
-  /** The highest one that XDEL has removed. Redis before 7 does not tell. */
+  /** The highest id that XDEL has removed. Redis before 7 does not tell. */
   readonly deleted: string | undefined;
 }
 
 type ReadReply = readonly (readonly [key: Buffer, entries: readonly (readonly [Buffer, readonly Buffer[]])[]])[] | null;
 
-/** Returns up to `count` entries after an id. With `waitMs`, waits that long for the first one. */
+/** Returns up to `count` entries after an id. With `waitMs`, waits that long for the first entry. */
 export async function entriesAfter(
   connection: RedisConnection,
   id: string,
