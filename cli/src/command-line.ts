@@ -5,7 +5,9 @@ import { exitCodes } from './exit-codes.ts';
 import { isHangupIgnored } from './hangup.ts';
 import { runProgram } from './program.ts';
 
-/** For a terminal that reports 0 columns, as those of CI runners can: wide enough for ids and what follows them. */
+/**
+ * For a terminal that reports 0 columns, as the terminals of CI runners can: wide enough for ids and what follows them.
+ */
 const assumedColumns = 160;
 
 /** Runs the command that was typed, and returns its exit code. `host` is Node's `process`. */
@@ -20,7 +22,7 @@ export async function runCommandLine(
   Object.assign(host.env, loopbackExceptions(host.env));
   let isOutputLost = false;
   host.stdout.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-    // A reader that has left, or a terminal that was closed, does not miss the output.
+    // Lost output is no error if the reader of the pipe has left, or the terminal was closed.
     if (isOutputLost || code === 'EPIPE' || host.stdout.isTTY) return;
     isOutputLost = true;
     host.stderr.write(`grapevine: cannot write the output (${message}).\n`);
@@ -32,15 +34,15 @@ export async function runCommandLine(
     stdout: output(host.stdout, host),
     stderr: output(host.stderr, host),
   });
-  // Streams report the error of the last write only after it has returned.
+  // Streams report the error of the last write only after the write has returned.
   await nextTurn();
   return isOutputLost && exitCode === exitCodes.ok ? exitCodes.failed : exitCode;
 }
 
 function output(stream: NodeJS.WriteStream, host: NodeJS.Process): Output {
   let isClosed = false;
-  // When a reader such as `head` closes the pipe, commands that run until Ctrl-C stop. All others finish normally, so
-  // that their exit code stays right.
+  // When a reader such as `head` closes the pipe, commands that run until Ctrl-C stop. All other commands finish
+  // normally, so that their exit code stays right.
   stream.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') return;
     isClosed = true;

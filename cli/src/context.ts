@@ -4,7 +4,7 @@ import type { CreatePart } from './supervisor/part.ts';
 /** Where a command prints to. */
 export interface Output {
   write(text: string): unknown;
-  /** Whether it is a terminal whose user wants colours. */
+  /** Whether the output is a terminal whose user wants colours. */
   readonly colour: boolean;
   /** Width of the terminal in characters; undefined if the output is not a terminal. */
   readonly columns: number | undefined;
@@ -26,7 +26,7 @@ export interface HostProcess {
   readonly ppid: number;
   /** Path of the running Node, which also runs the child processes. */
   readonly execPath: string;
-  /** Its version, such as `v26.0.0`. */
+  /** The version of Node, such as `v26.0.0`. */
   readonly version: string;
   /** The second element is the file that was started. */
   readonly argv: readonly string[];
@@ -59,8 +59,8 @@ export interface Context {
 
 /**
  * Returns a signal that aborts at the first SIGINT, SIGTERM or SIGHUP, or when the parent process has ended. If SIGHUP
- * was ignored at the start, as under nohup, it stays ignored, and the command survives the end of its terminal and of
- * its parent.
+ * was ignored at the start, as under nohup, SIGHUP stays ignored, and the command survives the end of its terminal and
+ * of its parent.
  */
 export function stopSignal(host: HostProcess): AbortSignal & Disposable {
   const controller = new AbortController();
@@ -77,7 +77,7 @@ export function stopSignal(host: HostProcess): AbortSignal & Disposable {
   });
 }
 
-/** Runs `work` with a `stopSignal`. An error after the stop is that of an aborted call, and is not thrown. */
+/** Runs `work` with a `stopSignal`. An error after the stop comes from an aborted call, and is not thrown. */
 export async function untilStopped(host: HostProcess, work: (stop: AbortSignal) => Promise<void>): Promise<void> {
   using stop = stopSignal(host);
   await work(stop).catch((error: unknown) => {

@@ -6,7 +6,7 @@ export const exitCodes = {
   failed: 1,
   /** The gateway or a node was unreachable. */
   unreachable: 2,
-  /** Only for `audit`: all nodes responded, and one lacks entries that another one has. */
+  /** Only for `audit`: all nodes responded, and a node is missing entries that another node has. */
   behind: 3,
   /** Only for `audit`: the nodes say that they have pruned the hashes that a proof needs. */
   pruned: 4,

@@ -55,7 +55,7 @@ export async function runProgram(args: readonly string[], context: Context): Pro
     return exitCode;
   } catch (error) {
     const code = report(error, context);
-    // `npm run load` has exit codes of its own, which scripts rely on.
+    // `npm run load` has different exit codes, which scripts rely on.
     return code === exitCodes.usage && context.host.env['npm_lifecycle_event'] === 'load' ? 2 : code;
   }
 }

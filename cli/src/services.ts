@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import type { ServiceName } from './supervisor/plan.ts';
 
-/** The directory of the bundled programs, where this is one of those that start from a checkout. */
+/** The directory of the bundled programs. Defined only if this program is a bundle that was started from a checkout. */
 declare const GRAPEVINE_PROGRAMS: string | undefined;
 
 /**
@@ -15,7 +15,9 @@ export const isInstalled = !import.meta.filename.endsWith('.ts');
  * between two collections. Smaller limits cost bff-web up to a quarter more CPU time.
  */
 const heapLimits = ['--max-semi-space-size=16', '--heap-growing-percent=100'];
-/** Nodes need this also when they share a process with other services. `cluster-node/src/main.ts` has the reason. */
+/**
+ * Nodes need this flag also when they share a process with other services. `cluster-node/src/main.ts` has the reason.
+ */
 const noPretenuring = '--no-allocation-site-pretenuring';
 
 /** A service, or all services of a host. */
@@ -44,7 +46,7 @@ export function programOf(root: string, name: string): string {
 
 /**
  * Returns the default environment of services. They share Node's compile cache, which a new set-up clears with
- * node_modules. With further arenas, each thread of the C library would keep its own free memory.
+ * node_modules. With additional malloc arenas, each thread would keep its own free memory.
  */
 export function serviceEnvironment(root: string): Record<string, string> {
   return { NODE_COMPILE_CACHE: `${root}/node_modules/.cache/compile`, MALLOC_ARENA_MAX: '1' };

@@ -25,8 +25,8 @@ export function asTyped(message: string, host: HostProcess): string {
 }
 
 /**
- * Flags of `up` with placeholders for their values; undefined for flags without one. `--json` is missing, because npm
- * has its own.
+ * Flags of `up` with placeholders for their values; undefined for flags without a value. `--json` is missing, because
+ * npm has a flag with that name.
  */
 const startFlags = { 'base-port': 'PORT', 'data-dir': 'DIRECTORY', nodes: 'COUNT', config: 'FILE', single: undefined };
 

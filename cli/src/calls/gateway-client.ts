@@ -15,8 +15,8 @@ import { errorForUser } from './gateway-errors.ts';
 import { findTarget, type Target, type TargetOptions } from './target.ts';
 
 /**
- * Commands do not retry, because not all of them are safe to repeat. They wait longer than the gateway's own timeouts,
- * so that the user sees the gateway's reason.
+ * Commands do not retry, because not all commands are safe to repeat. Commands wait longer than the gateway's own
+ * timeouts, so that the user sees the gateway's reason.
  */
 const once = { retryForMs: 0, timeoutMs: 45_000 };
 
@@ -51,7 +51,7 @@ export class GatewayClient {
     return new GatewayClient(this.#target, this.#options.signal, { ...once, retryForMs });
   }
 
-  /** Returns the gateway's cells; undefined unless an earlier response has shown that it has any. */
+  /** Returns the gateway's cells; undefined unless an earlier response has shown that the gateway has cells. */
   async cells(): Promise<CellList | undefined> {
     return this.#hasCells ? await this.get(cellListSchema, cellsPath) : undefined;
   }

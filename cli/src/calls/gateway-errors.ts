@@ -30,8 +30,8 @@ const unreachableCodes: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /**
- * Replaces the catalogue's remedies that are meant for programs, because they mention headers that a terminal does not
- * show.
+ * Replaces the catalogue's remedies that are meant for programs, because these remedies mention headers that a terminal
+ * does not show.
  */
 const remedies: Partial<Record<ErrorCode, string>> = {
   INVALID_ARGUMENT: '',
@@ -46,7 +46,8 @@ const remedies: Partial<Record<ErrorCode, string>> = {
 };
 
 /**
- * Turns an error of the client library into one that tells the user of a command what to do. Returns others unchanged.
+ * Turns an error of the client library into an error that tells the user of a command what to do. Returns other errors
+ * unchanged.
  */
 export function errorForUser(error: Error, gateway: string): Error {
   if (error instanceof TransportError) return transportErrorForUser(error, gateway);
@@ -78,7 +79,7 @@ function transportErrorForUser({ failure, url, status, cause }: TransportError, 
 }
 
 function describeNoConnection(gateway: string, code: string | undefined, reason: string): string {
-  // After a semicolon, Node recommends a flag of its own.
+  // The text after a semicolon is dropped, because it recommends a flag of Node, not of this command.
   const rejected = `cannot accept the certificate of the gateway at ${gateway} (${reason.split(';')[0]})`;
   if (untrustedCodes.has(code)) {
     return `${rejected}; set NODE_EXTRA_CA_CERTS to the file of its authority, or of the certificate if it is self-signed.`;

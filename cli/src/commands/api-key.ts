@@ -74,7 +74,7 @@ async function configuredFile({ host }: Context, config: string): Promise<string
   const path = loadConfig({ file: enterDirectory(config, host), environment: host.env }).gateway.auth.apiKeysFile;
   if (path === undefined)
     throw new CommandError(`set gateway.auth.apiKeysFile in ${config}, to api-keys.json for example.`);
-  // Adding the key reports a file that cannot be written.
+  // Errors are ignored here: if the file cannot be written, adding the key reports that.
   await writeFile(path, '{"keys": []}', { flag: 'wx', mode: 0o600 }).catch(() => {});
   return path;
 }

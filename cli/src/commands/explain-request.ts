@@ -1,4 +1,4 @@
-/** Says what the gateway's routes would do with one request. It asks the same table that judges real requests. */
+/** Says what the gateway's routes would do with one request. Uses the same table that judges real requests. */
 import { validateHeaderName } from 'node:http';
 import { addedRules } from '@grapevine/shared/config/gateway/reach/guard-warnings.ts';
 import { formatPattern } from '@grapevine/shared/config/gateway/reach/path-pattern.ts';
@@ -31,7 +31,7 @@ export interface Explanation {
 interface ExplainedGuard {
   readonly route: string;
   readonly needs: readonly string[];
-  /** The status of its fixed response, if the request gets that. */
+  /** The status of the guard's fixed response, if the request gets that response. */
   readonly responds: number | undefined;
   readonly reason: string;
 }
@@ -55,7 +55,7 @@ export function parseMethod(text: string): string {
   return text.toUpperCase();
 }
 
-/** Adds a `--header` to the earlier ones as an HTTP server reads it: the values of a repeated name form one list. */
+/** Adds a `--header` to the earlier headers, as an HTTP server would: the values of a repeated name form one list. */
 export function addRequestHeader(text: string, headers: Readonly<Record<string, string>> = {}): Record<string, string> {
   const [written = '', value = ''] = Object.entries(addHeader(text)).flat();
   const name = written.toLowerCase();
@@ -104,7 +104,7 @@ export function explanationLines({ route, needs = [], upstream, guards, result }
   ];
 }
 
-/** `handler` is the route that ends the request: the one that matches it, or a guard that refuses it. */
+/** `handler` is the route that ends the request: the matching route, or a guard that refuses the request. */
 function explain(request: RoutedRequest, handler: Route, checks: readonly Check[], result: string): Explanation {
   const entry = checks[0]?.reason?.entry ?? handler;
   const { upstream } = entry.config;

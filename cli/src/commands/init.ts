@@ -30,7 +30,7 @@ const servicesOf: Readonly<Record<Role, readonly string[]>> = {
   bff: ['bff-web', 'bff-mobile', 'bff-service'],
   gateway: ['gateway'],
 };
-/** How long the operator's token is valid: 30 days. Every run writes a new one. */
+/** How long the operator's token is valid: 30 days. Every run writes a new token. */
 const tokenSeconds = 2_592_000;
 
 export function addInit(program: Command, context: Context): void {
@@ -86,14 +86,14 @@ async function write(folder: string, hosts: Hosts): Promise<DeploymentReport> {
   }
 }
 
-/** Returns the names of the cells; the only cluster of a deployment without cells has none. */
+/** Returns the names of the cells; the only cluster of a deployment without cells has no name. */
 function clustersIn({ hosts }: DeploymentReport): readonly (string | undefined)[] {
   return [...new Set(hosts.flatMap(({ cell, roles }) => (roles.includes('node') ? [cell] : [])))];
 }
 
 /**
  * Writes a file that a shell reads to use the deployment's gateway as an operator, if there is a gateway. Replaces only
- * the first line for each variable, so that the operator's own lines stay.
+ * the first line that sets each variable, so that the operator's own lines stay.
  */
 async function writeOperatorFile(
   folder: string,
@@ -148,7 +148,7 @@ function changesOf({ written }: HostReport): string {
 }
 
 const hostName = /^[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?(\.[a-z0-9]([a-z0-9_-]{0,61}[a-z0-9])?)*$/;
-/** The longest that fits into a node's messages. */
+/** The longest host name that fits into a node's messages. */
 const maxHostLength = 120;
 
 function parseHosts(text: string): string[] {
@@ -159,7 +159,7 @@ function parseHosts(text: string): string[] {
       .replace(/^\[(.*)\]$/, '$1'),
   );
   for (const host of hosts) {
-    // A directory of this name has the secrets of the deployment.
+    // No host may be called `secrets`, because the directory with that name has the secrets of the deployment.
     const isUsable = host !== 'secrets' && host.length <= maxHostLength && (isIP(host) !== 0 || hostName.test(host));
     if (!isUsable)
       throw new InvalidArgumentError(

@@ -42,7 +42,7 @@ export function addLoad(program: Command, context: Context, setExitCode: SetExit
       '--target <url>',
       'gateway (default: the local cluster; without one, and with --chaos or --no-push, a temporary cluster)',
     )
-    // The name that all other commands have for it.
+    // An alias of `--target`, because all other commands call this option `--url`.
     .addOption(new Option('--url <url>').hideHelp().conflicts('target'))
     .option(
       '--token <token>',
@@ -64,7 +64,7 @@ Examples:
   addDataDirOption(command);
   command.action(async (flags: LoadFlags) => {
     const options = readOptions(flags, context.host.env);
-    // On demand, so that other commands start without it.
+    // Imported on demand, so that other commands start without loading the load generator.
     const { load } = await import('../load/load.ts');
     setExitCode(await load(options, context));
   });

@@ -24,7 +24,8 @@ export async function waitForRepair(
   let report = first;
   try {
     while (!report.complete) {
-      // The node keeps a result only for seconds, and one hung member can delay the progress for as long.
+      // The request is repeated without waiting for the progress: the node keeps a result only for seconds, and one
+      // hung member can delay the progress query for that long.
       const repeated = repeat();
       const shown = fetchProgress(client, report.node).then((estimate) => estimate && display.show(estimate));
       await Promise.allSettled([repeated, shown]);
@@ -40,7 +41,10 @@ export function isRepairUnderWay(error: unknown): boolean {
   return error instanceof GrapevineError && error.code === 'REPAIR_UNDER_WAY';
 }
 
-/** The repair does not depend on this, so a token that may not read it, or a bff-web of 0.7.0, is no error. */
+/**
+ * The repair does not depend on this query, so a token that may not read the progress, or a bff-web of 0.7.0, is no
+ * error.
+ */
 async function fetchProgress(client: GatewayClient, node: string): Promise<Estimate | undefined> {
   const response = await client.graphql(responseSchema, progressQuery).catch(() => undefined);
   return response?.cluster.nodes.find(({ name }) => name === node)?.progress?.at(-1);

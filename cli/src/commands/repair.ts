@@ -85,7 +85,8 @@ Examples:
     const repair = async (): Promise<void> => {
       const first = await call(false);
       if (first.complete || adopt !== undefined) return print(first);
-      // What was in quarantine is tried first, and must not wait for the check of a large store.
+      // The node repairs quarantined records first. That result is printed now, instead of after the check of a large
+      // store.
       if (!json && first.origins.some(({ damaged }) => damaged > 0)) {
         context.stdout.write(`${describe(first, adopt, context)}\n\n`);
       }

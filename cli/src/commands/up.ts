@@ -105,9 +105,9 @@ function commandOf({ host, root }: Context, configFile: string | undefined) {
 }
 
 /**
- * Returns how many nodes a single process runs: all that the data directory contains, else one. Before they were
- * stopped, one of them may have accepted messages that the others have not copied yet. These messages would be missing
- * without it.
+ * Returns how many nodes a single process runs: all that the data directory contains, else one. Before the nodes were
+ * stopped, a node may have accepted messages that the other nodes have not replicated yet. Without that node, these
+ * messages would be missing.
  */
 async function countNodes(dataDir: string): Promise<number> {
   const names = await readdir(dataDir).catch(() => []);

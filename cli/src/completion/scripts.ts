@@ -1,6 +1,6 @@
 /**
  * The scripts that shells run at each Tab. They get completions from the program's hidden command `complete`, and
- * complete file names if it returns none.
+ * complete file names if that command returns nothing.
  */
 export const completionScripts = {
   bash: `_grapevine() {

@@ -22,7 +22,10 @@ export function clustersOf(configs: readonly HostConfig[]): ReadonlyMap<string |
   return Map.groupBy(members, ({ cell }) => cell);
 }
 
-/** Throws unless `hosts` fit the cells of the deployment. Returns whether they turn its only cluster into a cell. */
+/**
+ * Throws unless `hosts` fit the cells of the deployment. Returns whether these hosts turn the deployment's only cluster
+ * into a cell.
+ */
 export function checkCell(configs: readonly HostConfig[], { cell, cellHosts, nodes = [], bffs = [] }: Hosts): boolean {
   const clusters = clustersOf(configs);
   const added = [...nodes, ...bffs];
@@ -43,7 +46,10 @@ export function checkCell(configs: readonly HostConfig[], { cell, cellHosts, nod
   return false;
 }
 
-/** A gateway has the edge keys of all cells, and must outlast each of them. */
+/**
+ * In a deployment with cells, throws if a node or BFF has no cell, or if a gateway's host belongs to a cell. A gateway
+ * has the edge keys of all cells, and must survive the failure of any cell.
+ */
 export function requireSeparateCells(configs: readonly HostConfig[]): void {
   if (configs.every(({ cell }) => cell === undefined)) return;
   const [lost] = clustersOf(configs).get(undefined) ?? [];

@@ -25,11 +25,14 @@ import { readIfExists } from '../files/read-if-exists.ts';
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const authorityName = 'CN=Grapevine deployment';
 const dayMs = 86_400_000;
-/** Longer than a deployment usually lasts, because every host has to get a new one together with its certificate. */
+/**
+ * Longer than a deployment usually lasts, because every host would have to get the new authority together with a new
+ * certificate.
+ */
 const authorityDays = 3_650;
-/** The longest that Apple's systems accept for private authorities. */
+/** The longest validity that Apple's systems accept for private authorities. */
 const hostDays = 825;
-/** A certificate that ends earlier than this is replaced. */
+/** A certificate that expires within this many days is replaced. */
 const renewBeforeDays = 275;
 /** Certificates are valid from a day before they were made, for hosts whose clocks are behind. */
 const clockToleranceDays = 1;
@@ -74,7 +77,7 @@ export class CertificateAuthority {
 
   /**
    * Makes sure that `dir` has a certificate of this authority for all `hosts` (`tls.pem` and `tls.key`) that is valid
-   * for at least 275 more days. Returns false if it had one already.
+   * for at least 275 more days. Returns false if `dir` had such a certificate already.
    */
   async ensureCertificate(dir: string, hosts: readonly string[]): Promise<boolean> {
     const pem = await readIfExists(`${dir}/tls.pem`);
@@ -93,7 +96,7 @@ export class CertificateAuthority {
         new SubjectAlternativeNameExtension(
           hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const),
         ),
-        // Every host is a server for some of the others and a client of the rest.
+        // Every host is a server for some hosts, and a client of the rest.
         new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
         await AuthorityKeyIdentifierExtension.create(authority),
       ],

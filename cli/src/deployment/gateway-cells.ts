@@ -8,7 +8,8 @@ import { printableLine } from '../terminal/printable.ts';
 type GatewayCells = Pick<GatewayConfig, 'cells' | 'cellClaim'>;
 
 /**
- * Returns the cells of a gateway in a directory of `grapevine init`; undefined if it has none, or is another directory.
+ * Returns the cells of a gateway in a directory of `grapevine init`; undefined if the gateway has no cells, or the
+ * directory is not from `init`.
  */
 export function readGatewayCells({ host }: Context, directory: string): GatewayCells | undefined {
   for (const path of globSync('*/grapevine.yaml', { cwd: directory }).sort()) {
@@ -23,7 +24,8 @@ export function readGatewayCells({ host }: Context, directory: string): GatewayC
 }
 
 /**
- * Warns if a gateway would reject a credential that names `cell`. It is no error, because the cell may be added later.
+ * Warns if a gateway would reject a credential that names `cell`. This is no error, because the cell may be added
+ * later.
  */
 export function warnOfUnknownCell({ stderr }: Context, gateway: GatewayCells | undefined, cell?: string): void {
   const cells = Object.entries(gateway?.cells ?? {});

@@ -18,21 +18,21 @@ const sections: Readonly<Record<Role, readonly string[]>> = {
 const introduction = ` Written by \`grapevine init\`. Your changes are kept: later runs only update the addresses of other hosts.
  Paths are relative to this directory if a service is started with it, as in \`grapevine serve --config DIRECTORY\`.`;
 /**
- * A running gateway rejects a file that is the beginning of the one before, as it would be after the removal of its
- * last cell or BFF.
+ * A running gateway rejects a new file that is a prefix of the previous file, because the file looks truncated. Without
+ * this last line, removing the last cell or BFF in the file would have that effect.
  */
 const lastLine = ' `grapevine init` ends the file with a comment, so that it never looks cut off.';
 
-/** The certificate of the host, and the authority that issued those of all hosts. */
+/** The certificate of the host, and the authority that issued the certificates of all hosts. */
 const tls = { certFile: 'tls.pem', keyFile: 'tls.key', caFile: 'ca.pem' };
 const gatewayPort = 8_443;
-/** All gateways have this key, so that each can respond to the challenges of the others. */
+/** All gateways have this key, so that each gateway can respond to the ACME challenges of the other gateways. */
 export const acmeKeyFile = 'acme.key';
 export const processesFile = 'processes.json';
 
 /**
- * Processes find the others through their seeds. This many are enough, and longer lists would have to be copied to
- * every host whenever one is added.
+ * Processes discover each other through their seeds. This many seeds are enough, and complete lists would have to be
+ * copied to every host whenever a host is added.
  */
 const enoughSeeds = 3;
 
@@ -57,9 +57,9 @@ export class HostConfig {
   readonly host: string;
   /** Whether the host had a node before this run. */
   readonly hadNode: boolean;
-  /** The addresses that this run has given to its lists. */
+  /** The addresses that this run has assigned to the file's lists. */
   readonly addresses = new Set<string>();
-  /** Addresses that this run has removed, although they may have been the operator's. */
+  /** Addresses that this run has removed, although the operator may have added them. */
   readonly doubtful = new Set<string>();
   readonly #lastAddresses: readonly string[] | undefined;
   readonly hadGateway: boolean;
@@ -68,8 +68,9 @@ export class HostConfig {
   #text: string | undefined;
 
   /**
-   * `host` is the name or IP address at which the others reach this host; `text` is its current file, if it has one.
-   * `lastAddresses` are the `addresses` of the last run, if they are known. Lists keep all others.
+   * `host` is the name or IP address at which other hosts reach this host; `text` is its current file, if it has one.
+   * `lastAddresses` are the `addresses` of the last run, if they are known. Any other address in a list is then the
+   * operator's, and is kept.
    */
   constructor(host: string, text?: string, lastAddresses?: readonly string[]) {
     this.#lastAddresses = lastAddresses;
@@ -99,7 +100,7 @@ export class HostConfig {
     return roles.filter((role) => sections[role].some((section) => this.#document.has(section)));
   }
 
-  /** The cell of its node and BFFs. */
+  /** The cell of the host's node and BFFs. */
   get cell(): string | undefined {
     const cell = this.#document.get('cell');
     return typeof cell === 'string' ? cell : undefined;
@@ -111,7 +112,7 @@ export class HostConfig {
     return isMap(found) ? found.toJS(this.#document) : {};
   }
 
-  /** Whether the host runs the BFF for services. Hosts of earlier releases have only the other two. */
+  /** Whether the host runs the BFF for services. Hosts of earlier releases have only bff-web and bff-mobile. */
   get hasServiceBff(): boolean {
     return this.#document.has('bffService');
   }
@@ -146,13 +147,17 @@ export class HostConfig {
   /** Adds the options by which bff-web sees all processes, unless the operator has set them. */
   addMonitoring(): void {
     if (this.roles.includes('bff')) this.#setIfAbsent(['bffWeb', 'processesFile'], processesFile);
-    // An operator who has opened the admin listener may use all of it from other machines.
+    // An admin listener that the operator has opened stays unrestricted, because other machines may use all its
+    // endpoints.
     if (!this.roles.includes('gateway') || this.config.gateway.adminHost !== '127.0.0.1') return;
     this.#setIfAbsent(['gateway', 'adminHost'], listenHost(this.host));
     this.#setIfAbsent(['gateway', 'adminLocalOnly'], true);
   }
 
-  /** The names in its automatic certificate; undefined if it has none, or the operator has set that up. */
+  /**
+   * The names in the gateway's automatic certificate; undefined if there is no such certificate, or the operator has
+   * configured it.
+   */
   get domains(): readonly string[] | undefined {
     const acme = this.config.gateway.tls?.acme;
     return acme?.accountKeyFile === acmeKeyFile ? acme.domains : undefined;
@@ -161,7 +166,7 @@ export class HostConfig {
   setDomains(domains: readonly string[]): void {
     const acme = ['gateway', 'tls', 'acme'];
     this.#setIfAbsent(['gateway', 'httpPort'], 8_080);
-    // The unit of systemd can write only there.
+    // The systemd unit can write only below `/var/lib/grapevine`.
     this.#setIfAbsent(acme, { domains, folder: '/var/lib/grapevine/acme', accountKeyFile: acmeKeyFile });
     if (this.domains?.join() !== domains.join()) this.#set([...acme, 'domains'], domains);
   }
@@ -182,8 +187,8 @@ export class HostConfig {
   }
 
   /**
-   * Updates the addresses of the nodes of its cluster. Here and for BFFs, discovery by DNS or from a file stays as it
-   * is.
+   * Updates the addresses of the nodes of the host's cluster. Here and in `connectBffs`, discovery by DNS or from a
+   * file stays as it is.
    */
   connectNodes({ gossip, nodes }: Addresses): void {
     this.#setSeeds(['node', 'seeds'], gossip);
@@ -193,8 +198,8 @@ export class HostConfig {
   }
 
   /**
-   * Updates the BFFs of a gateway: those of `cell`, or of its only cluster. Gateways discover none, so their lists must
-   * be complete.
+   * Updates the BFFs of a gateway: the BFFs of `cell`, or of the gateway's only cluster. Gateways do not discover BFFs
+   * through seeds, so their lists must be complete.
    */
   connectBffs({ web, mobile, service }: Addresses, cell: string | undefined): void {
     const upstreams = cell === undefined ? ['gateway', 'upstreams'] : ['gateway', 'cells', cell, 'upstreams'];
@@ -208,9 +213,9 @@ export class HostConfig {
   }
 
   /**
-   * Gives a gateway these cells instead of its only cluster, and removes the cells that an earlier run has written. New
-   * ones get the options in `known`, which are those of another gateway. The cell `adopted` is the former only cluster,
-   * and gets its upstreams.
+   * Gives a gateway these cells instead of its only cluster, and removes any other cells that an earlier run has
+   * written. New cells get the options in `known`, which come from another gateway. The cell `adopted` is the former
+   * only cluster, and takes over that cluster's upstreams.
    */
   setCells(names: readonly string[], known: HostConfig['writtenCells'], adopted: string | undefined): void {
     const written = this.writtenCells;
@@ -245,8 +250,9 @@ export class HostConfig {
   }
 
   /**
-   * Leaves a list as it is if it has `enough` of `all`, and nothing outdated. Changes only the items, because the list
-   * may have comments, or an anchor that other options refer to.
+   * Sets a list to the addresses `all`, plus the operator's addresses. A list stays as it is if it has at least
+   * `enough` of `all`, and no outdated address. Changes only the items, because the list may have comments, or an
+   * anchor that other options refer to.
    */
   #setList(path: readonly string[], all: readonly string[], enough = all.length): void {
     const list = this.#listAt(path);
@@ -277,8 +283,8 @@ export class HostConfig {
 }
 
 /**
- * Returns the address to listen on: all addresses of the machine, because the one at which others reach it may be
- * translated on the way, and its own name may resolve to loopback.
+ * Returns the address to listen on: all addresses of the machine, because the address that other hosts use may be
+ * translated by NAT, and the machine's own name may resolve to loopback.
  */
 function listenHost(host: string): string {
   if (/^127\./.test(host)) return host;

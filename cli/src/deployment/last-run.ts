@@ -5,9 +5,9 @@ import { CommandError } from '../command-error.ts';
 import { readIfExists } from '../files/read-if-exists.ts';
 
 const hostSchema = z.object({
-  /** The addresses that it gave to the lists in `grapevine.yaml`. */
+  /** The addresses that the run gave to the lists in `grapevine.yaml`. */
   addresses: z.array(z.string()),
-  /** Hashes of the secrets that it copied, by their names at the host. */
+  /** Hashes of the secrets that the run copied, by their names at the host. */
   copies: z.record(z.string(), z.string()),
   /** The last value of `--balancer`, which renewed certificates and new gateways need too. */
   balancer: z.array(z.string()).default([]),
@@ -28,7 +28,7 @@ export async function readLastRun(path: string): Promise<LastRun> {
 
 /**
  * Throws if writing `text`, the content of `original`, to `copy` would discard a change. Without `lastHash`, the newer
- * of the two files counts as the changed one.
+ * of the two files is treated as the changed file.
  */
 export async function requireUnedited(copy: string, original: string, text: string, lastHash?: string): Promise<void> {
   const found = await readIfExists(copy);

@@ -19,7 +19,7 @@ function processesOf({ host, roles, config, hasServiceBff }: HostConfig, isOnlyH
   const addressOf = (listening: string): string | undefined =>
     isHidden(listening) && !isOnlyHost ? undefined : listening.replace(/^(0\.0\.0\.0|::)$/, host);
   const at = (role: PlannedProcess['role'], listener: Listener): PlannedProcess => {
-    // Other processes call nodes and BFFs by the name of the host, which is also the one in their certificates.
+    // Other processes call nodes and BFFs by the name of the host, which is also the name in their certificates.
     const isByName = (role === 'node' || role.startsWith('bff')) && !isHidden(listener.host);
     const address = isByName ? host : addressOf(listener.host);
     return address === undefined ? { role, host } : { role, host, url: urlOf(address, listener) };

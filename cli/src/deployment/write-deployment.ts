@@ -67,10 +67,10 @@ export interface DeploymentReport {
 }
 
 /**
- * Writes one directory for each host, with its configuration and secrets, and the directory `secrets` with those of the
- * whole deployment. Keys that exist are kept. Hosts that have a directory belong to the deployment: deleting one and
- * writing the deployment again removes the host from the configurations of the others. Writes nothing to a host's
- * directory unless all files are valid, and no change of the operator would be lost.
+ * Writes one directory per host, with its configuration and secrets, and the directory `secrets` with the secrets of
+ * the whole deployment. Keys that exist are kept. Hosts that have a directory belong to the deployment: deleting a
+ * directory and writing the deployment again removes the host from the configurations of the other hosts. Writes
+ * nothing to a host's directory unless all files are valid, and no change of the operator would be lost.
  */
 export async function writeDeployment(options: DeploymentOptions): Promise<DeploymentReport> {
   const { folder, clock, random } = options;
@@ -134,7 +134,7 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   return { hosts, gateway: urls[0], gateways: urls, warnings: [...warningsOf(configs)] };
 }
 
-/** New secrets would replace the hosts' copies, which may be the last ones, and lock out every client. */
+/** New secrets would replace the hosts' copies, which may be the only remaining copies, and lock out every client. */
 function requireSecrets(folder: string, configs: readonly HostConfig[]): void {
   if (existsSync(`${folder}/secrets`) || !configs.some(({ host }) => existsSync(`${folder}/${host}/ca.pem`))) return;
   throw new CommandError(
@@ -143,7 +143,7 @@ function requireSecrets(folder: string, configs: readonly HostConfig[]): void {
 }
 
 function* warningsOf(configs: readonly HostConfig[]): Generator<string> {
-  // As after the directory of a dead host was deleted.
+  // A voter is missing, for example, after the directory of a dead host was deleted.
   for (const name of [...clustersOf(configs).values()].flatMap(missingVotersOf)) {
     yield `no host has the voter ${name}. If a new node replaces it, set its node.name to ${name} before its first start.`;
   }
@@ -180,7 +180,7 @@ function writeCells(gateways: readonly HostConfig[], cells: readonly string[], h
     gateway.setCells(cells, known, isAdopted ? cell : undefined);
     if (cell === undefined) continue;
     if (cellHosts !== undefined) gateway.setCellOption(cell, 'hosts', cellHosts);
-    // Its clients have credentials that name no cell.
+    // The adopted cell is the default, because its existing clients have credentials that name no cell.
     if (isAdopted) gateway.setCellOption(cell, 'default', true);
   }
 }
@@ -205,7 +205,9 @@ function connectHosts(configs: readonly HostConfig[], gateways: readonly HostCon
   }
 }
 
-/** Returns the configurations of the hosts that have a directory. Throws `CONFIG_INVALID` for an invalid one. */
+/**
+ * Returns the configurations of the hosts that have a directory. Throws `CONFIG_INVALID` for an invalid configuration.
+ */
 async function readConfigs(folder: string, lastRun: LastRun): Promise<HostConfig[]> {
   const configs: HostConfig[] = [];
   const entries = existsSync(folder) ? await readdir(folder, { withFileTypes: true }) : [];
@@ -269,7 +271,10 @@ function addressesOf(configs: readonly HostConfig[]): Addresses {
   };
 }
 
-/** Those that some host has already, because all have to use the same and a change needs a restart of all nodes. */
+/**
+ * Returns the voters. If a host has voters already, these are kept, because all nodes need the same list, and a change
+ * needs a restart of all nodes.
+ */
 function votersOf(configs: readonly HostConfig[]): readonly string[] {
   const nodes = nodesOf(configs);
   return (

@@ -13,7 +13,7 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 
 const lockPauseMs = 25;
-/** Ten seconds of pauses. A command holds the lock for one write, so this is enough for hundreds of them. */
+/** Ten seconds of pauses. A command holds the lock for one write, so this is enough for hundreds of commands. */
 const maxLockAttempts = 400;
 
 /** The files that people edit. The gateway checks the keys in `jwks.json` when it imports them. */
@@ -45,7 +45,7 @@ export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<
     const { keys } = parse(apiKeyFileSchema, decodeText(await readFile(path)));
     const text = `${JSON.stringify({ keys: [...keys, entry] }, undefined, 2)}\n`;
     parse(apiKeyFileSchema, text);
-    // Under sudo, the gateway's user could otherwise no longer read the file.
+    // Keeps the file's owner. Under sudo, the gateway's user could otherwise no longer read the file.
     await writePrivateFile(path, text, await stat(path));
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
@@ -64,7 +64,7 @@ function parse<Schema extends z.ZodType>(schema: Schema, text: string): z.output
   throw new Error(describeIssues(parsed.error.issues));
 }
 
-/** Waits until no other command is changing `path`, and keeps the others waiting until the result is disposed. */
+/** Waits until no other command is changing `path`, and keeps other commands waiting until the result is disposed. */
 async function lockFile(path: string): Promise<AsyncDisposable> {
   const lock = `${path}.lock`;
   for (let attempt = 0; attempt < maxLockAttempts; attempt++) {

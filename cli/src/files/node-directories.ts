@@ -7,8 +7,9 @@ import { remainingProcesses } from '../supervisor/run-record.ts';
 import { readClusterFile } from './cluster-file.ts';
 
 /**
- * Returns the node directories of a local cluster. A directory without any is returned itself, as the data directory of
- * one node. Throws `CommandError` if the cluster runs; `work` names what needs it stopped, such as `the check`.
+ * Returns the node directories of a local cluster. A directory without node directories is returned itself, as the data
+ * directory of one node. Throws `CommandError` if the cluster runs; `work` names what needs the cluster stopped, such
+ * as `the check`.
  */
 export async function stoppedNodeDirectories(dataDir: string, { host }: Context, work: string): Promise<string[]> {
   if (await isRunning(dataDir, host)) {

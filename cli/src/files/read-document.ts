@@ -25,7 +25,7 @@ export async function readText(file: string, context: Context): Promise<string> 
 }
 
 /**
- * Returns the value in a file of JSON or YAML, or in standard input for `-`. Throws `CommandError` with the place of
+ * Returns the value in a file of JSON or YAML, or in standard input for `-`. Throws `CommandError` with the position of
  * the first mistake.
  */
 export async function readDocument(file: string, context: Context): Promise<unknown> {

@@ -20,12 +20,12 @@ interface Found {
 /** Enough of a body to recognize it, within one line of a terminal. */
 const shownCharacters = 60;
 
-/** Node has this function, but the types of TypeScript lack it. */
+/** Node has this function, but TypeScript's types do not declare it. */
 const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
 
 /**
- * Returns the items of a `.json` file that is one array, and otherwise one body for each line that is not blank. The
- * name of the file says whether they are JSON.
+ * Returns the items of a `.json` file that is one array, and otherwise one body per line that is not blank. The name of
+ * the file says whether the bodies are JSON.
  */
 export function bodiesIn(text: string, file: string): Bodies {
   const isJson = /\.(json|jsonl|ndjson)$/i.test(file);

@@ -30,7 +30,7 @@ const echoMs = 1_000;
 
 /**
  * Puts load on a cluster, reports what its clients saw and whether it kept its guarantees, and returns the exit code.
- * The first Ctrl-C ends the load and continues with the report; the second one ends the process.
+ * The first Ctrl-C ends the load and continues with the report; the second Ctrl-C ends the process.
  */
 export async function load(options: LoadOptions, context: Context): Promise<number> {
   try {
@@ -41,7 +41,7 @@ export async function load(options: LoadOptions, context: Context): Promise<numb
     return report.passed ? exitCodes.ok : exitCodes.failed;
   } catch (cause) {
     if (!(cause instanceof CommandError || cause instanceof GrapevineError)) throw cause;
-    // Exit code 1 says that a run took place.
+    // Not exit code 1, which would mean that a run took place and failed.
     throw new CommandError(cause.message, exitCodes.unreachable, { cause });
   }
 }
@@ -106,7 +106,7 @@ async function writableDirectory(directory: string): Promise<string> {
   }
 }
 
-/** The cluster from the options, or the one that runs here; undefined when one has to be started. */
+/** The cluster from the options, or the cluster that runs here; undefined when a cluster has to be started. */
 async function existingTarget(options: LoadOptions, context: Context): Promise<Target | undefined> {
   if (options.target !== undefined) return remoteTarget(options.target, context);
   if (options.chaos.length > 0 || !options.pushes) return undefined;

@@ -7,7 +7,7 @@ import { type Scenario, type ScenarioName, scenarioNames, scenarios } from './sc
 /** Above these limits a run would measure the generator, which is one process. */
 export const highest = { rate: 20_000, connections: 1_000, subscribers: 10_000, users: 10_000 } as const;
 const maxSeconds = 24 * 3_600;
-/** The most steps of a ramp then take less than the longest run. */
+/** With this limit, even a ramp with the most steps is shorter than the longest allowed run. */
 const maxStepSeconds = 1_800;
 const longestLatencyMs = 600_000;
 
@@ -42,7 +42,7 @@ export type Loop =
   | { readonly kind: 'closed'; readonly connections: number }
   | { readonly kind: 'ramp'; readonly rate: number; readonly highestRate: number };
 
-/** A gateway, and at least one of a token and a file with those of users. */
+/** A gateway, with a token, a file of user tokens, or both. */
 export interface RemoteOptions {
   readonly url: string;
   readonly token: string | undefined;
@@ -57,7 +57,7 @@ export interface LoadOptions extends DataDirOptions {
   readonly subscribers?: number;
   /** End users for which the run signs tokens. */
   readonly users: number | undefined;
-  /** Of the load; in a ramp, of each step. */
+  /** The duration of the load; in a ramp, of each step. */
   readonly seconds: number;
   readonly chaos: readonly FaultKind[];
   readonly pushes: boolean;

@@ -93,7 +93,7 @@ export async function prepareRun(
   );
   const choose = weightedChoice(requests, random);
   const { published } = context;
-  // Beside the tokens of users, that of the operator needs no scope for their topics.
+  // Reads back with a user's token if there is one, so that the operator's token needs no scope for the users' topics.
   const reader = new Api({ url, token: target.userTokens?.[0] ?? tokens.mobile });
   const obstacle = await whyUnreadable(reader, published);
   const readBack = { api: reader, published, keyPrefix: traffic.keyPrefix, obstacle };
@@ -118,7 +118,7 @@ export async function prepareRun(
   return { ...prepared, activities: [{ check: async () => [await audience.check()] }, ...started] };
 }
 
-/** Throws if a token expires during the load, and warns if it may during the checks. */
+/** Throws if a token expires during the load, and warns if a token may expire during the checks. */
 function requireLasting(tokens: readonly string[], seconds: number, warn: (line: string) => void): void {
   const left = Math.floor(secondsLeft(tokens, Date.now()));
   if (left >= seconds + checkSeconds) return;

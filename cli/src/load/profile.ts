@@ -12,7 +12,7 @@ import { type Mix, requestKinds } from './scenarios.ts';
 const maxEntries = 16;
 /** Each topic gets a message before the load, and is read back after it. */
 const maxTopics = 10_000;
-/** In the name of a topic, it is replaced by the id of the run. */
+/** In the name of a topic, this placeholder is replaced by the id of the run. */
 export const runPlaceholder = '$RUN';
 const longestRunId = '20260102030405-999999';
 
@@ -35,7 +35,7 @@ const queueSchema = z
   .strictObject({
     name: topicNameSchema,
     topic: topicNameSchema.optional(),
-    /** The default leaves time for a new owner, and then a whole lease. */
+    /** The default leaves time for a change of owner, and then a whole lease. */
     waitSeconds: z.number().min(1).max(86_400).default(90),
   })
   .transform((queue) => ({ ...queue, topic: queue.topic ?? queue.name }));

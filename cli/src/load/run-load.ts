@@ -55,7 +55,7 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
     nodes === undefined ? [] : watchConvergence({ ...probe, nodes }, stop),
     breakTarget(run, now, under, faults, stop),
     showProgress(run, recorder, () => timeAt(Math.round(now())), under, stop),
-    // When one of them fails, it ends the others.
+    // When one of these tasks fails, the other tasks are aborted.
   ]).finally(() => over.abort());
   onEvent('checking the stored messages');
   const checks = [...unendedFaults, ...(await checkEffects(prepared))];
@@ -64,7 +64,7 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
 }
 
 /**
- * Causes faults in the temporary cluster as the options say. `under` has the current faults, `faults` the past ones.
+ * Causes faults in the temporary cluster as the options say. `under` has the current faults, `faults` the past faults.
  * Returns a failed check when a fault could not be ended, so that the rest of the run is still reported.
  */
 async function breakTarget(

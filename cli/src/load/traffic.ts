@@ -6,10 +6,10 @@ import { weightedChoice } from './weighted-choice.ts';
 
 /** Enough that no topic has everything, few enough that each gets several messages. */
 const defaultTopicCount = 8;
-/** An order, a reading, a line of chat. */
+/** About the size of an order, a sensor reading or a line of chat. */
 const defaultBodyBytes = 200;
 
-/** A message that no other of any run equals. */
+/** A message that is unique across all runs. */
 export interface LoadMessage {
   readonly idempotencyKey: string;
   readonly body: string;
@@ -32,7 +32,7 @@ export class Traffic {
   readonly #bodies: Bodies | undefined;
   #number = 0;
 
-  /** `base` precedes the names that the run chooses itself, because a token may be limited to it. */
+  /** `base` precedes the names that the run chooses itself, because a token may be limited to that prefix. */
   constructor({ topics, sizes, bodies, queue }: Profile, runId: string, base: string, random: Random) {
     this.keyPrefix = `load/${runId}/`;
     this.prefix = `${base}load/${runId}`;
@@ -60,7 +60,10 @@ export class Traffic {
     return names[this.#random.below(names.length)] ?? '';
   }
 
-  /** Draws one of the profile's bodies. Without those, the body begins with the key, and is filled up to `bytes`. */
+  /**
+   * Draws one of the profile's bodies. If the profile has no bodies, the body begins with the key, and is padded to
+   * `bytes`.
+   */
   message(bytes = this.#bytes()): LoadMessage {
     const idempotencyKey = `${this.keyPrefix}${this.#number++}`;
     if (this.#bodies === undefined) return { idempotencyKey, body: bodyOf(idempotencyKey, bytes) };

@@ -1,7 +1,7 @@
 /** Delays before a crashed process is restarted, all in milliseconds. */
 export interface RestartPolicy {
   readonly firstDelayMs: number;
-  /** Each further crash in a row doubles the delay up to this. */
+  /** Each additional crash in a row doubles the delay, up to this limit. */
   readonly maxDelayMs: number;
   /** After running this long, a process starts again with the first delay. */
   readonly stableAfterMs: number;

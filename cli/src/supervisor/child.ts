@@ -101,7 +101,8 @@ class Child implements Part {
       // Ctrl-C in a terminal signals the whole foreground process group. Children run in their own group, so that they
       // can be stopped in order.
       const child = spawn(program, args, {
-        // Without the flag, the child would start Node again, and lose its channel to this process.
+        // Without the flag that `nodeOptionsOf` adds, the child would start Node again, and lose its channel to this
+        // process.
         env: { ...environment, NODE_OPTIONS: nodeOptionsOf(environment) },
         stdio: ['ignore', log.descriptor, log.descriptor, 'ipc'],
         detached: true,
@@ -116,7 +117,7 @@ class Child implements Part {
     this.#process = child;
     if (child.pid !== undefined) this.#options.onSpawn();
     child.on('error', (error) => {
-      // A running process reports other errors here too, but an exit event follows those.
+      // A running process reports other errors here too, but an exit event follows these errors.
       if (child.pid === undefined) this.#ended(cannotStart(error), true);
     });
     child.once('exit', (code, signal) => {

@@ -10,8 +10,9 @@ import type { Service } from '@grapevine/shared/run-service/run-service.ts';
 const provenMs = 60_000;
 
 /**
- * A corrupted database can crash the process that reads it, and with it all services of the host. So a file marks the
- * node's first minute. If a process has left it behind, `crashesCheck` reads the database in another process first.
+ * A corrupted database can crash the process that reads it, and with it all services of the host. So a marker file
+ * exists during the node's first minute. If a crashed process has left that file behind, `crashesCheck` reads the
+ * database in another process first.
  */
 export function guardCrashes(
   start: Service['start'],
@@ -24,7 +25,8 @@ export function guardCrashes(
       const message = `The database in ${dataDir} crashes the process that reads it. Move the directory away.`;
       throw new GrapevineError('DATA_DAMAGED', message);
     }
-    // A new node has no directory yet, and the node itself reports one that it cannot write to.
+    // Errors are ignored: a new node has no directory yet, and the node itself reports a directory that it cannot write
+    // to.
     await writeFile(mark, '').catch(() => {});
     const unmark = (): Promise<void> => rm(mark).catch(() => {});
     const node = await start(config, logger, sources).catch((error: unknown) =>

@@ -12,13 +12,13 @@ export interface InProcessServiceOptions {
   readonly sources: ConfigSources;
   readonly logger: Logger;
   readonly clock: Clock;
-  /** Time for a graceful shutdown, in milliseconds. Default: that of a service with its own process. */
+  /** Time for a graceful shutdown, in milliseconds. Default: the same as for a service with its own process. */
   readonly stopDeadlineMs?: number;
   readonly onRestarting?: (how: string, restartInMs: number) => void;
   readonly onRestarted?: () => void;
 }
 
-/** A service that shares this process with others. An error that it does not handle ends the whole process. */
+/** A service that shares this process with other services. An error that it does not handle ends the whole process. */
 export class InProcessService {
   readonly #options: InProcessServiceOptions;
   readonly #stopping = new AbortController();
@@ -40,14 +40,14 @@ export class InProcessService {
     return this.#stopping.signal;
   }
 
-  /** Rejects if the service cannot start. Once it has started, it is restarted whenever it asks for that. */
+  /** Rejects if the service cannot start. Once started, the service is restarted whenever it asks for a restart. */
   start(): Promise<void> {
     const started = this.#launch();
     this.#change = started.catch(() => {});
     return started;
   }
 
-  /** Logs why a start has failed, and tries again until one succeeds. */
+  /** Logs why a start has failed, and tries again until a start succeeds. */
   retry(error: unknown): void {
     const reason = describeFailure(error);
     this.#options.logger.error({ reason }, 'cannot start; trying again');

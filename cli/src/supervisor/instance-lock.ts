@@ -11,7 +11,7 @@ export interface LockHolder {
 
 /** Far longer than writing a few bytes takes, in milliseconds. */
 const writingMs = 200;
-/** Attempts to create a lock. A third one is needed only if other processes take and leave it meanwhile. */
+/** Attempts to create a lock. A third attempt is needed only if other processes take and release the lock meanwhile. */
 const maxAttempts = 8;
 
 interface Claim {
@@ -38,8 +38,8 @@ export async function lockDataDir(dataDir: string, holder: LockHolder): Promise<
 }
 
 /**
- * Creates the lock `path`. Removing an abandoned one takes a lock of its own. Otherwise, of two processes that have
- * both found it abandoned, the second would remove the new lock of the first.
+ * Creates the lock `path`. Removing an abandoned lock takes a second lock. Otherwise, if two processes both find the
+ * lock abandoned, the slower process would remove the new lock of the faster process.
  */
 async function take(path: string, claim: Claim): Promise<void> {
   for (let attempt = 0; attempt < maxAttempts; attempt++) {

@@ -172,7 +172,7 @@ async function watchConfig({
   return WatchedFiles.open({ what: 'configuration file', paths: [configFile], parse, logger: silent });
 }
 
-/** Writes `cluster.json`, one version after the other, so that an older one never replaces a newer one. */
+/** Writes `cluster.json`, one version after the other, so that an older version never replaces a newer version. */
 class ClusterRecord {
   readonly #dataDir: string;
   readonly #content: () => ClusterFile;
@@ -205,7 +205,7 @@ function describeCluster(plan: ClusterPlan, tokens: ClusterTokens, processes: Cl
 
 /**
  * After a supervisor was killed, its children use their ports and data directories for some seconds longer. Waits for
- * them, and kills those that do not end.
+ * the children, and kills any that do not end.
  */
 async function waitForPredecessor(dataDir: string, host: HostProcess, observer: ClusterObserver): Promise<void> {
   const remaining = (): readonly number[] => remainingProcesses(dataDir).filter((pid) => isAlive(host, pid));
@@ -218,7 +218,7 @@ async function waitForPredecessor(dataDir: string, host: HostProcess, observer: 
 }
 
 function killProcess(host: HostProcess, pid: number): void {
-  // Without its start time, the process cannot be told from a later one with the same id.
+  // Without its start time, the process cannot be told from a later process with the same id.
   if (readProcessStat(pid) === undefined) return;
   try {
     host.kill(pid, constants.signals.SIGKILL);

@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 
 /**
- * Limit of one log file. Each process has the current one and the previous one: enough for an hour of full load, and
- * small for a laptop's disk.
+ * Limit of one log file. Each process has a current and a previous file: enough for an hour of full load, and small for
+ * a laptop's disk.
  */
 const maxLogBytes = 50 * 1024 * 1024;
 /** How much of a log's end is read to find out why a process ended. */

@@ -4,11 +4,11 @@ import { createServer } from 'node:net';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 
 /**
- * Tells the health check of the image (`deploy/healthcheck.mts`) which configured services do not run, one name in each
+ * Tells the health check of the image (`deploy/healthcheck.mts`) which configured services do not run, one name per
  * line. The check cannot see that at their ports, because the image may run any choice of services.
  *
- * The socket is an abstract one (unix(7)), which needs no writable directory. Its name has the namespace of the
- * process, because several containers may share the machine's network.
+ * The socket is abstract (unix(7)), so it needs no writable directory. Its name has the namespace of the process,
+ * because several containers may share the machine's network.
  */
 export async function reportMissingServices(missing: () => readonly string[]): Promise<Stoppable> {
   const server = createServer((socket) => {

@@ -5,15 +5,15 @@ import type { ProcessPlan } from './plan.ts';
 /** One service of a local cluster: a child process, or code that runs in this process. */
 export interface Part {
   readonly plan: ProcessPlan;
-  /** The process that runs it; undefined while none does. */
+  /** The process that runs the part; undefined while none does. */
   readonly pid: number | undefined;
-  /** Whether it has been ready at least once. */
+  /** Whether the part has been ready at least once. */
   readonly wasReady: boolean;
-  /** Whether it has reported that it listens. */
+  /** Whether the part has reported that it listens. */
   readonly listens: boolean;
-  /** Why it is not ready yet. */
+  /** Why the part is not ready yet. */
   readonly unready: string;
-  /** Resolves once it is ready for the first time; rejects if it cannot start. */
+  /** Resolves once the part is ready for the first time; rejects if it cannot start. */
   start(): Promise<void>;
   /** Stops the part gracefully, and resolves once it has ended. */
   stop(): Promise<void>;

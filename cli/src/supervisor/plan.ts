@@ -49,7 +49,10 @@ export interface PlanOptions {
   readonly config: Config;
 }
 
-/** Limit of nodes on one machine: more would only compete for its cores. The port ranges of nodes have room for 99. */
+/**
+ * Limit of nodes on one machine: more would only compete for its cores. The port ranges of nodes are large enough for
+ * 99.
+ */
 export const maxNodes = 32;
 /** The gateway's default port. All other ports have a fixed distance to it. */
 export const defaultBasePort = 8_080;
@@ -66,7 +69,7 @@ const bridgeOffset = 5;
 export const nodeHttpOffset = -980;
 export const nodeUdpOffset = -880;
 
-/** Base ports that keep all others between 1,024 (below needs privileges) and 65,535. */
+/** Base ports that keep all other ports between 1,024 (below needs privileges) and 65,535. */
 const minBasePort = 1_024 - nodeHttpOffset;
 const maxBasePort = 65_535 - adminOffset;
 
@@ -223,7 +226,7 @@ function planClientService(
     ...(config.gateway.tls === undefined ? { [`${prefix}GATEWAY`]: setting(gatewayUrl) } : {}),
   };
   const ports = [{ protocol: 'tcp', host, port, use: name }] as const;
-  // It waits for the gateway by itself, and must not delay the start.
+  // Uses `/healthz` as readiness: the service waits for the gateway by itself, and must not delay the start.
   return { name, service: name, environment, ports, http, readiness: `${http}/healthz` };
 }
 

@@ -5,8 +5,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { PortUse } from './plan.ts';
 
 /**
- * Throws `PORT_TAKEN` with the first port of `uses` that cannot be opened, and the flag that changes it. This is
- * checked before anything starts, because a child would report it only in its own log.
+ * Throws `PORT_TAKEN` with the first port of `uses` that cannot be opened, and the flag that changes the port. Ports
+ * are checked before anything starts, because a child would report the error only in its own log.
  */
 export async function requireFreePorts(uses: readonly PortUse[]): Promise<void> {
   const failures = await Promise.all(uses.map(tryToOpen));

@@ -30,7 +30,7 @@ export async function waitUntilReady(
 async function unreadyReason(url: string, signal: AbortSignal, fetch: PeerFetch): Promise<string | undefined> {
   try {
     const response = await fetch(url, {
-      // A service that stops waits some seconds for callers with open connections.
+      // No keep-alive, because a service that stops waits some seconds for callers with open connections.
       headers: { connection: 'close' },
       signal: AbortSignal.any([signal, AbortSignal.timeout(responseTimeoutMs)]),
     });

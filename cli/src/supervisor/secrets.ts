@@ -29,7 +29,7 @@ export async function makeMissingSecrets(dir: string, random: Random): Promise<v
   if (await isMissing(`${dir}/jwks.json`)) await makeTokenKeys(dir, random);
 }
 
-/** Creates the keys of which each cell has its own. */
+/** Creates the keys that are separate per cell. */
 export async function makeMissingSharedKeys(dir: string, random: Random): Promise<void> {
   makeDirectory(dir);
   await chmod(dir, 0o700);

@@ -12,7 +12,10 @@ import { InProcessService } from './in-process-service.ts';
 import { reportMissingServices } from './missing-services.ts';
 import type { ServiceName } from './plan.ts';
 
-/** Services by their sections in the configuration. A layer starts after the one that it calls, and stops before it. */
+/**
+ * Services by their sections in the configuration. A layer starts after the layer that it calls, and stops before that
+ * layer.
+ */
 const layers: readonly Readonly<Record<string, ServiceName>>[] = [
   { node: 'cluster-node' },
   { bffWeb: 'bff-web', bffMobile: 'bff-mobile', bffService: 'bff-service' },
@@ -25,7 +28,7 @@ const headStartMs = 10_000;
 
 /**
  * Starts every service that has a section in the configuration file, now or later. A service that cannot start is tried
- * again while the others run. Throws only if none of them can start.
+ * again while the other services run. Throws only if no service can start.
  */
 export async function startHost(
   services: Readonly<Record<ServiceName, Service['start']>>,

@@ -1,11 +1,11 @@
 /** The state of a process that is not ready yet. */
 export interface StartingProcess {
   readonly name: string;
-  /** Why it is not ready. */
+  /** Why the process is not ready. */
   readonly reason: string;
   /** CPU time used so far, in milliseconds; undefined if the system does not report it. */
   readonly cpuMs: number | undefined;
-  /** Whether it listens. From then on, CPU time is no sign of progress, because requests use it too. */
+  /** Whether the process listens. From then on, CPU time is no sign of progress, because requests use it too. */
   readonly listens: boolean;
 }
 
@@ -13,12 +13,13 @@ export interface StartingProcess {
 export const checkIntervalMs = 1_000;
 /**
  * CPU time that counts as progress, in milliseconds. A process that only waits uses less in a minute. A starting
- * process uses it immediately, or within seconds on a machine with ten times too much work.
+ * process uses this much immediately, or within seconds on a machine with ten times too much work.
  */
 const workMs = 100;
 
 /**
- * Distinguishes a slow start from one that hangs. A process makes progress if its state changes or if it uses CPU time.
+ * Distinguishes a slow start from a start that hangs. A process makes progress if its state changes or if it uses CPU
+ * time.
  */
 export class StartProgress {
   readonly #reasons = new Map<string, string>();
@@ -27,8 +28,8 @@ export class StartProgress {
   #idleMs = 0;
 
   /**
-   * Returns for how many milliseconds the start has made no progress. A late check counts as one on time, because the
-   * machine was too busy for this process as well, or asleep.
+   * Returns for how many milliseconds the start has made no progress. A late check is treated as if it had been on
+   * time, because the machine was too busy for this process as well, or asleep.
    */
   idleMsAt(nowMs: number, processes: readonly StartingProcess[]): number {
     const elapsedMs = Math.min(nowMs - (this.#lastMs ?? nowMs), checkIntervalMs);

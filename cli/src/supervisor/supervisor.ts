@@ -21,7 +21,7 @@ export interface SupervisorOptions extends Pick<PartOptions, 'stopDeadlineMs' | 
   readonly createPart: CreatePart;
   /** Environment of every part, in addition to its plan's. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Called with all running processes whenever one was started. */
+  /** Called with all running processes whenever a process was started. */
   readonly onSpawn: (pids: readonly number[]) => void;
   /** A start fails after this long without progress, in milliseconds. */
   readonly startIdleMs: number;
@@ -59,7 +59,7 @@ export class Supervisor {
   /**
    * Starts all processes without waiting in between, lower layers first, and resolves when all are ready, however long
    * that takes. Rejects when a process cannot start, or when no process makes progress. Call `stop` then to end the
-   * others.
+   * other processes.
    */
   async start(): Promise<void> {
     this.#logTimer = setInterval(() => void this.#boundLogs(), logCheckMs);
@@ -71,8 +71,8 @@ export class Supervisor {
   }
 
   /**
-   * Starts a process above all others, unless there is one with its name. Reports a failure as an event: the others
-   * keep running.
+   * Starts a process in a layer above all other processes, unless a process has its name already. Reports a failure as
+   * an event: the other processes keep running.
    */
   async add(plan: ProcessPlan): Promise<void> {
     if (this.#parts().some((part) => part.plan.name === plan.name)) return;
@@ -95,7 +95,7 @@ export class Supervisor {
     for (const stage of stages.toReversed()) await Promise.all(stage.map((part) => part.stop()));
   }
 
-  /** Returns the running processes, without those that wait for a restart. */
+  /** Returns the running processes, without the processes that wait for a restart. */
   processes(): ClusterFile['processes'] {
     return this.#parts().flatMap(({ pid, plan }) => {
       if (pid === undefined) return [];

@@ -2,9 +2,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { CommandError } from '../command-error.ts';
 
 /**
- * `up` changes the voters of all nodes at once, for example from one to three. Those that did not run last time could
- * then form a majority that lacks settlements. So after a change, each voter abstains until it has the data of the
- * others, like one that was restored from a backup.
+ * `up` changes the voters of all nodes at once, for example from one to three. Voters that did not run last time could
+ * then form a majority that is missing settlements. So after a change, each voter abstains until it has the data of the
+ * other voters, like a voter that was restored from a backup.
  */
 export function noteVoters(dataDir: string, voters: readonly string[]): void {
   const path = `${dataDir}/voters`;

@@ -5,7 +5,7 @@ import { exitCodes } from '../exit-codes.ts';
 /** Longer than any answer to a yes-or-no question. */
 const maxAnswerBytes = 1_024;
 
-/** Asks a question and returns whether the answer is `y` or `yes`. The end of the input counts as no. */
+/** Asks a question and returns whether the answer is `y` or `yes`. The end of the input means no. */
 export async function confirm(
   { stdin, stderr }: Pick<Context, 'stdin' | 'stderr'>,
   question: string,

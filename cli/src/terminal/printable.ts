@@ -13,14 +13,14 @@ export function printable(text: string): string {
   return text.replace(controls, escaped);
 }
 
-/** Like `printable`, for text inside a line: it cannot begin another one. */
+/** Like `printable`, for text inside a line: the text cannot begin a new line. */
 export function printableLine(text: string): string {
   return printable(text).replaceAll('\n', escaped);
 }
 
 /**
- * Like `printable`, for text that ends a line. Its further lines are indented, so that they cannot pass for other
- * output.
+ * Like `printable`, for text that ends a line. The text's additional lines are indented, so that they cannot pass for
+ * other output.
  */
 export function printableBlock(text: string): string {
   return printable(text).replace(/\n(?=.)/g, '\n    ');

@@ -4,9 +4,9 @@ const gap = '  ';
 
 /**
  * Returns rows in aligned columns; the first row is the heading. Lines longer than `width` are truncated with an
- * ellipsis, so that a narrow terminal shows the first columns. The very first is always complete, because other
- * commands take its names. Without a width, nothing is truncated. Each row takes one line, whatever its cells contain,
- * and control characters are escaped.
+ * ellipsis, so that a narrow terminal shows the first columns. The first column is always complete, because its names
+ * are arguments of other commands. Without a width, nothing is truncated. Each row takes one line, whatever its cells
+ * contain, and control characters are escaped.
  */
 export function table(cells: readonly (readonly string[])[], width: number | undefined): string {
   const rows = cells.map((row) => row.map((cell) => printable(cell.replace(/\s*\n\s*/g, ' '))));

@@ -41,7 +41,7 @@ function parseScopeList(text: string): GrantedScope[] {
   if (names.length === 0) throw new InvalidArgumentError(`Expected at least one of ${scopes.join(', ')}.`);
   const { length } = names.join(' ');
   if (length > maxScopesLength) {
-    // Commander would repeat the whole list in its message.
+    // Not an `InvalidArgumentError`, for which Commander would repeat the whole list in its message.
     const message = `--scope has ${length} characters; expected at most ${maxScopesLength}. Use patterns that cover several topics.`;
     throw new CommandError(message, exitCodes.usage);
   }

@@ -9,7 +9,7 @@ export interface TokenClaims {
   readonly ttlSeconds: number;
   readonly issuer: string;
   readonly audience: string | string[];
-  /** Further claims, by name. */
+  /** Additional claims, by name. */
   readonly others?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -6,7 +6,10 @@ import { CommandError } from '../../command-error.ts';
 import { readIfExists } from '../../files/read-if-exists.ts';
 import { writeJson } from '../../files/write-json.ts';
 
-/** Returns undefined before the first audit. A corrupted file is an error, because a new start would forget history. */
+/**
+ * Returns undefined before the first audit. A corrupted file is an error, because starting afresh would forget what
+ * earlier audits have verified.
+ */
 export function readState(path: string): Promise<AuditState | undefined> {
   return readJson(path, decodeState);
 }
@@ -32,7 +35,7 @@ async function readJson<T>(path: string, decode: (json: unknown) => T): Promise<
   }
 }
 
-/** Writes a file for each finding that fails the audit, and then the state. Returns the paths of the findings. */
+/** Writes a file per finding that fails the audit, and then the state. Returns the paths of the findings. */
 export async function saveReport(path: string, { findings, state }: AuditReport): Promise<string[]> {
   const files: string[] = [];
   for (const finding of findings) {
@@ -46,7 +49,7 @@ export async function saveReport(path: string, { findings, state }: AuditReport)
   return files;
 }
 
-/** A finding that repeats keeps its name, so that regular audits do not fill the disk. */
+/** A finding that repeats gets the same file name, so that regular audits do not fill the disk. */
 function evidenceName(finding: Finding): string | undefined {
   switch (finding.kind) {
     case 'forked':

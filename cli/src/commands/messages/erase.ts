@@ -94,8 +94,8 @@ function countOf({ length }: readonly string[]): string {
 }
 
 /**
- * A search finds nothing in a topic that the token may not read. Throws `FORBIDDEN` if `--topic` names such a topic.
- * A search of all topics only gets a warning, because a token for some topics is meant to search no others.
+ * A search finds nothing in a topic that the token may not read. Throws `FORBIDDEN` if `--topic` names such a topic. A
+ * search of all topics only gets a warning, because a token for some topics is meant to search only these topics.
  */
 async function checkReadable(context: Context, client: GatewayClient, { topic }: EraseOptions): Promise<void> {
   const variables = { topic: topic ?? '*' };
@@ -124,7 +124,8 @@ async function eraseFound(
 ): Promise<readonly string[]> {
   using display = new ProgressDisplay(context.stderr);
   const erased = new Set<string>();
-  // Such a message has expired since the search. If it is found again, the token may not erase it.
+  // Ids whose erasure got `NOT_FOUND`. Usually the message has expired since the search. If the message is found again,
+  // the token is not allowed to erase it.
   const notFound = new Set<string>();
   let required: string | undefined;
   let left = new Set(found.ids);
@@ -149,7 +150,9 @@ async function eraseFound(
   return [...erased];
 }
 
-/** Finds the selected messages, oldest first for each node. An author's include redriven copies. */
+/**
+ * Finds the selected messages, oldest first per node. An author's messages include the copies that a redrive has made.
+ */
 async function findMessages(
   { stderr }: Context,
   client: GatewayClient,

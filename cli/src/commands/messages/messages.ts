@@ -17,7 +17,7 @@ interface MessagesOptions extends JsonOptions {
   readonly newestPerKey?: boolean;
 }
 
-/** `--json` prints the fields in this order, and then the others. */
+/** `--json` prints the fields in this order, and then any other fields. */
 const messageSchema = z.looseObject({
   author: z.string(),
   createdAt: z.string(),
@@ -61,7 +61,7 @@ Examples:
     using stop = stopSignal(context.host);
     await printAll(context, topic, options, stop).catch((error: unknown) => {
       if (!stop.aborted) throw error;
-      // A script must not take a part of the topic for all of it.
+      // An interrupted listing fails, so that a script does not mistake a part of the topic for the whole topic.
       if (context.stdout.isClosed !== true) throw new CommandError('stopped before the last message.');
     });
   });
@@ -86,12 +86,15 @@ async function* allPages(read: ReadPage): AsyncGenerator<Page> {
     const page = await read({ first: limits.pageSize, ...position });
     yield page;
     if (!page.pageInfo.hasNextPage) return;
-    // With the token, the next page includes everything that this one covered.
+    // With the token, the next page includes everything that this page covered.
     position = { after: page.pageInfo.endCursor, consistencyToken: page.consistencyToken };
   }
 }
 
-/** Returns the pages with the newest `count` messages, oldest first. A page can be short although more precede it. */
+/**
+ * Returns the pages with the newest `count` messages, oldest first. A page can be short although more messages precede
+ * it.
+ */
 async function newestPages(read: ReadPage, count: number): Promise<Page[]> {
   const pages: Page[] = [];
   let position: object = {};

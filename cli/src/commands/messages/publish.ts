@@ -116,7 +116,7 @@ async function saveReceipt(
   try {
     const proof = await client.proof(message.id, token);
     const asSent = verifyMessageProof(proof, { message });
-    // Under a schema, nodes store every message with a type of JSON.
+    // Under a schema, nodes store every message with a JSON content type.
     const asJson = { ...message, contentType: 'application/json' };
     const result =
       asSent.valid || message.contentType === undefined ? asSent : verifyMessageProof(proof, { message: asJson });
@@ -147,7 +147,7 @@ function parseIdempotencyKey(text: string): string {
   throw new InvalidArgumentError('Expected no control characters, and no space at the start or end.');
 }
 
-/** `fetch` sends one byte for each character of a header, and the API reads these bytes as UTF-8. */
+/** `fetch` sends one byte per character of a header, and the API reads these bytes as UTF-8. */
 function headerValueOf(text: string): string {
   return Buffer.from(text).toString('latin1');
 }

@@ -127,7 +127,7 @@ Example:
     );
   addTargetOptions(command);
   command.action(async (pattern: string, file: string, options: TargetOptions) => {
-    // Only the names of YAML files tell them from text that is no message.
+    // Almost any text is valid YAML, so only a file whose name says so is converted from YAML.
     const isYaml = /\.ya?ml$/i.test(file);
     const body = isYaml ? JSON.stringify(await readDocument(file, context)) : await readBody(file, context);
     const client = await gatewayFor(context, options);

@@ -15,7 +15,7 @@ interface TailOptions extends TargetOptions, FilterOptions {
   readonly json?: boolean;
 }
 
-/** `--json` prints the fields in this order, and then the others. */
+/** `--json` prints the fields in this order, and then any other fields. */
 const messageSchema = z.looseObject({
   id: z.string(),
   author: z.string(),
@@ -26,7 +26,8 @@ const messageSchema = z.looseObject({
 const eventSchema = z.object({ consistencyToken: z.string(), message: messageSchema });
 
 /**
- * The topic's current position. The command reads it itself, so that it fails at once if the gateway is unreachable.
+ * The topic's current position. The command reads the position before subscribing, so that the command fails at once if
+ * the gateway is unreachable.
  */
 const positionSchema = z.object({ messages: z.object({ consistencyToken: z.string() }) });
 

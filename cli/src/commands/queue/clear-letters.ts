@@ -1,4 +1,6 @@
-/** Redrives or discards several dead letters: those with some ids, with one reason, or all. */
+/**
+ * Redrives or discards several dead letters: the letters with given ids, the letters with one reason, or all letters.
+ */
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { foundLettersSchema } from '@grapevine/shared/contracts/queues/diagnosis-api.ts';
 import type { Command } from 'commander';
@@ -43,7 +45,7 @@ export function addSelection(command: Command): void {
     .option('--yes', 'with --reason or --all: do not ask for confirmation');
 }
 
-/** Whether the arguments select several dead letters. Throws if they contradict each other. */
+/** Whether the arguments select several dead letters. Throws if the arguments contradict each other. */
 export function selectsSeveral(ids: readonly string[], { reason, all, snapshot }: SelectionOptions): boolean {
   const ways = [ids.length > 0, reason !== undefined, all === true].filter(Boolean).length;
   if (ways > 1) throw new CommandError('expected only one of ids, --reason and --all.', exitCodes.usage);
@@ -95,7 +97,10 @@ export async function clearSelection(
   }
 }
 
-/** Returns the ids that `--reason` or `--all` selects now. Later requests name them, so that no others are touched. */
+/**
+ * Returns the ids that `--reason` or `--all` selects now. Later requests name these ids, so that no other letters are
+ * touched.
+ */
 async function findIds(
   context: Context,
   client: GatewayClient,

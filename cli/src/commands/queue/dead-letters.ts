@@ -79,7 +79,7 @@ Examples:
     }
     const left = new Set<string>();
     let count = 0;
-    // Jobs that fail again return to the list, so the command ends after as many as there were at first.
+    // Jobs that fail again return to the list, so the command ends after as many letters as the list had at first.
     const { deadLetters: total } = await client.get(groupSchema, pathOf(group));
     for (;;) {
       const { redriven, refused, remaining } = await client.post(redriveSchema, `${pathOf(group)}/redrive`, {});

@@ -12,14 +12,14 @@ export interface ListOptions extends JsonOptions {
   readonly limit?: number;
 }
 
-/** The names of groups that fit into an error message. */
+/** The most group names in an error message. */
 const maxShownNames = 20;
 
 /** A group in responses of the REST API. Unknown members are kept for `--json`. */
 export const groupSchema = z.looseObject({
   name: z.string(),
   ...currentSettingsSchema.shape,
-  // Later releases may add members to these two.
+  // Later releases may add members to the next two objects.
   filter: z.looseObject({}).optional(),
   rateLimit: z.object({ jobs: z.int(), perMs: z.int() }).optional(),
   owner: z.string().nullable(),
@@ -55,13 +55,13 @@ export async function allGroups(client: GatewayClient): Promise<readonly Group[]
 }
 
 /**
- * Throws if the group does not exist: its name is probably misspelt. The API would create it with the first change. A
- * caller that may not inspect the group cannot tell, and gets the response of the API.
+ * Throws if the group does not exist: its name is probably misspelt. The API would create the group with the first
+ * change. A caller that may not inspect the group cannot tell, and gets the response of the API.
  */
 export async function requireGroup(client: GatewayClient, group: string): Promise<void> {
   const names = (await allGroups(client)).map(({ name }) => name);
   if (names.includes(group) || (await isForbidden(client, group))) return;
-  // A route of the bridge with a pattern has a group for each topic.
+  // A route of the bridge with a pattern has a group per topic.
   const below = names.filter((name) => name.startsWith(`${group}/`));
   if (below.length > 0) throw new CommandError(`there is no group ${group}; did you mean ${below.join(', ')}?`);
   const advice = /^(bridge|webhooks)\//.test(group)

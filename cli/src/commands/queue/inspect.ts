@@ -81,7 +81,7 @@ Examples:
     const report = await client.get(reportSchema, `${pathOf(group)}${query}`);
     if (options.json === true) return void context.stdout.write(`${printableJson(report)}\n`);
     const { owner, depth, inFlight, retrying, deadLetters, unsettled } = report;
-    // The messages of a topic without a group wait for the first worker of the group with its name.
+    // The messages of a topic without a group wait for the first worker of the group with the topic's name.
     if (depth === 0) await requireGroup(client, group);
     const counts = `${depth} unsettled · ${inFlight ?? 0} in flight · ${retrying} retrying · ${deadLetters} dead letters`;
     context.stdout.write(`${settingsOf(report)} · delivered by ${owner ?? 'no node'}\n${counts}\n`);
@@ -95,7 +95,10 @@ Examples:
   });
 }
 
-/** Returns a line about the attempts that failed in the last minute; none if none did, or bff-web does not tell. */
+/**
+ * Returns a line about the attempts that failed in the last minute; an empty text if no attempt failed, or bff-web does
+ * not report failures.
+ */
 async function failuresOf(client: GatewayClient, group: string): Promise<string> {
   const data = await client.graphql(activitySchema, activityQuery, { group }).catch(() => undefined);
   const { failedLastMinute = 0, failingShare } = data?.queueGroup.activity ?? {};

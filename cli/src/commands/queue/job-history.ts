@@ -34,7 +34,7 @@ const finishedSchema = z.object({
   page: z.object({ nodes: z.array(finishedJobSchema), pageInfo: z.object({ endCursor: z.string().nullable() }) }),
 });
 
-/** Pages to search for finished jobs. A node reads up to 5,000 results of all groups for each. */
+/** The most pages to search for finished jobs. Per page, a node reads up to 5,000 results of all groups. */
 const maxPages = 20;
 const cutOffNote = 'Only the newest 100,000 results of all groups were searched. The console also shows older jobs.';
 

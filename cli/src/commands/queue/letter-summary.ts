@@ -52,7 +52,7 @@ Example:
     const others = count - reasons.reduce((sum, reason) => sum + reason.count, 0);
     if (others > 0) rows.push([String(others), '(rarer reasons)']);
     const heading = ['letters', 'reason', 'last failure', 'newest job'];
-    // Other commands take the reason and the job, so neither is cut.
+    // The reason and the job's id are arguments of other commands, so the table is not truncated.
     context.stdout.write(`${table([heading, ...rows], undefined)}\n\n`);
     context.stdout.write(`Counted ${complete ? '' : 'the oldest '}${count}. Snapshot: ${printableLine(snapshot)}\n`);
   });

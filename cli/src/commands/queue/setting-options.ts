@@ -14,12 +14,12 @@ import type { Group } from './group.ts';
 /** Largest first. */
 const msPerUnit = new Map(Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }));
 
-/** The settings that have an option of the same name. A group is paused by a command of its own. */
+/** The settings that have an option of the same name. A group is paused by a separate command. */
 type OptionName = Exclude<keyof GroupChanges, 'topics' | 'filter' | 'paused'>;
 
 /**
- * The values are those of the client library, so this does not compile while its `GroupSettings` lacks a setting. An
- * option that begins with `--no-` has the value false.
+ * The values have the types of the client library, so this does not compile if a setting is missing from the library's
+ * `GroupSettings`. An option that begins with `--no-` has the value false.
  */
 type NamedOptions = { readonly [Name in OptionName]?: NonNullable<GroupSettings[Name]> | false };
 

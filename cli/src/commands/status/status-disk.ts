@@ -16,7 +16,7 @@ const sizeColumns = [
   ['reusable', 'reusableBytes'],
 ] as const satisfies readonly (readonly [string, keyof DiskUsage])[];
 
-/** Returns the table of `status --disk`, and a line for each node that prunes. */
+/** Returns the table of `status --disk`, and a line per node that prunes. */
 export function describeDisks(nodes: readonly NodeSpace[], width: number | undefined): string {
   const rows = nodes.map(({ name, disk }) => [
     name,

@@ -7,18 +7,18 @@ import type { Context } from '../../context.ts';
 
 /** The next gateway is asked too after this time, which is a little longer than bff-web waits for a silent process. */
 const headStartMs = 4_000;
-/** With their head starts, no more than these fit into the time of `--check`. */
+/** With their head starts, no more gateways fit into the time of `--check`. */
 const maxGateways = 5;
 
 export interface FirstResponse<Result> {
   readonly result: Result;
   /** The client for the gateway that has responded. */
   readonly client: GatewayClient;
-  /** One for each gateway that has failed before, or was asked earlier and is still silent. */
+  /** One problem per gateway that has failed, or that was asked earlier and is still silent. */
   readonly failures: readonly Problem[];
 }
 
-/** Returns the gateway that the options select, followed by the others of its deployment. */
+/** Returns the gateway that the options select, followed by the other gateways of its deployment. */
 export async function findTargets(context: Context, options: TargetOptions): Promise<Target[]> {
   const first = await findTarget(context, options);
   const listed = context.host.env['GRAPEVINE_GATEWAYS']?.split(/\s+/).filter((url) => URL.canParse(url)) ?? [];
@@ -27,7 +27,7 @@ export async function findTargets(context: Context, options: TargetOptions): Pro
   return Array.from(new Set([first.url, ...listed]), (url) => ({ ...first, url })).slice(0, maxGateways);
 }
 
-/** Asks one gateway after the other, until one responds. If none does, throws the error of the first. */
+/** Asks one gateway after the other, until one responds. If none does, throws the error of the first gateway. */
 export async function askAny<Result>(
   targets: readonly Target[],
   ask: (client: GatewayClient) => Promise<Result>,
@@ -41,7 +41,7 @@ export async function askAny<Result>(
       const result = await ask(new GatewayClient(target, signal));
       done.abort();
       for (const earlier of targets.slice(0, targets.indexOf(target))) {
-        // Other faults can delay a response, so they are named first.
+        // The silence is ranked as an effect, because other faults can delay a response. These faults are named first.
         failures.getOrInsert(earlier, {
           ...failureAt(earlier.url, `no response in ${headStartMs} ms`),
           rank: 'effect',

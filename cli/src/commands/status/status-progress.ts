@@ -2,7 +2,7 @@ import type { CatchUp } from '@grapevine/shared/contracts/node-api.ts';
 import { catchUpStep, describeEstimate, describeTimeLeft } from '@grapevine/shared/progress/progress.ts';
 import type { Status } from './status-report.ts';
 
-/** Returns a line for each step of long work that is under way at a node. */
+/** Returns a line per step of long work that is under way at a node. */
 export function describeProgress({ name, catchUp, progress }: Status['nodes'][number]): string[] {
   const steps = progress ?? [];
   const lines = steps.filter(({ step }) => step !== catchUpStep).map((one) => `${name}, ${describeEstimate(one)}`);

@@ -85,12 +85,12 @@ type Report = z.infer<typeof reportSchema>;
 export interface Status extends Report, ReadGroups, Partial<CellList> {
   readonly failures: readonly Problem[];
   readonly finding: Finding;
-  /** How long ago the moment is up to which the replicas agree; undefined without a proof. */
+  /** The age of the proof: the replicas agree up to this long ago; undefined without a proof. */
   readonly proofAgeMs: number | undefined;
   readonly nowMs: number;
 }
 
-/** A bff-web of 0.7.0 lacks these. */
+/** Fields that a bff-web of 0.7.0 does not have. */
 const newFields = `overloaded ${hostCertificateFields} nodes { progress { ${estimateFields} } }`;
 
 const queryWith = (moreFields: string): string => `{
@@ -132,13 +132,13 @@ export async function fetchStatus(
   { result: report, client, failures }: FirstResponse<Report>,
   prover: AgreementProver,
 ): Promise<Status> {
-  // Each can take seconds in a broken cluster.
+  // Both run concurrently, because each can take seconds in a broken cluster.
   const [groups, finding] = await Promise.all([readGroups(senderOf(client)), prove(prover, report)]);
   const proofAgeMs = finding.kind === 'proven' ? Math.round(elapsedMs() - finding.upToMs) : undefined;
   return { ...report, ...groups, failures, finding, proofAgeMs, nowMs: systemClock.wallMs() };
 }
 
-/** Runs rounds until one has a result. That takes longest if a node lags. */
+/** Runs rounds until a round has a result. That takes longest if a node lags. */
 async function prove(prover: AgreementProver, { nodes }: Report): Promise<Finding> {
   const endMs = elapsedMs() + 2 * maxProofAgeMs;
   do {

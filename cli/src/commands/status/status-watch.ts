@@ -18,7 +18,7 @@ export type TakeSnapshot = () => Promise<Snapshot>;
 const clearScreen = '\u001b[H\u001b[2J';
 
 /**
- * Prints a snapshot every `seconds` until `stop`, and returns the exit code of the last one. Continues while the
+ * Prints a snapshot every `seconds` until `stop`, and returns the exit code of the last snapshot. Continues while the
  * cluster is unreachable. Throws when a request is rejected.
  */
 export async function watch(
@@ -32,7 +32,7 @@ export async function watch(
   let previous: string | undefined;
   while (!stop.aborted) {
     const snapshot = await takeSnapshot().catch(unreachable);
-    // Its requests were aborted, so it says nothing about the cluster.
+    // The requests of this snapshot were aborted, so the snapshot says nothing about the cluster.
     if (stop.aborted) break;
     exitCode = snapshot.exitCode;
     const time = new Date().toISOString();
@@ -45,7 +45,7 @@ export async function watch(
   return exitCode;
 }
 
-/** Returns the snapshot of a cluster that cannot be reached. Throws other errors again. */
+/** Returns the snapshot of a cluster that cannot be reached. Rethrows other errors. */
 export function unreachable(error: unknown): Snapshot {
   if (!isRetryable(error)) throw error;
   const headline = `unreachable: ${printableLine((error as Error).message)}`;

@@ -34,11 +34,11 @@ interface StatusOptions extends JsonOptions {
 const defaultWatchSeconds = 2;
 const longestWatchSeconds = 3_600;
 
-/** `--check` looks again after this pause, because a busy cluster can miss one deadline. */
+/** `--check` takes a second snapshot after this pause, because a busy cluster can miss one deadline. */
 const secondLookMs = 1_000;
-/** It does not if the first look took longer than this. */
+/** `--check` takes no second snapshot if the first snapshot took longer than this. */
 const slowLookMs = 10_000;
-/** Then its requests end, so that a monitor which waits 30 s gets a result. */
+/** After this time, `--check` aborts its requests, so that a monitor which waits 30 s gets a result. */
 const checkSeconds = 25;
 
 const exitCodeByVerdict: Readonly<Record<Status['consistency']['verdict'], number>> = {
@@ -217,7 +217,9 @@ function describe(status: Status, health: Health, paint: Painter, width: number 
   ].join('\n');
 }
 
-/** The cells as the gateway sees them. Whether the replicas of another one agree takes a token of that cell. */
+/**
+ * The cells as the gateway sees them. Checking whether the replicas of another cell agree needs a token of that cell.
+ */
 function cellTable({ cell, cells = [] }: Status, width: number | undefined): string {
   const rows = cells.map(({ name, status, hosts }) =>
     [name === cell ? `${name} (above)` : name, status, hosts.join(' ') || '-'].map(printableLine),
@@ -236,14 +238,14 @@ function describeObserver({ hosts, processes }: Status, { problems }: Health): s
   return [`The table shows the nodes as seen from ${hosts.observer}.`];
 }
 
-/** Unlike the problem of recent corruption, this line stays. */
+/** Returns a line about all corruption that a node has found. The list of problems has only recent corruption. */
 function describeCorruption({ name, damage, quarantined }: Status['nodes'][number]): string[] {
   if (damage === null || damage.lastFoundAt === null) return [];
   const repaired = Math.max(0, damage.records - (quarantined ?? 0));
   return [`corrupted records at ${name}: ${damage.records} found, ${repaired} repaired, last at ${damage.lastFoundAt}`];
 }
 
-/** Lists the versions if not all processes run the same one, as during an upgrade. */
+/** Lists the versions if not all processes run the same version, as during an upgrade. */
 function describeVersions({ nodes, services }: Status): string[] {
   const running = [
     ...nodes.filter(({ reachable }) => reachable),

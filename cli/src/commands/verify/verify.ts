@@ -76,7 +76,7 @@ async function requireState(path: string): Promise<AuditState> {
 }
 
 /**
- * Fetches the proof of a message, and the proof that connects its head with the audited one. Only auditors get the
+ * Fetches the proof of a message, and the proof that connects its head with the audited head. Only auditors get the
  * second proof; the verdict says if it is missing.
  */
 async function fetchProofs(

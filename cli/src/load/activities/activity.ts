@@ -11,13 +11,13 @@ import type { Traffic } from '../traffic.ts';
 export interface ActivityContext {
   readonly target: Target;
   readonly traffic: Traffic;
-  /** Gets the jobs, in the place of a queue of the run. */
+  /** If set, jobs go to this queue of an application, instead of a queue that the run creates. */
   readonly queue: ApplicationQueue | undefined;
-  /** Returns the token with which a user calls an API; without a number, that of a random user. */
+  /** Returns the token with which a user calls an API; without a number, the token of a random user. */
   readonly tokenOf: (api: 'web' | 'mobile', user?: number) => string;
   /** Number of principals that send the load. */
   readonly users: number;
-  /** The messages that are added to it are read back after the run. */
+  /** The messages that are recorded here are read back after the run. */
   readonly published: Published;
   readonly random: Random;
   /** Aborted when the user interrupts the run. */
@@ -33,7 +33,7 @@ export interface Activity extends AsyncDisposable {
 }
 
 export interface ActivityKind {
-  /** The activity takes part in each run whose mix has one of these. */
+  /** The activity takes part in each run whose mix has one of these kinds. */
   readonly kinds: readonly RequestKind[];
   /** Prepares what the requests need. Throws an error that says why the target refuses that. */
   start(context: ActivityContext): Promise<Activity>;

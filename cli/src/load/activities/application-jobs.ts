@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import type { JobHandle } from '@grapevine/client/queues/job-handle.ts';
 import { JobFailed } from '@grapevine/client/queues/job-status.ts';
+import { keepResultHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { CommandError } from '../../command-error.ts';
 import { type Check, codeOf, notChecked, nothingToCheck, reasonOf } from '../checks/check.ts';
 import { waitUntil, waitWhileFalling } from '../checks/wait-until.ts';
@@ -14,7 +15,10 @@ import type { Activity, ActivityContext } from './activity.ts';
 import { sendFirst } from './first-requests.ts';
 import { mobilePublish } from './requests.ts';
 
-/** Jobs that are followed at the same time. Workers that are further behind would cost ever more connections. */
+/**
+ * The most jobs that are followed at the same time. Without a limit, workers that fall behind would make the run open
+ * ever more connections.
+ */
 const maxFollowed = 10_000;
 /** The owner of a queue may not have a job yet that another node has acknowledged. This pause precedes a retry. */
 const unknownPauseMs = 250;
@@ -23,7 +27,7 @@ const unknownPauseMs = 250;
 export class ApplicationJobs implements Activity {
   readonly #context: ActivityContext;
   readonly #queue: ApplicationQueue;
-  /** By token. An author may follow its jobs without a further scope. */
+  /** By token. An author may follow its jobs without an additional scope. */
   readonly #clients = new Map<string, Grapevine>();
   /** Why clients have no connection at present, by token. */
   readonly #outages = new Map<string, unknown>();
@@ -48,7 +52,7 @@ export class ApplicationJobs implements Activity {
     },
   };
 
-  /** Waits until a worker takes a first job. Without one, the run would only fill the application's queue. */
+  /** Waits until a worker takes a first job. Without a worker, the run would only fill the application's queue. */
   async begin(): Promise<void> {
     const { name, topic, waitSeconds } = this.#queue;
     const first = Promise.withResolvers<JobHandle>();
@@ -106,7 +110,7 @@ export class ApplicationJobs implements Activity {
     const { name, topic } = this.#queue;
     const token = this.#context.tokenOf('mobile');
     const message = this.#context.traffic.message();
-    const headers = { ...message.headers, 'keep-result': 'true' };
+    const headers = { ...message.headers, [keepResultHeader]: 'true' };
     return mobilePublish('job', token, topic, { ...message, headers }, (id) =>
       onAdded(this.#clientOf(token).queue(name).job(id)),
     );

@@ -9,10 +9,10 @@ export interface AudienceOptions {
   /** The gateway. */
   readonly url: string;
   readonly subscribers: number;
-  /** Each subscriber follows one of them. */
+  /** Each subscriber follows one of these topics. */
   readonly topics: readonly string[];
   readonly tokenOf: (subscriber: number) => Promise<string>;
-  /** Subscribers must get the messages that are added to it after they have begun. */
+  /** Subscribers must get the messages that are recorded here after the subscriptions have begun. */
   readonly published: Published;
   /** Other messages in the topics are not this run's. */
   readonly keyPrefix: string;
@@ -22,18 +22,20 @@ export interface AudienceOptions {
 /** A message as the subscribers got it. */
 interface Delivery {
   readonly id: string;
-  /** 1 for each subscriber of its topic that has it. */
+  /** One byte per subscriber of the message's topic: 1 if the subscriber has received the message. */
   readonly received: Uint8Array;
 }
 
 /** Subscribers that begin at the same time. */
 const beginAtOnce = 50;
-/** Messages that are recorded, so that a long run fits into memory. */
+/** The most messages that are recorded, so that a long run fits into memory. */
 const defaultMaxRecorded = 50_000;
 /** Time for the last messages to arrive, including a reconnection on a busy machine, in milliseconds. */
 const arrivalMs = 120_000;
 
-/** Subscribers that use the client library, each with its own WebSocket. Records which messages each of them gets. */
+/**
+ * Subscribers that use the client library, each with its own WebSocket. Records which messages each subscriber gets.
+ */
 export class Audience implements Disposable {
   readonly #options: AudienceOptions;
   readonly #clients: Grapevine[] = [];
@@ -113,7 +115,7 @@ export class Audience implements Disposable {
   /** `seat` numbers the subscribers of one topic. */
   #record(seat: number, { id, topic, body, headers, createdAt }: LiveMessage<unknown>): void {
     const key = keyIn(body, headers);
-    // Others may publish to the topics of a profile.
+    // Other clients may publish to the topics of a profile.
     if (!key.startsWith(this.#options.keyPrefix)) return;
     this.#latencyMs.record(Math.max(1, Date.now() - createdAt.getTime()));
     const { maxRecorded = defaultMaxRecorded } = this.#options;
@@ -151,7 +153,7 @@ export class Audience implements Disposable {
   }
 }
 
-/** Whether the cluster has refused the subscriber, which says nothing about its messages. */
+/** Whether the cluster has refused the subscriber, which does not show that messages were lost. */
 function isRejection(error: unknown): boolean {
   return ['UNAUTHENTICATED', 'REVOKED', 'FORBIDDEN', 'RATE_LIMITED'].includes(codeOf(error) ?? '');
 }

@@ -9,11 +9,14 @@ import type { Activity, ActivityContext, ActivityKind } from './activity.ts';
 import { sendFirst } from './first-requests.ts';
 import { mobileRead } from './requests.ts';
 
-/** Few enough that requests compete for them. Each has its own topic, so that different nodes decide. */
+/**
+ * Few enough that requests compete for the counters. Each counter has a separate topic, so that different nodes own the
+ * counters.
+ */
 const counterCount = 5;
-/** An attempt without a verdict is sent again after this time, in milliseconds, instead of a new one. */
+/** An attempt without a verdict is sent again after this time, in milliseconds, instead of a new attempt. */
 const retryMs = 1_000;
-/** Time after the load for the last verdicts, in milliseconds: enough for a new owner. */
+/** Time after the load for the last verdicts, in milliseconds: enough for a new owner to take over. */
 const settleMs = 60_000;
 
 const storedSchema = z.object({ id: z.string(), token: z.string() });
@@ -21,7 +24,7 @@ const pageSchema = z.object({ items: z.array(z.object({ id: z.string(), body: z.
 
 interface Counter {
   readonly topic: string;
-  /** One principal increases it, because the keys of end users are their own. */
+  /** One principal increases the counter, because each end user has separate keys. */
   readonly token: string;
   /** The highest value that is known to be stored, with its message. */
   known: { readonly value: number; readonly id: string | null; readonly token?: string };

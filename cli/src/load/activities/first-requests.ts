@@ -6,13 +6,13 @@ import { poolOptions, send } from '../generator/send.ts';
 
 /** Enough to prepare thousands of topics in seconds. */
 const connections = 8;
-/** Rate limits count per second, so a request that is refused so often in a row waits for a longer period. */
+/** A limit per second does not refuse a request this often in a row. Only a limit with a longer period does. */
 const maxAttempts = 20;
 const pauseMs = 1_000;
 
 /**
- * Sends the first publish of each topic, and waits for rate limits. Throws when the target rejects one: a run against
- * it would only count errors.
+ * Sends the first publish of each topic, and waits for rate limits. Throws when the target rejects a publish: a run
+ * against that target would only count errors.
  */
 export async function sendFirst(url: string, publishes: ReadonlyMap<string, Exchange>): Promise<void> {
   const pool = new Pool(url, poolOptions(connections));

@@ -12,7 +12,10 @@ import { mobilePublish } from './requests.ts';
 
 /** Jobs that the worker holds at the same time: the most that the library allows. */
 const concurrency = 100;
-/** Time without any job after which the rest count as missing, in milliseconds: a new owner, and then a whole lease. */
+/**
+ * If no job runs for this many milliseconds, the remaining jobs are treated as missing. The time covers a change of
+ * owner, and then a whole lease.
+ */
 const stalledMs = 90_000;
 /** Time for the worker to settle its last jobs and remove the group, in milliseconds. */
 const endMs = 10_000;
@@ -38,7 +41,7 @@ class Jobs implements Activity {
   readonly #stop = new AbortController();
   /** Idempotency keys of the jobs that have run. */
   readonly #done = new Set<string>();
-  /** The same of acknowledged jobs that have not. */
+  /** Idempotency keys of the acknowledged jobs that have not run yet. */
   readonly #waiting = new Set<string>();
   readonly #waitMs = createHistogram();
   #acknowledged = 0;
@@ -46,7 +49,7 @@ class Jobs implements Activity {
   #working: Promise<void> | undefined;
   /** Why the worker has ended. */
   #failure: unknown;
-  /** Why it has no connection at present. */
+  /** Why the worker has no connection at present. */
   #outage: unknown;
 
   constructor(context: ActivityContext) {

@@ -7,7 +7,7 @@ import type { Activity, ActivityContext, ActivityKind } from './activity.ts';
 import { sendFirst } from './first-requests.ts';
 import { mobilePublish, mobileRead, webRequest } from './requests.ts';
 
-/** Least number of simulated phones, each of which syncs from its last position. Every user has one. */
+/** Least number of simulated phones, each of which syncs from its last position. Every user has a phone. */
 const fewestPhones = 64;
 /** Number of recent messages from which single reads choose. */
 const recentCount = 256;
@@ -57,12 +57,12 @@ class Messages implements Activity {
     'mobile publish': () => this.#publishOnMobile(this.#topic()),
   };
 
-  /** Publishes a small message to each topic, so that reads find some. */
+  /** Publishes a small message to each topic, so that no read finds an empty topic. */
   first(): Map<string, Exchange> {
     return new Map(this.#context.traffic.topics.map((topic) => [topic, this.#publishOnMobile(topic, 0)]));
   }
 
-  /** The run reads back the messages of all activities. */
+  /** Nothing to check here, because the run reads back the messages of all activities together. */
   async check(): Promise<Check[]> {
     return [];
   }

@@ -2,13 +2,13 @@ import type { FetchInit, FetchResponse } from '@grapevine/client/transport/json-
 import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import { Agent, request } from 'undici';
 
-/** One for each client would exceed this process's limit on open files. */
+/** One connection per client would exceed this process's limit on open files. */
 const connections = 100;
 
 /**
- * The HTTP connections of many clients in one process. When thousands of them reconnect at once, requests time out
- * while they wait. These are dropped here: in the agent's queue each would close a connection, and the process would
- * do nothing but open new ones.
+ * The HTTP connections of many clients in one process. When thousands of clients reconnect at once, requests time out
+ * while they wait. Timed-out requests are dropped here. In the agent's queue, each of them would close a connection,
+ * and the process would do nothing but open new connections.
  */
 export class SharedConnections implements Disposable {
   readonly #agent = new Agent({ connections });

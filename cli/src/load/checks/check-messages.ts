@@ -12,7 +12,10 @@ const pageSize = 100;
 const firstReadMs = 15_000;
 /** Number of messages that a failed check lists. */
 const maxNamed = 3;
-/** Fails if retention has removed anything. Its token stands for the beginning of all logs. */
+/**
+ * A request for this path fails if retention has removed anything. The token in `since` stands for the beginning of all
+ * logs.
+ */
 const expiryPath = '/mobile/v1/sync?since=AQAA&failIfExpired=true&limit=1';
 
 const itemSchema = z.object({ body: z.string().nullish(), headers: z.record(z.string(), z.string()).optional() });
@@ -51,7 +54,7 @@ export async function checkMessages(readBack: ReadBack): Promise<Check[]> {
     return byTopic.values().every(isSound);
   };
   try {
-    // Without a look at the roots, the node that responds may just be behind.
+    // If the roots could not be compared, the node that responds may just be behind, so the read is repeated.
     await waitUntil(readUnsettled, roots.isOptional ? deadlineMs : 0);
   } catch (error) {
     return Object.values(names).map((name) => notChecked(name, `cannot read the messages back: ${reasonOf(error)}`));
@@ -96,7 +99,9 @@ export async function whyUnreadable(
   return undefined;
 }
 
-/** Explains the missing messages if every topic that lacks some has erased its first one; otherwise undefined. */
+/**
+ * Explains the missing messages if every topic with missing messages has erased its first message; otherwise undefined.
+ */
 async function whyErased(
   { api, published }: ReadBack,
   byTopic: ReadonlyMap<string, Findings>,
@@ -105,7 +110,7 @@ async function whyErased(
   const topics = [...byTopic].filter(([, { lost }]) => lost.length > 0).map(([topic]) => topic);
   for (const topic of topics) {
     const code = await failureOf(`/mobile/v1/messages/${published.firstIds.get(topic)}`);
-    // A pruned message is not found, and neither is an erased one by a caller that may not read all topics.
+    // A pruned message gets `NOT_FOUND`. So does an erased message, if the caller may not read all topics.
     const hasExpired = code === 'NOT_FOUND' && (await failureOf(expiryPath)) === 'HISTORY_EXPIRED';
     if (code !== 'ERASED' && !hasExpired) return undefined;
   }

@@ -3,13 +3,16 @@ import type { Latencies } from '../generator/recorder.ts';
 /** A condition that must hold after a run. */
 export interface Check {
   readonly name: string;
-  /** Undefined when it could not be checked. */
+  /** Undefined when the condition could not be checked. */
   readonly passed: boolean | undefined;
   /** The details behind the result. */
   readonly found: string;
-  /** Whether a run can pass without it: the token was not meant to allow this check, or it had nothing to check. */
+  /**
+   * Whether a run can pass without this check: the token was not meant to allow the check, or there was nothing to
+   * check.
+   */
   readonly isOptional?: true;
-  /** For an application's queue: the time from adding a job to its result; null if none had one. */
+  /** For an application's queue: the time from adding a job to its result; null if no job had a result. */
   readonly latencyMs?: Latencies | null;
 }
 

@@ -6,10 +6,11 @@ import { codeOf } from './check.ts';
 
 /** One message and the time that it took to reach every node. */
 export interface Convergence {
-  /** When it was published, in seconds from the start of the run. */
+  /** When the message was published, in seconds from the start of the run. */
   readonly at: number;
   /**
-   * Until every node had it on disk and the publisher knew, in milliseconds; null after a timeout or a failed publish.
+   * The time until every node had the message on disk and the publisher knew, in milliseconds; null after a timeout or
+   * a failed publish.
    */
   readonly ms: number | null;
 }
@@ -37,9 +38,9 @@ export interface ConvergenceOptions {
 }
 
 /**
- * Publishes a message at intervals until `signal` aborts. Each must be acknowledged by every node. Returns how long
+ * Publishes a message at intervals until `signal` aborts. Every node must acknowledge each message. Returns how long
  * that took. A node acknowledges what it has on disk with its next pull, so this is an upper bound of the time until
- * readers find it there. A token that may not publish them measures nothing.
+ * readers find the message there. A token that may not publish these messages measures nothing.
  */
 export async function watchConvergence(options: ConvergenceOptions, signal: AbortSignal): Promise<Convergence[]> {
   const { api, traffic, nodes, seconds, now } = options;
@@ -58,7 +59,8 @@ export async function watchConvergence(options: ConvergenceOptions, signal: Abor
       return codeOf(error) === 'FORBIDDEN' ? [] : [{ at, ms: null }];
     }
   };
-  // Does not wait for a message before the next one: while a node is down, all published messages wait for it.
+  // Does not wait for a message before publishing the next message: while a node is down, all published messages wait
+  // for that node.
   const under: Promise<Convergence[]>[] = [];
   while (!signal.aborted) {
     under.push(publish());

@@ -2,13 +2,13 @@
 export const maxRemembered = 500_000;
 
 /**
- * Messages that the cluster acknowledged: after the run, each must exist exactly once. They are identified by
- * idempotency key, not by id: when a node dies and the publish is retried at another one, both may have accepted it,
- * and then all nodes return one of the two.
+ * Messages that the cluster acknowledged: after the run, each must exist exactly once. Messages are identified by
+ * idempotency key, not by id: when a node dies and the publish is retried at another node, both nodes may have accepted
+ * the message, and then all nodes return one of the two ids.
  */
 export class Published {
   readonly #keysByTopic = new Map<string, Set<string>>();
-  /** By topic. Retention erases that message first. */
+  /** The id of each topic's first message. Retention erases that message first. */
   readonly firstIds = new Map<string, string>();
   #count = 0;
   /** Acknowledged, but not recorded, because the limit was reached. */
@@ -38,7 +38,7 @@ export function bodyOf(idempotencyKey: string, length = 0): string {
   return `${idempotencyKey} `.padEnd(length, 'grapes ');
 }
 
-/** Carries the idempotency key beside an application's own body, which has no place for it. */
+/** Carries the idempotency key beside an application's own body, which has no field for the key. */
 export const keyHeader = 'load-key';
 
 /** Returns the idempotency key of a message of a run, and some other text for other messages. */

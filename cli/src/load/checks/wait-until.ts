@@ -1,9 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Pauses between two looks grow up to this, in milliseconds, so that a long wait puts no load on the cluster. */
+/** Pauses between two checks grow up to this, in milliseconds, so that a long wait puts no load on the cluster. */
 const longestPauseMs = 1_000;
 
-/** Returns whether `condition` became true within `deadlineMs`. Looks at least once, and rejects if it does. */
+/**
+ * Returns whether `condition` became true within `deadlineMs`. Checks at least once. Rejects if `condition` rejects.
+ */
 export async function waitUntil(condition: () => boolean | Promise<boolean>, deadlineMs: number): Promise<boolean> {
   const endMs = performance.now() + deadlineMs;
   for (let pauseMs = 10; !(await condition()); pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {

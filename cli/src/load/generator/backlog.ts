@@ -1,10 +1,13 @@
 import type { ExchangeOutcome } from './exchange.ts';
 
-/** A pause or a long latency makes the backlog grow in one or two parts of a step, and overload in all of them. */
+/**
+ * A step is divided into this many parts. A pause or a long latency makes the backlog grow in one or two parts, whereas
+ * overload makes it grow in all parts.
+ */
 const parts = 4;
-/** A smaller share of the requests of a part is within the precision of a ramp. */
+/** The backlog may grow by this share of a part's requests, which is within the precision of a ramp. */
 const toleratedShare = 0.05;
-/** Among few requests, a short delay on a busy machine keeps this many waiting. */
+/** At a low rate, a short delay on a busy machine can keep this many requests waiting. */
 const toleratedRequests = 5;
 
 /**

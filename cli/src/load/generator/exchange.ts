@@ -2,15 +2,15 @@ import { z } from 'zod';
 
 /** One request, and the check of its response. */
 export interface Exchange {
-  /** Its kind, such as `mobile publish`: the report has a line for each. */
+  /** The kind of request, such as `mobile publish`. The report has one line per kind. */
   readonly name: string;
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string;
   /**
-   * Processes the response. Returns an error code if it is not the expected one: the API's own, or `HTTP_` and the
-   * status.
+   * Processes the response. Returns an error code if the response is not as expected: the API's code, or `HTTP_` and
+   * the status.
    */
   judge(status: number, body: string): string | undefined;
 }
@@ -20,7 +20,7 @@ export interface ExchangeOutcome {
   readonly name: string;
   /** Since the request was due (open loop) or sent (closed loop), in milliseconds. */
   readonly latencyMs: number;
-  /** When it ended, by the monotonic clock, in milliseconds. */
+  /** When the request ended, by the monotonic clock, in milliseconds. */
   readonly endedMs: number;
   /** The error code; undefined on success. */
   readonly failure: string | undefined;
@@ -55,7 +55,10 @@ const errorsSchema = z.object({
   errors: z.array(z.object({ message: z.string(), extensions: z.object({ code: z.string() }) })),
 });
 
-/** The error in a problem document or a GraphQL response. Without one, the code is `HTTP_` and the status. */
+/**
+ * The error in a problem document or a GraphQL response. If the response has no error code, the code is `HTTP_` and the
+ * status.
+ */
 export function errorIn(status: number, body: string): { readonly code: string; readonly detail: string } {
   const unknown = { code: `HTTP_${status}`, detail: '' };
   try {

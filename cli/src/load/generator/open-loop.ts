@@ -6,7 +6,7 @@ import { poolOptions, send } from './send.ts';
 
 /** Connections shared by all requests: as many as a busy gateway gets from its own load balancer. */
 const connections = 256;
-/** Maximum number of pending requests. Further ones are not sent and count as failed: `NOT_SENT`. */
+/** Maximum number of pending requests. Additional requests are not sent, and fail with `NOT_SENT`. */
 const maxPending = 10_000;
 /** Interval between checks for due requests, in milliseconds: the shortest that Node's timers support. */
 const tickMs = 1;
@@ -65,7 +65,7 @@ export function openLoop({
       await delay(tickMs);
     }
     // The timeout of a request starts only when it gets a connection. Behind a hanging target, waiting requests would
-    // therefore time out one after another, and take many times as long as one.
+    // therefore time out one after another, and take many times as long as one timeout.
     const drained = new AbortController();
     await Promise.race([Promise.all(pending), delay(drainMs, undefined, { signal: drained.signal })]);
     drained.abort();

@@ -19,12 +19,12 @@ export interface Capacity {
   readonly steps: readonly Step[];
 }
 
-/** Each step has this many times the rate of the one before. */
+/** Each step has this many times the rate of the previous step. */
 const growth = 1.5;
-/** Steps between the last good rate and the first bad one. Two leave a gap of about a tenth. */
+/** Steps between the last good rate and the first bad rate. Two steps leave a gap of about a tenth. */
 const bisections = 2;
 
-/** The most steps that a ramp takes, including the one that warms the cluster up. */
+/** The most steps that a ramp takes, including the step that warms the cluster up. */
 export function mostSteps(rate: number, highestRate: number): number {
   return 2 + Math.ceil(Math.log(highestRate / rate) / Math.log(growth)) + bisections;
 }

@@ -13,7 +13,7 @@ export interface Latencies {
 
 /** The requests of one interval. */
 export interface Slice {
-  /** Its start, in seconds from the start of the run. */
+  /** The start of the interval, in seconds from the start of the run. */
   readonly at: number;
   readonly succeeded: number;
   readonly failures: Readonly<Record<string, number>>;

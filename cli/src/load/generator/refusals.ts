@@ -8,7 +8,10 @@ export interface Refusal {
   readonly remedy: string;
 }
 
-/** Errors do not name their limit in a field, so it is recognized by its code and words. The first match counts. */
+/**
+ * Errors do not name their limit in a field, so the limit is recognized by the error's code and text. The first match
+ * wins.
+ */
 const remedies: readonly (readonly [code: string, words: RegExp, remedy: string])[] = [
   [
     'RATE_LIMITED',

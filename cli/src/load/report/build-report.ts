@@ -52,7 +52,7 @@ function describeLoop(loop: Loop): string {
   return `${loop.kind === 'ramp' ? 'a ramp from ' : ''}${loop.rate} requests/s, open loop`;
 }
 
-/** A ramp exceeds the thresholds on purpose. It is judged by its best step, or else by its first. */
+/** A ramp exceeds the thresholds on purpose. So a ramp is judged by its best step, or else by its first. */
 function thresholdsOf({ maxErrorRate, maxP99Ms }: LoadRun['options'], { recorder, capacity }: Findings): Threshold[] {
   const step = capacity?.steps.find(({ rate }) => rate === capacity.rate) ?? capacity?.steps[0];
   const { errorRate, p99Ms } = step ?? { errorRate: recorder.errorRate, p99Ms: recorder.latencyMs?.p99 ?? null };

@@ -39,7 +39,10 @@ export interface LoadReport {
   readonly succeeded: number;
   readonly failed: number;
   readonly errorRate: number;
-  /** Successful responses per second, without those from a backlog after the load. `succeeded` counts them too. */
+  /**
+   * Successful responses per second, without the responses from a backlog after the load. `succeeded` includes these
+   * late responses.
+   */
   readonly perSecond: number;
   /** Null when no request succeeded; the same holds for each interval and each kind. */
   readonly latencyMs: Latencies | null;
@@ -57,6 +60,6 @@ export interface LoadReport {
   readonly faults: readonly Fault[];
   readonly checks: readonly Check[];
   readonly thresholds: readonly Threshold[];
-  /** False even if a check could not run, unless it is optional. */
+  /** Also false if a check could not run, unless that check is optional. */
   readonly passed: boolean;
 }

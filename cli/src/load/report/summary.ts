@@ -49,7 +49,7 @@ export function describeThreshold({ name, limit, found, rate }: Threshold): stri
   return `${name}: ${print(found)} of at most ${print(limit)}${rate === undefined ? '' : `, at ${rate} requests/s`}`;
 }
 
-/** One paragraph for each limit that refused requests. */
+/** One paragraph per limit that refused requests. */
 export function describeRefusals({ refusals, succeeded, failed }: LoadReport): string[] {
   return refusals.map(
     ({ code, count, detail, remedy }) =>

@@ -24,7 +24,7 @@ export interface TimePlot {
   readonly series: readonly TimeSeries[];
 }
 
-/** In pixels. Horizontal places are percentages, so that a plot fits any screen while its text keeps its size. */
+/** In pixels. Horizontal positions are percentages, so that a plot fits any screen while its text keeps its size. */
 const height = 210;
 const margin = { top: 10, bottom: 24 } as const;
 const usualTicks = 4;

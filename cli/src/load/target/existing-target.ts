@@ -13,7 +13,9 @@ export async function runningTarget(dataDir: string): Promise<Target | undefined
   return { url: gateway, tokens, dataDir, description: `the running cluster at ${gateway}` };
 }
 
-/** The cluster that the options name. Without a token of its own, the checks use that of the first user. */
+/**
+ * The cluster that the options name. If the options have no separate token, the checks use the token of the first user.
+ */
 export async function remoteTarget(options: RemoteOptions, context: Context): Promise<Target> {
   const { url, userTokens: file } = options;
   const userTokens = file === undefined ? undefined : tokensIn(await readText(file, context), file);
@@ -22,7 +24,7 @@ export async function remoteTarget(options: RemoteOptions, context: Context): Pr
   return { url, tokens, description: url, ...(userTokens && { userTokens }) };
 }
 
-/** One token per line. Empty lines and those that begin with `#` are skipped. Errors show no token. */
+/** One token per line. Empty lines and lines that begin with `#` are skipped. Errors show no token. */
 function tokensIn(text: string, file: string): string[] {
   const tokens = text.split(/\r\n?|\n/).flatMap((line, index) => {
     const token = line.trim();

@@ -22,7 +22,8 @@ export interface Fault {
 }
 
 /**
- * Pause before the first fault and between two, in milliseconds: long enough to show that the cluster has recovered.
+ * Pause before the first fault and between two faults, in milliseconds: long enough to show that the cluster has
+ * recovered.
  */
 const calmMs = [1_000, 4_000] as const;
 /**
@@ -33,7 +34,7 @@ const troubleMs = [1_500, 4_000] as const;
 
 export interface FaultOptions {
   readonly cluster: FaultyCluster;
-  /** Forwards the nodes' datagrams; only `drop` needs one. */
+  /** Forwards the nodes' datagrams; only the fault `drop` needs this proxy. */
   readonly network: ProxyNetwork | undefined;
   /** The kinds of faults, which take turns. */
   readonly kinds: readonly FaultKind[];

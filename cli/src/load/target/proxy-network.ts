@@ -13,7 +13,7 @@ export interface Weather {
 export const fairWeather: Weather = { loss: 0, duplication: 0, delayMs: [0, 0] };
 export const storm: Weather = { loss: 0.3, duplication: 0.05, delayMs: [0, 60] };
 
-/** Maximum number of delayed datagrams; further ones are dropped, as in a router. */
+/** Maximum number of delayed datagrams; additional datagrams are dropped, as in a router. */
 const maxUnderWay = 20_000;
 /** The requested size of receive buffers: unintended losses in the proxy would distort the run. */
 const bufferBytes = 4 * 1024 * 1024;
@@ -23,14 +23,18 @@ export interface ProxyOptions {
   /** Ports of node `number`, from 1, on 127.0.0.1. */
   readonly udpPort: (number: number) => number;
   readonly httpPort: (number: number) => number;
-  /** The host by which the other nodes know node `number`; by default a separate one, the class's `hostOf`. */
+  /**
+   * The host by which the other nodes know node `number`; by default a separate address per node, from
+   * `ProxyNetwork.hostOf`.
+   */
   readonly hostOf?: (number: number) => string;
   readonly random: Random;
 }
 
 /**
- * A proxy between nodes. The others know each node by a separate address, and all datagrams and connections to it pass
- * through here to be lost, delayed, reordered, duplicated or cut off. (On Linux, all of 127.0.0.0/8 is loopback.)
+ * A proxy between nodes. Each node is known to its peers by a separate address, and all datagrams and connections to
+ * that address pass through here to be lost, delayed, reordered, duplicated or cut off. (On Linux, all of 127.0.0.0/8
+ * is loopback.)
  */
 export class ProxyNetwork implements AsyncDisposable {
   readonly counts = { passed: 0, lost: 0, doubled: 0, cutOff: 0 };
@@ -59,12 +63,12 @@ export class ProxyNetwork implements AsyncDisposable {
     }
   }
 
-  /** The address by which the others know each node. */
+  /** The address by which a node is known to its peers. */
   static hostOf(number: number): string {
     return `127.0.1.${number}`;
   }
 
-  /** Cuts the nodes of `side` off from the others, and breaks the HTTP streams between them. */
+  /** Cuts the nodes of `side` off from the other nodes, and breaks the HTTP streams between the two sides. */
   split(side: readonly number[]): void {
     this.#sides = new Map(side.map((number) => [number, 1]));
     for (const entry of this.#entries) if (this.#sideOf(entry.number) === 1) entry.hangUp();

@@ -29,7 +29,7 @@ export const withoutRateLimits = {
  * The host by which the nodes know each other when a proxy is between them. (On Linux, all of 127.0.0.0/8 is loopback.)
  */
 export const proxyHost = '127.0.1.1';
-/** All ports of the cluster then lie below 32,768, from where Linux takes those of outgoing connections. */
+/** All ports of the cluster then lie below 32,768, where Linux's range of ephemeral ports begins. */
 const basePorts = { first: 25_000, count: 6_700 };
 /** Number of base ports to try: other programs may use some. */
 const maxAttempts = 20;
@@ -38,7 +38,9 @@ const restartMs = 120_000;
 
 type ClusterOptions = Pick<LoadOptions, 'chaos' | 'subscribers' | 'pushes'>;
 
-/** Starts a cluster in a temporary directory, which ends with it. Rejects if `signal` aborts first. */
+/**
+ * Starts a cluster in a temporary directory, which is removed when the cluster ends. Rejects if `signal` aborts first.
+ */
 export async function startTemporaryCluster(
   options: ClusterOptions,
   context: Context,
@@ -100,7 +102,7 @@ async function startAt(
     abort();
     await running.catch(() => {});
   });
-  // Once it is ready, the cluster has to outlive an interruption, for the checks.
+  // Once the cluster is ready, it has to outlive an interruption, for the checks.
   const file = await Promise.race([cluster.started, running]).finally(() => signal.removeEventListener('abort', abort));
   if (file === undefined) throw new CommandError('stopped before the cluster was ready.');
   const resources = starting.move();
@@ -116,7 +118,10 @@ async function startAt(
   };
 }
 
-/** Of the user's settings, only those of gossip apply. Others could connect the cluster to a real archive or peer. */
+/**
+ * Of the user's settings, only the gossip settings apply. Other settings could connect the cluster to a real archive or
+ * peer.
+ */
 function environmentOf({ chaos, subscribers, pushes }: ClusterOptions, { env }: HostProcess) {
   const inherited = Object.entries(env).filter(([name]) => !/^GRAPEVINE_(?!NODE__GOSSIP__)|^NOTIFY_SOCKET$/.test(name));
   return {
@@ -139,7 +144,7 @@ function explain(cause: unknown): never {
 class TemporaryCluster implements ClusterObserver, FaultyCluster {
   readonly #host: HostProcess;
   readonly #ready = Promise.withResolvers<ClusterFile>();
-  /** Of the processes that are ready, by name. */
+  /** The ids of the processes that are ready, by name. */
   readonly #pids = new Map<string, number>();
   readonly started = this.#ready.promise;
   nodes: FaultyCluster['nodes'] = [];

@@ -26,8 +26,8 @@ export function secondsLeft(tokens: readonly string[], nowMs: number): number {
 }
 
 /**
- * Returns a prefix, such as `rooms/`, below which all tokens may publish to the topics `below` and read them. It is
- * empty if they need none, or if no prefix suits all of them.
+ * Returns a prefix, such as `rooms/`, below which all tokens may publish to the topics `below` and read them. The
+ * prefix is empty if the tokens need no prefix, or if no prefix suits all tokens.
  */
 export function allowedBase(tokens: readonly string[], below: string): string {
   const grantsOfTokens = tokens.map((token) => {
@@ -50,7 +50,7 @@ export function allowedBase(tokens: readonly string[], below: string): string {
 export interface UserSigning {
   /** The directory of a cluster on this machine. */
   readonly dataDir: string;
-  /** A token of that cluster, which shows the issuer and audience that it expects. */
+  /** A token of that cluster, which shows the issuer and audience that the cluster expects. */
   readonly example: string;
   /** The topics that the users may read and post to. */
   readonly patterns: readonly string[];
@@ -58,7 +58,7 @@ export interface UserSigning {
   readonly seconds: number;
 }
 
-/** Signs tokens of end users. Each may also read a topic of its own, so that no two have the same scopes. */
+/** Signs tokens of end users. Each user may also read a personal topic, so that no two users have the same scopes. */
 export async function signUsers(
   count: number,
   { dataDir, example, patterns, seconds }: UserSigning,
