@@ -23,8 +23,8 @@ export interface LogHead {
 }
 
 /**
- * Heads and proofs as single nodes have them, unverified. `auditLogs` of `grapevine/verifier` takes this object and
- * verifies them. Needs the scope `cluster:audit` or `cluster:admin`.
+ * Heads and proofs as individual nodes report them, unverified. `auditLogs` of `grapevine/verifier` takes this object
+ * and verifies them. Needs the scope `cluster:audit` or `cluster:admin`.
  */
 export class Audit {
   readonly #api: Api;
@@ -34,7 +34,7 @@ export class Audit {
   }
 
   /**
-   * All members of the cluster, including those that are down.
+   * All members of the cluster, including members that are down.
    *
    * @example
    * const alive = (await grapevine.audit.nodes()).filter(({ state }) => state === 'alive');
@@ -55,7 +55,7 @@ export class Audit {
   }
 
   /**
-   * The newest heads of up to 100 logs at a node. Pass `next` as `after` for the following ones.
+   * The newest heads of up to 100 logs at a node. Pass `next` as `after` for the next page.
    *
    * @example
    * const { items, next } = await grapevine.audit.heads('node-1');
@@ -68,7 +68,8 @@ export class Audit {
   }
 
   /**
-   * The root of the first `from` entries of a log at a node, and the proof that its first `to` entries begin with them.
+   * The Merkle root of the first `from` entries of a log at a node, and the consistency proof that the log of size `to`
+   * extends the log of size `from`.
    *
    * @example
    * const { root, path } = await grapevine.audit.proof('node-1', newer.origin, older.size, newer.size);
@@ -98,7 +99,9 @@ export class Audit {
   }
 }
 
-/** Ends the retries after other errors: that a node is down is a result of an audit. */
+/**
+ * Only `RATE_LIMITED` is retried. Other errors end the retries, because a node that is down is a finding of the audit.
+ */
 function requireRateLimit(error: GrapevineError): void {
   if (error.code !== 'RATE_LIMITED') throw error;
 }

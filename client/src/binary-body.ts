@@ -15,7 +15,7 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(characters);
 }
 
-/** React Native's `Blob` lacks `arrayBuffer`: only a `FileReader` gets at its content. */
+/** React Native's `Blob` has no `arrayBuffer`: only a `FileReader` can read its content. */
 export function readBlob(blob: Blob): Promise<ArrayBuffer> {
   if (blob.arrayBuffer !== undefined) return blob.arrayBuffer();
   return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-// A test compares them with the catalogue.
+// A test compares these codes with the error catalogue.
 /** The retryable codes of the error catalogue, and `CONNECTION_FAILED` for calls without a response. */
 const retryableCodes = [
   'ARCHIVE_UNAVAILABLE',
@@ -69,7 +69,7 @@ export class GrapevineError extends Error {
   readonly code: ErrorCode;
   /** Whether the same call can succeed later. */
   readonly retryable: boolean;
-  /** Seconds to wait before a retry, if the server named them. */
+  /** Seconds to wait before a retry, if the server specified a delay. */
   readonly retryAfterSeconds: number | undefined;
   /** Only for `KEY_CHANGED`: the key as it is stored, and a token with which a read returns its newest message. */
   declare readonly key?: string;
@@ -88,8 +88,8 @@ export function isRetryable(code: ErrorCode): boolean {
 }
 
 /**
- * Makes an error of anything that a server or the platform may have said. The fallbacks are for what has no code or
- * text.
+ * Converts anything that a server or the platform reports into a `GrapevineError`. The fallbacks apply if the report
+ * has no code or no text.
  */
 export function errorFrom(
   said: unknown,
@@ -109,7 +109,10 @@ export function itemError(error: unknown): GrapevineError {
   return errorFrom(error, 'The response has no result.');
 }
 
-/** Any other value has none of these members, or members without a code. */
+/**
+ * The members of an error report that hold nested fields. Any value can be read as this type: an unrelated value simply
+ * yields no error code.
+ */
 interface Said {
   readonly extensions?: object;
   readonly details?: readonly { readonly debug?: Readonly<Record<string, unknown>> }[];

@@ -148,7 +148,7 @@ export interface PublishCallOptions extends PublishOptions, Copies {
 
 export interface PublishIfOptions extends PublishOptions, Pick<PublishCallOptions, 'signal'> {
   readonly key: string;
-  /** The id of the key's newest message, or null if the key has to be absent or ended. */
+  /** The id of the key's newest message. Pass null to require that the key is absent or deleted. */
   readonly newest: string | null;
 }
 
@@ -169,8 +169,8 @@ type Publications<Names extends readonly string[]> = IfDeclared<
 
 export interface EraseOptions {
   /**
-   * Also erases all other messages with the same key. With `messages:post`, it throws `FORBIDDEN` and erases nothing if
-   * another author has written one of them.
+   * Also erases all other messages with the same key. With `messages:post`, the call throws `FORBIDDEN` and erases
+   * nothing if another author has written one of these messages.
    */
   readonly allVersions?: boolean;
   /** Nodes that must have the erasure on disk before the call returns; 1 when absent. */
@@ -196,7 +196,9 @@ export class Grapevine {
   readonly #subscriptions: Subscriptions;
   readonly #publisher: Publisher;
   readonly #reads: OwnReads;
-  /** Apart from `#reads`, because the success of one does not end the wait of the other. */
+  /**
+   * Separate from `#reads`, because a successful read must not end the wait of a conditional publish, or the reverse.
+   */
   readonly #conditions: OwnReads;
   readonly #jobs: JobWatcher;
   readonly #outboxes: Outbox[] = [];
@@ -224,7 +226,7 @@ export class Grapevine {
 
   /**
    * Like the option `onConnection`, for listeners that come and go. Calls `listener` at once with the current state.
-   * Returns a function that ends this.
+   * Returns a function that removes the listener.
    *
    * @example
    * const stop = grapevine.watchConnection((error) => show(error ? 'Offline' : 'Online'));
@@ -234,8 +236,9 @@ export class Grapevine {
   }
 
   /**
-   * Calls `listener` when this client may read or do other things than before: its token has other claims, it has a
-   * valid one again, or its user is gone. Read again then, as the hooks do. Returns a function that ends this.
+   * Calls `listener` when this client's permissions change: a new token has other claims, the client has a valid token
+   * again, or the user is gone. Read your data again then, as the hooks do. Returns a function that removes the
+   * listener.
    *
    * @example
    * const stop = grapevine.watchToken(() => grapevine.topics().then(show, console.error));
@@ -300,9 +303,9 @@ export class Grapevine {
   }
 
   /**
-   * Replaces the newest message of a key by what `change` returns for it. If another client was faster, it reads the
-   * key and calls `change` again, for up to 30 s. So `change` should have no other effects. An empty text deletes the
-   * key.
+   * Replaces the newest message of a key by what `change` returns for it. If another client was faster, `update` reads
+   * the key and calls `change` again, for up to 30 s. So `change` should have no other effects. An empty text deletes
+   * the key.
    *
    * @example
    * await grapevine.update<number>('stock', 'lamp', (old) => (old?.body ?? 0) + 1);
@@ -327,9 +330,10 @@ export class Grapevine {
   }
 
   /**
-   * Publishes any number of messages in their order, up to 100 in each request. One that is refused does not affect the
-   * others: its result has the error. Only a retryable error, such as `QUEUE_FULL`, also applies to the later ones of
-   * its topic. Retries safely. If it throws, some messages may be stored: with idempotency keys, you can repeat it.
+   * Publishes any number of messages in their order, up to 100 in each request. A refused message does not affect the
+   * other messages: its result has the error. Only a retryable error, such as `QUEUE_FULL`, also applies to the later
+   * messages of the same topic. Retries safely. If the call throws, some messages may be stored: with idempotency keys,
+   * you can repeat the call.
    *
    * @example
    * const results = await grapevine.publishAll([
@@ -350,9 +354,9 @@ export class Grapevine {
   }
 
   /**
-   * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once.
-   * Reconnects by itself and continues at any node. Ends with the loop, or with `signal`. Also takes a pattern or a
-   * list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
+   * Yields each new message of a topic exactly once: the messages that any client publishes after `ready` resolves, and
+   * the messages that this client publishes after this call. Reconnects by itself and continues at any node. Ends with
+   * the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    *
    * @example
    * for await (const { author, body } of grapevine.subscribe<string>('rooms/lobby')) {
@@ -368,7 +372,7 @@ export class Grapevine {
   }
 
   /**
-   * Messages of topics that are erased after `ready`, so that you can remove your copies.
+   * Yields an event for each message that is erased after `ready` resolves, so that you can remove your copies.
    *
    * @example
    * for await (const { id } of grapevine.erasures('orders/eu')) copies.delete(id);
@@ -379,8 +383,9 @@ export class Grapevine {
   }
 
   /**
-   * The ids of your copies of a topic's messages that retention has removed, until `signal` is aborted. Pass the token
-   * of copies that another client has read as `since`.
+   * Yields the ids of messages that you have cached and that retention has since removed, until `signal` is aborted.
+   * `copies` returns your cached messages. If another client has read these messages, pass its consistency token as
+   * `since`.
    *
    * @example
    * for await (const ids of grapevine.expirations('orders/eu', () => copies.values())) {
@@ -418,7 +423,7 @@ export class Grapevine {
   }
 
   /**
-   * How many messages of a topic follow a position, for example for a badge with the number of unread ones.
+   * How many messages of a topic follow a position, for example for a badge with the number of unread messages.
    *
    * @example
    * const { count, exact } = await grapevine.count('rooms/lobby', { after: page.endCursor });
@@ -433,7 +438,8 @@ export class Grapevine {
   }
 
   /**
-   * The message with this id; undefined if there is none that this client may read. Throws `ERASED` if it was erased.
+   * The message with this id; undefined if there is none that this client may read. Throws `ERASED` if the message was
+   * erased.
    *
    * @example
    * const order = await grapevine.message<{ item: string }>(id);
@@ -447,9 +453,10 @@ export class Grapevine {
   }
 
   /**
-   * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client
-   * do not return the message. With `messages:post`, the earlier versions of its key are erased too, but no other
-   * jobs. Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
+   * Erases a message on all nodes, for good, and returns how many nodes have the erasure on disk. Later reads of this
+   * client do not return the message. With `messages:post`, the earlier versions of the message's key are erased too,
+   * except versions that are jobs. Retries safely. Throws `NOT_FOUND` if there is no such message that this client may
+   * erase.
    *
    * @example
    * await grapevine.erase(message.id, { allVersions: true });
@@ -459,19 +466,19 @@ export class Grapevine {
     const { allVersions, acks, signal } = options;
     const document = allVersions ? documents.eraseVersions : documents.erase;
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
-    // With the token, the node has all earlier versions that this client knows.
+    // The consistency token makes the node wait until it has all earlier versions that this client has seen.
     const { eraseMessage } = await this.#read<Data>(document, { id, acks }, signal);
     this.#api.coverage.wrote(eraseMessage.consistencyToken);
     return { heldBy: eraseMessage.heldBy };
   }
 
   /**
-   * Erases all messages of a topic, oldest first, and returns their number. Each takes one call of `erase`, with its
-   * scopes and errors; one that expires meanwhile is not counted. Throws `FORBIDDEN` if this client may not read the
-   * topic. After a failure, call it again to erase the rest.
+   * Erases all messages of a topic, oldest first, and returns their number. Each message takes one call of `erase`,
+   * with the same scopes and errors; a message that expires meanwhile is not counted. Throws `FORBIDDEN` if this client
+   * may not read the topic. After a failure, call `eraseTopic` again to erase the rest.
    *
-   * Stop the topic's writers first. It reads the topic until that is empty, but at most five times, so later messages
-   * can stay. A call that returns a count of 0 has found the topic empty.
+   * Stop the topic's writers first. `eraseTopic` reads the topic until the topic is empty, but at most five times, so
+   * later messages can stay. A call that returns a count of 0 has found the topic empty.
    *
    * @example
    * const { count } = await grapevine.eraseTopic('conversations/42');
@@ -489,8 +496,8 @@ export class Grapevine {
   }
 
   /**
-   * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the
-   * result keeps it up to date.
+   * The state of a topic: the newest message of each key. Reads the whole state, 100 messages at a time. Loop over
+   * `changes()` of the result to keep the state up to date.
    *
    * @example
    * const stock = await grapevine.state<number>('stock');
@@ -548,7 +555,8 @@ export class Grapevine {
 
   /**
    * Sends a small JSON value that is not stored, such as "is typing". The current readers of the topic get it at most
-   * once. Over the server's limit, signals are paced, and those that newer ones displace throw `RATE_LIMITED`.
+   * once. Above the server's rate limit, the client queues signals. A queued signal that newer signals displace throws
+   * `RATE_LIMITED`.
    *
    * @example
    * await grapevine.signal('rooms/lobby', { isTyping: true });
@@ -558,8 +566,8 @@ export class Grapevine {
   }
 
   /**
-   * The signals of a topic from `ready` on. Reconnects by itself, and misses those in between. Ends with the loop, or
-   * with `signal`.
+   * The signals of a topic from `ready` on. Reconnects by itself, and misses the signals that are sent while it is
+   * disconnected. Ends with the loop, or with `signal`.
    *
    * @example
    * for await (const { author, body } of grapevine.signals<{ isTyping: boolean }>('rooms/lobby')) {
@@ -598,7 +606,7 @@ export class Grapevine {
 
   /**
    * The work queue of a group. Each message goes to one of its workers. A group that was not defined reads the topic
-   * with its own name, so publish to `invoices` and work on `queue('invoices')`.
+   * with the group's name, so publish to `invoices` and work on `queue('invoices')`.
    *
    * @example
    * const queue = grapevine.queue('invoices');
@@ -623,7 +631,7 @@ export class Grapevine {
   }
 
   /**
-   * The newest revocations that apply; with `id`, those of that principal or token id.
+   * The newest revocations that apply; with `id`, only the revocations of that principal or token id.
    *
    * @example
    * const { items } = await grapevine.revocations({ id: 'mallory' });
@@ -633,9 +641,10 @@ export class Grapevine {
   }
 
   /**
-   * Asks the function for tokens now, for example because the user's permissions have changed. Later calls use the new
-   * token, and subscriptions continue with it. If the function fails, this throws, and the old token stays in use. If
-   * it returns a token of another user, this throws `UNAUTHENTICATED`, and the client stops.
+   * Calls the function in the option `token` for a new token now, for example because the user's permissions have
+   * changed. Later calls use the new token, and subscriptions continue with it. If the function fails, this throws, and
+   * the old token stays in use. If the function returns a token of another user, this throws `UNAUTHENTICATED`, and the
+   * client stops.
    *
    * @example
    * await fetch('/api/rooms/design/join', { method: 'POST' });
@@ -646,8 +655,9 @@ export class Grapevine {
   }
 
   /**
-   * Lets workers finish their running jobs. After these, or after 5 s, it ends all subscriptions, leaves all topics,
-   * and stops sending from outboxes. A job that this cuts off goes back to its queue, without using an attempt.
+   * Lets workers finish their running jobs. When these jobs have ended, or after 5 s, the client ends all
+   * subscriptions, leaves all topics, and stops sending from outboxes. A job that is interrupted in this way goes back
+   * to its queue, without using an attempt.
    *
    * @example
    * process.once('SIGTERM', () => grapevine.close());

@@ -6,7 +6,7 @@
  * function read<Body = unknown, Name extends string = string>(topic: Name): Message<BodyOf<Name, Body>>;
  * ```
  *
- * One that writes takes `BodyFor<Name, Body>`, and a job has `JobPartOf<Group, 'result', Result>`.
+ * A call that writes takes `BodyFor<Name, Body>`, and a job has `JobPartOf<Group, 'result', Result>`.
  */
 
 /**
@@ -50,7 +50,7 @@ export type IfDeclared<Typed, Untyped> = [keyof Bodies] extends [never] ? Untype
 /** A body as readers get it. Bytes come in base64, beside the property `bytes`. */
 export type Received<Body> = Body extends Uint8Array | Blob ? string : Body;
 
-/** The bodies of all declared topics. By default, a group reads the topic with its own name. */
+/** The bodies of all declared topics. By default, a group reads the topic with the group's name. */
 type Bodies = TopicTypes & {
   [Group in Exclude<keyof QueueTypes, keyof TopicTypes> as QueueTypes[Group] extends { body: unknown }
     ? Group
@@ -60,7 +60,7 @@ type Bodies = TopicTypes & {
 /** One property of a declaration. */
 type PartOf<Job, Part extends string, Otherwise> = Job extends Record<Part, infer Type> ? Type : Otherwise;
 
-/** A pattern also has the bodies of the narrower declarations: `rooms/*` has that of `rooms/index`. */
+/** A pattern also gets the body types of narrower declarations: `rooms/*` includes the body type of `rooms/index`. */
 type ReadBody<Name, Otherwise> = Name extends unknown
   ? [Closest<keyof Bodies, Name>] extends [never]
     ? Otherwise
@@ -83,7 +83,7 @@ type Closest<Keys, Name> = Name extends Keys ? Name : Narrowest<Matching<Keys, N
 /** The keys that match a name. A name that is only known to be a `string` matches none but `*`. */
 type Matching<Keys, Name> = Keys extends unknown ? (Name extends NamesOf<Keys> ? Keys : never) : never;
 
-/** The pattern that matches none of the others. */
+/** The most specific of the patterns `Keys`: the pattern that matches none of the other patterns. */
 type Narrowest<Keys, All = Keys> = Keys extends unknown
   ? [Extract<Exclude<All, Keys>, NamesOf<Keys>>] extends [never]
     ? Keys

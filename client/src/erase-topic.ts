@@ -2,8 +2,8 @@ import { GrapevineError } from './client-error.ts';
 import type { Page } from './reading/pages.ts';
 
 /**
- * A publish that was retried at another node has a hidden duplicate, which its erasure reveals. So a topic is read
- * until it is empty, but only so many times, because a writer may go on.
+ * If a publish was retried at another node, the message has a hidden duplicate, which appears when the message is
+ * erased. So the topic is read until it is empty. The rounds are limited, because a writer may keep publishing.
  */
 const maxRounds = 5;
 
@@ -14,7 +14,8 @@ export async function eraseTopic(
   isReadable: () => Promise<boolean>,
 ): Promise<{ readonly count: number }> {
   let count = 0;
-  // Such a message has expired since it was listed. If it is listed again, the caller may not erase it.
+  // Ids for which `erase` threw `NOT_FOUND`. Usually the message has expired since it was listed. If the message is
+  // listed again, the caller is not allowed to erase it.
   const notFound = new Set<string>();
   for (let round = 0; round < maxRounds; round++) {
     // All ids are read first, because erasing is slower than publishing, and might never reach the end.

@@ -1,11 +1,18 @@
-/** JSON for bodies, results, progress, signals and states. What JSON would turn into something else is refused. */
+/**
+ * JSON for bodies, results, progress, signals and states. A value that JSON would change, such as `NaN` or a `Map`, is
+ * refused.
+ */
 
-/** Instances of these lose their content, even if they have properties, as React Native's `FormData` has. */
+/**
+ * Instances of these classes lose their content in JSON, even if they have properties, as React Native's `FormData`
+ * has.
+ */
 const opaqueClasses = ['Error', 'Map', 'Set', 'FormData', 'Headers', 'Response', 'URLSearchParams'] as const;
 
 /**
- * Like `JSON.stringify`, but throws `TypeError` where that writes `null` for `NaN`, or `{}` for a `Map`. Properties
- * that are `undefined` or functions are left out, and a value with `toJSON`, such as a `Date`, is what that returns.
+ * Like `JSON.stringify`, but throws `TypeError` where `JSON.stringify` writes `null` for `NaN`, or `{}` for a `Map`.
+ * Properties that are `undefined` or functions are left out, and a value with `toJSON`, such as a `Date`, is replaced
+ * by the result of `toJSON`.
  */
 export function jsonText(value: unknown): string {
   const text = JSON.stringify(value, requireFaithful);
@@ -25,8 +32,7 @@ function isChanged(value: unknown, holder: object): boolean {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return false;
   if (typeof value === 'number') return !Number.isFinite(value);
   if (typeof value === 'object') return losesContent(value);
-  // An object leaves out `undefined`, functions and symbols. An array has `null` for them, and for its hash-only
-  // entries.
+  // An object leaves out `undefined`, functions and symbols. An array has `null` for them, and for its holes.
   return typeof value === 'bigint' || Array.isArray(holder);
 }
 
@@ -43,10 +49,12 @@ function losesContent(value: Partial<PromiseLike<unknown>>): boolean {
   );
 }
 
-/** Whether the class of an object, or one that it extends, has getters or uses private fields such as `this.#cents`. */
+/**
+ * Whether the class of an object, or one of its base classes, has getters or uses private fields such as `this.#cents`.
+ */
 function hasHiddenState(value: object): boolean {
   const prototype = Object.getPrototypeOf(value);
-  // `Object.prototype`, which is the last one, has the getter `__proto__`.
+  // `Object.prototype`, the end of every prototype chain, has the getter `__proto__`.
   if (!(prototype && Object.getPrototypeOf(prototype))) return false;
   const members = Object.values(Object.getOwnPropertyDescriptors(prototype));
   return members.some(({ get }) => get) || /this\.#/.test(prototype.constructor) || hasHiddenState(prototype);
@@ -66,7 +74,10 @@ export function isBlob(value: unknown): value is Blob {
   return typeof blob?.slice === 'function' && typeof blob.size === 'number' && typeof blob.type === 'string';
 }
 
-/** Such as `Promise`. The same for objects of other windows. */
+/**
+ * Returns the built-in tag of a value, such as `Promise`. Unlike `instanceof`, this also works for objects of other
+ * windows.
+ */
 export function kindOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }

@@ -37,11 +37,11 @@ export interface PublishOptions {
    * bytes, or `application/json`.
    */
   readonly contentType?: string;
-  /** Makes retries safe. A random one when absent; set it to one that you have stored to retry after a restart. */
+  /** Makes retries safe. Default: a random key. To retry after a restart, pass a key that you have stored. */
   readonly idempotencyKey?: string;
   /** When work queues deliver the message. Subscriptions show it immediately. */
   readonly deliverAt?: Date;
-  /** The same, as a number of milliseconds from now on. */
+  /** Like `deliverAt`, but as a delay in milliseconds from now. */
   readonly delayMs?: number;
   /** Work queues deliver the message at the times of this cron expression, instead of once. */
   readonly cron?: string;
@@ -84,7 +84,7 @@ export function isJsonType(contentType: string): boolean {
   return jsonTypes.test(contentType);
 }
 
-/** Like `draftOf`, also for a `Blob` and with encryption, which take a moment. */
+/** Like `draftOf`, also for a `Blob` and with encryption, which are asynchronous. */
 export async function readDraft(
   topic: string,
   body: unknown,
@@ -116,7 +116,8 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
     'grapevine-timezone': timezone,
     'grapevine-priority': priority,
   });
-  // A copy, because the application can change its object before the draft is sent. Servers refuse other values.
+  // The headers are copied, because the application can change its object before the draft is sent. Servers refuse
+  // headers that are not an object.
   const hasHeaders = kindOf(options.headers) === 'Object' || Object.keys(delivery).length > 0;
   const headers = hasHeaders ? { headers: { ...options.headers, ...delivery } } : {};
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
@@ -134,8 +135,8 @@ function withoutAbsent<Members>(all: { readonly [Name in keyof Members]: Members
 }
 
 /**
- * A `Buffer` says how JSON represents it, and programs rely on that. So it counts as bytes only with another content
- * type.
+ * A `Buffer` has `toJSON`, and programs rely on that method. So a `Buffer` is treated as bytes only if the content type
+ * is not JSON.
  */
 function isBytes(body: unknown, { contentType = json }: PublishOptions): body is Uint8Array {
   return kindOf(body) === 'Uint8Array' && !('toJSON' in (body as Uint8Array) && jsonTypes.test(contentType));
@@ -147,7 +148,7 @@ function requireKnown(options: PublishOptions): void {
   if (name !== undefined) throw new TypeError(`Found the unknown option ${name}; expected ${optionNames.join(', ')}.`);
 }
 
-/** Programs without types often pass texts. */
+/** Programs without types often pass times as strings. */
 function requireTimes({ deliverAt, delayMs }: PublishOptions): void {
   if (deliverAt !== undefined && (kindOf(deliverAt) !== 'Date' || Number.isNaN(deliverAt.getTime()))) {
     throw new TypeError(`Expected a valid Date as deliverAt, found ${deliverAt} (${kindOf(deliverAt)}).`);
@@ -205,7 +206,7 @@ export function unsentFrom<Body>(draft: Draft): UnsentMessage<Body> {
   return { topic, ...content, contentType, headers, key, endsKey: Boolean(key) && body === '', idempotencyKey };
 }
 
-/** Text that claims to be JSON and is not stays text: its reader can still see what was published. */
+/** Invalid JSON is returned as text, so that the reader can still see what was published. */
 function parsedBody(body: string, contentType: string): unknown {
   if (!jsonTypes.test(contentType)) return body;
   try {
@@ -220,7 +221,7 @@ function parsedBody(body: string, contentType: string): unknown {
  * messages apart.
  */
 export function randomKey(): string {
-  // Ten times as fast as the rest. Pages that were not loaded over HTTPS lack it.
+  // `randomUUID` is ten times as fast as the code below, but is missing on pages that were not loaded over HTTPS.
   if (globalThis.crypto?.randomUUID !== undefined) return crypto.randomUUID().replaceAll('-', '');
   const bytes = new Uint8Array(16);
   const random = globalThis.crypto?.getRandomValues(bytes) ?? bytes.map(() => Math.random() * 256);

@@ -7,8 +7,8 @@ export type RevocationTarget =
   | (Expiry & {
       readonly subject: string;
       /**
-       * Now, by the clock of the tokens' issuer. By that of a node when absent. The same time as `expiresAt` bans the
-       * principal until then.
+       * The current time by the clock of the tokens' issuer: tokens issued until then are revoked. Default: the current
+       * time of a node. To ban the principal until `expiresAt`, pass that same time.
        */
       readonly issuedUntil?: Date;
     })
@@ -36,7 +36,7 @@ export interface Revocation {
 
 export interface Revoked {
   readonly revocation: Revocation;
-  /** Nodes that have it on disk. */
+  /** Nodes that have the revocation on disk. */
   readonly heldBy: number;
 }
 

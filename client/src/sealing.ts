@@ -34,7 +34,7 @@ export interface Sealing {
   seal(draft: Draft): Promise<Draft>;
   /** Undoes `seal`. Never rejects: a draft whose key is gone stays sealed, and can still be sent. */
   unseal(draft: Draft): Promise<Draft>;
-  /** Opens the messages among `items`. Never rejects: one that cannot be opened gets an `error`. */
+  /** Opens the messages among `items`. Never rejects: a message that cannot be opened gets an `error`. */
   openAll<Item>(items: readonly Item[]): Promise<readonly Item[]>;
   /** Opens a job in place. Throws its `error`, or why its result could not be sealed. */
   openJob(group: string, job: Job): Promise<JobSealer | undefined>;

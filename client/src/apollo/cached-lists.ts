@@ -47,7 +47,10 @@ export interface WatchedList extends PageField {
 export interface Delivery extends Pick<ResumableSubscription, 'kind' | 'selection'> {
   /** The id of an added message. */
   readonly id: string | undefined;
-  /** Returns the position of a list with the added message: null if unknown, undefined if it must not take it. */
+  /**
+   * Returns the position of a list with the added message: null if unknown, undefined if the list must not take the
+   * message.
+   */
   positionAfter(list: { name: string; position: string; hasMessage: boolean }): string | null | undefined;
 }
 
@@ -71,7 +74,10 @@ export class CachedLists {
   readonly #resetListeners = new Set<ResetListener>();
   /** The changed documents are kept, because the cache reuses its results only for the same document object. */
   readonly #documents = new WeakMap<DocumentNode, Record<string, DocumentNode>>();
-  /** That of the latest client. Unlike the cache, it also knows queries that are loading or have `no-cache`. */
+  /**
+   * The query manager of the latest client. Unlike the cache, it also knows queries that are loading or have
+   * `no-cache`.
+   */
   #manager: QueryManager | undefined;
   #delivery: (Delivery & { isWritten: boolean }) | undefined;
 
@@ -109,7 +115,10 @@ export class CachedLists {
     return this.#findManagers().flatMap((manager) => [...(manager.getObservableQueries?.().values() ?? [])]);
   }
 
-  /** The lists of these queries that fit a subscription. With `no-cache`, a list counts as loaded, without position. */
+  /**
+   * The lists of these queries that match a subscription. With `no-cache`, a list is treated as loaded, but has no
+   * position.
+   */
   listsOf(queries: readonly ObservableQuery[], { kind, selection }: ResumableSubscription): WatchedList[] {
     return queries.flatMap((query) => {
       const { lists } = this.#read(withDefaults({ query: query.query, variables: query.variables ?? {} }));
@@ -119,13 +128,19 @@ export class CachedLists {
     });
   }
 
-  /** Calls `listener` when a fitting list is loaded, gets a page, or is dropped. The returned function ends this. */
+  /**
+   * Calls `listener` when a matching list is loaded, gets a page, or is dropped. The returned function removes the
+   * listener.
+   */
   onChange(subscription: ResumableSubscription, listener: ChangeListener): () => void {
     this.#listeners.set(listener, subscription);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Calls `listener` before the cache is emptied. Adding it again has no effect. The returned function ends this. */
+  /**
+   * Calls `listener` before the cache is emptied. Adding the same listener again has no effect. The returned function
+   * removes the listener.
+   */
   onReset(listener: ResetListener): () => void {
     this.#resetListeners.add(listener);
     return () => void this.#resetListeners.delete(listener);
@@ -140,7 +155,7 @@ export class CachedLists {
   }
 
   /**
-   * While `deliver` runs, `delivery` decides whether a write may change a list. Returns whether a fitting list was
+   * While `deliver` runs, `delivery` decides whether a write may change a list. Returns whether a matching list was
    * written meanwhile.
    */
   during(delivery: Delivery, deliver: () => void): boolean {
@@ -200,7 +215,7 @@ export class CachedLists {
     return write(isOurs ? { ...options, query, result } : options);
   }
 
-  /** Returns the document with a field for the positions of its lists, and what the cache has for it. */
+  /** Returns the document with a field for the positions of its lists, and the cached result of that document. */
   #read({ query: original, variables = {} }: Request, id?: string) {
     const { query: changed, pages } = withPageField({ query: original, variables }, 'grapevinePositions');
     if (pages.length === 0) return { query: original, stored: undefined, lists: [] };

@@ -4,7 +4,10 @@ import { SilenceLimit } from '../transport/silence-limit.ts';
 import { whenAwake } from '../transport/waking.ts';
 import type { SocketClient } from './link-types.ts';
 
-/** Gives each connection of a graphql-ws client the library's heartbeat. graphql-ws only notices one that is closed. */
+/**
+ * Gives each connection of a graphql-ws client the library's heartbeat. graphql-ws by itself notices only a closed
+ * connection, not a silent one.
+ */
 export function closeWhenSilent(client: SocketClient): void {
   const silence = new SilenceLimit();
   let heartbeat: Heartbeat | undefined;
@@ -13,7 +16,7 @@ export function closeWhenSilent(client: SocketClient): void {
     heartbeat?.stop();
     ended.abort();
   };
-  // Without a socket, it only limits the time to connect.
+  // Without a socket, the heartbeat only limits the time to connect.
   const start = (socket?: Socket): void => {
     end();
     ended = new AbortController();

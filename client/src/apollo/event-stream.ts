@@ -22,7 +22,7 @@ interface Reader {
   beforeAttempt?(): Promise<void> | undefined;
   /** Is called before the observer is told of the end. */
   beforeEnd?(): void;
-  /** Is called if the stream has ended for want of credentials. The observer is then not told. */
+  /** Is called if the stream has ended because credentials are missing. The observer is then not told. */
   readonly awaitCredentials?: (() => void) | undefined;
 }
 
@@ -36,7 +36,7 @@ export class EventStream {
     this.query = print((parts.resumable ?? parts.operation).query);
   }
 
-  /** Gives `reader` each event after its `since` once, until `signal` is aborted. */
+  /** Passes each event after `reader.since` to `reader` exactly once, until `signal` is aborted. */
   open(reader: Reader, signal: AbortSignal): void {
     const { observer } = this.#parts;
     this.#read(reader, signal)
@@ -54,7 +54,7 @@ export class EventStream {
   async #read(reader: Reader, signal: AbortSignal): Promise<void> {
     const { operation, resumable, transport, erased } = this.#parts;
     const { operationName, extensions } = operation;
-    // graphql-ws can send this same object again by itself, so the last token is kept in it.
+    // graphql-ws can resend this same `variables` object by itself, so the last token is stored in the object.
     const variables = { ...operation.variables, ...(resumable && { [resumable.sinceName]: reader.since }) };
     const onEvent = (result: Result): void => {
       if (signal.aborted) return;
@@ -67,7 +67,7 @@ export class EventStream {
     };
     const attempt = async (): Promise<Ending> => {
       const preparation = reader.beforeAttempt?.();
-      // graphql-ws closes its socket unless a stream that replaces its last one subscribes in the same turn.
+      // graphql-ws closes its socket when its last stream ends, unless another stream subscribes in the same turn.
       if (preparation !== undefined) await preparation;
       throwIfAborted(signal);
       return transport.subscribe({ query: this.query, variables, operationName, extensions }, onEvent, signal);

@@ -24,7 +24,7 @@ export class LibraryTransport implements Transport {
     grapevine.watchToken(() => this.#permissionChanges++);
   }
 
-  /** Takes the place of an HTTP link. */
+  /** Replaces an HTTP link. */
   readonly forward: Forward = (operation) => ({
     subscribe: (observer) => {
       const own: AbortSignal | undefined = Object(operation.getContext?.()).fetchOptions?.signal;
@@ -68,7 +68,9 @@ export class LibraryTransport implements Transport {
     streams.switchToken(undefined);
   }
 
-  /** While `recover` runs, queries wait for the end of an outage: in Apollo Client 3, an error ends one for good. */
+  /**
+   * While `recover` runs, queries wait for the end of an outage: in Apollo Client 3, an error ends a query for good.
+   */
   async withoutDeadline(recover: () => Promise<void>): Promise<void> {
     this.#recoveries++;
     await recover().finally(() => this.#recoveries--);
@@ -80,7 +82,7 @@ export class LibraryTransport implements Transport {
     const record = (token: string, sent?: string): void => api.coverage.add(token, sent);
     const read = () => reads.read((required, options) => this.#send(operation, required, options, record), signal);
     const result = await (this.#recoveries > 0 ? keepTrying(read, closing) : read());
-    // A response for the previous permissions may have what the user can no longer read.
+    // A response for the previous permissions may contain data that the user can no longer read.
     return this.#permissionChanges === changesBefore ? result : this.#query(operation, signal);
   }
 
@@ -91,7 +93,10 @@ export class LibraryTransport implements Transport {
     return this.#send(operation, required, { signal, retryForMs: 0 }, (token) => coverage.wrote(token));
   }
 
-  /** Sends the consistency token `required`, unless the application has its own. `record` gets the response's. */
+  /**
+   * Sends the consistency token `required`, unless the application has set a token. `record` gets the token of the
+   * response.
+   */
   #send(
     operation: Operation,
     required: string | undefined,

@@ -35,7 +35,7 @@ export interface Payload extends Pick<Operation, 'variables' | 'operationName' |
   readonly query: string;
 }
 
-/** An `interrupted` subscription has to be opened again, at once: its transport has already waited. */
+/** An `interrupted` subscription has to be opened again, at once: the transport has already waited. */
 export type Ending = 'completed' | 'interrupted';
 
 /** Carries subscriptions, and decides when a lost connection is tried again. */

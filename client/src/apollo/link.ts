@@ -23,12 +23,12 @@ type UrqlForwarder = (request: { readonly query?: string | undefined; readonly v
 
 /**
  * Returns the request handler for the last `ApolloLink` of a client. It sends all operations through `grapevine`, with
- * its token, connections and retries. When the token gets other permissions, the queries are read again.
+ * its token, connections and retries. When the client's token gets other permissions, the queries are read again.
  *
  * `messageAdded` and `messageErased` start at their `since`, or else where the cached list of the same topic ends, or
  * else at the present. They continue after their last event whenever the connection was lost or silent. A list that is
- * far behind is fetched again, and so is the query of a `subscribeToMore` whose event the link cannot find in the
- * cache. Subscriptions report only errors that a retry cannot solve.
+ * far behind is fetched again. If the link cannot find an event of a `subscribeToMore` in the cache, it refetches that
+ * query too. Subscriptions report only errors that a retry cannot solve.
  *
  * @example
  * const link = new ApolloLink(apolloHandler(grapevine, Observable));
@@ -59,7 +59,7 @@ export function urqlForwarder(grapevine: Grapevine): UrqlForwarder {
 /**
  * Like `apolloHandler`, for a link that goes before your own HTTP link. It sends subscriptions by `socket`, a client of
  * graphql-ws, and forwards other operations. It cannot see your token, so call `resetStore` or `clearStore` when the
- * user or the permissions change. It then connects again.
+ * user or the permissions change. The link then reconnects.
  *
  * @example
  * const socket = createClient({ url: 'wss://grapevine.example.org/graphql', connectionParams, retryAttempts: 0 });

@@ -7,7 +7,9 @@ import { refetch } from './refetch.ts';
 
 /** Apollo rewrites a whole list for each event. So a list that has missed more messages than this reads a new page. */
 const maxMissed = 50;
-/** The same holds when more events than this wait for Apollo. One request can publish as many. */
+/**
+ * A list also reads a new page when more events than this wait for Apollo. One request can publish this many messages.
+ */
 const maxWaiting = 100;
 
 /** What a feed needs of its subscription. */
@@ -17,12 +19,12 @@ export interface FeedHost {
   readonly questions: NodeQuestions;
   /** The list that the feed continues. */
   list?(): WatchedList | undefined;
-  /** The event leads from the position `before` to `after`. */
+  /** Delivers an event, which moves the list from the position `before` to the position `after`. */
   deliver(result: Result, before: string, after: string): void;
   awaitCredentials?(): void;
 }
 
-/** The events after one position. If they are too many, it reads a new page of its list instead. */
+/** Delivers the events after one position. If there are too many, the feed reads a new page of its list instead. */
 export class ListFeed {
   readonly #host: FeedHost;
   #position: string;
@@ -30,10 +32,13 @@ export class ListFeed {
   #timer: ReturnType<typeof setTimeout> | undefined;
   /** Ends the open stream, or the wait for a new page. */
   #step = new AbortController();
-  /** A new page replaces this feed. If it has not done so, another one would not either. */
+  /** A new page normally replaces this feed. If the feed has survived one refetch, a second refetch would not help. */
   #hasRefetched = false;
 
-  /** With `isNewPage`, the position has just been read, so the first attempt need not ask what it has missed. */
+  /**
+   * With `isNewPage`, the position has just been read, so the first attempt need not ask how many messages the list has
+   * missed.
+   */
   constructor(host: FeedHost, position: string, isNewPage: boolean) {
     this.#host = host;
     this.#position = position;
@@ -72,7 +77,7 @@ export class ListFeed {
     return this.#step.signal;
   }
 
-  /** A new page of a list that begins with the oldest messages would not have the missed ones. */
+  /** A new page of a list that begins with the oldest messages would not have the missed messages. */
   #canRefetch(): boolean {
     return !this.#hasRefetched && this.#host.list?.()?.showsNewest === true;
   }
@@ -91,7 +96,10 @@ export class ListFeed {
     if (!signal.aborted) this.#open(false);
   }
 
-  /** The first event is delivered at once. Those behind it wait for a timer, which shows how many came together. */
+  /**
+   * The first event is delivered at once. Later events wait for a timer, so that the feed can see how many arrive
+   * together.
+   */
   #receive(result: Result): void {
     this.#waiting.push(result);
     if (this.#timer === undefined) {

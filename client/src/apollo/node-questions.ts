@@ -7,10 +7,10 @@ import type { Forward, Operation, Result, Variables } from './link-types.ts';
 import { objectAt } from './position-fields.ts';
 import { changed } from './read-pages.ts';
 
-/** A token of any page stands for the present in all topics. */
+/** The consistency token of any page marks the current position of all topics, so any topic name will do. */
 const anyTopic = 'grapevine';
 
-/** Only nodes know what a token means, so a subscription asks them, with the context of its own operation. */
+/** Only nodes know what a token means, so a subscription asks a node, with the context of its own operation. */
 export class NodeQuestions {
   readonly #operation: Operation;
   readonly #forward: Forward;
@@ -20,7 +20,7 @@ export class NodeQuestions {
     this.#forward = forward;
   }
 
-  /** Returns the position of the present. */
+  /** Returns the current position, as a consistency token. */
   presentPosition(signal: AbortSignal): Promise<string> {
     return this.#ask(present, { topic: anyTopic }, (data) => objectAt(data, ['messages']).consistencyToken, signal);
   }

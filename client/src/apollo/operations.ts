@@ -37,7 +37,10 @@ export class Operations {
     return () => mutation.unsubscribe();
   }
 
-  /** Drops what the cache has from this link, and refetches the queries that show it, until `closing` is aborted. */
+  /**
+   * Evicts the fields that this link has read from the cache, and refetches the queries that show these fields. Retries
+   * until `closing` is aborted.
+   */
   async readAgain(closing: AbortSignal): Promise<void> {
     this.#lists?.evict(this.#rootFields);
     const isOurs = ({ query }: Request): boolean => rootFieldsOf(query).some((name) => this.#rootFields.has(name));
@@ -49,7 +52,7 @@ export class Operations {
     const cancel = this.#pages.read(operation, forward, observer);
     if ('client' in operation) return cancel;
     // Version 3 unsubscribes from a cancelled query only after a timer. Until then, an equal query of the next user
-    // would share its response. The error ends that at once, and has Apollo's own wording.
+    // would share its response. The error ends the cancelled query at once, and has Apollo's own wording.
     const stopListening = this.#lists?.onReset(({ cancelsQueries }) => {
       if (cancelsQueries) observer.error(new Error('Store reset while query was in flight'));
     });

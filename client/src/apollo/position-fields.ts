@@ -18,13 +18,13 @@ export type Request = Pick<Operation, 'query' | 'variables'>;
 
 /** A page that a query reads. */
 export interface PageField {
-  /** Tells it from other lists, by its place and its arguments. */
+  /** Identifies the list by its path in the result and its arguments. */
   readonly name: string;
-  /** Whether it is read from the end of its topic. */
+  /** Whether the page is read from the end of its topic. */
   readonly showsNewest: boolean;
-  /** Its place in the result. */
+  /** The path of the page in the result. */
   readonly path: readonly string[];
-  /** Equal to the `selection` of the subscriptions that continue it. */
+  /** Equal to the `selection` of the subscriptions that continue the page. */
   readonly selections: Partial<ByKind>;
 }
 
@@ -44,7 +44,7 @@ export interface ResumableSubscription {
   readonly path: readonly string[];
   readonly kind: keyof ByKind;
   readonly selection: string;
-  /** Its first topic. A subscription that fits a list has no other. */
+  /** The subscription's first topic. A subscription that matches a list has only one topic. */
   readonly topic: unknown;
   /** The variable for `since`, and the application's own value. */
   readonly sinceName: string;
@@ -60,7 +60,8 @@ export function withPageField({ query, variables }: Request, added: 'consistency
     const [parent] = parents;
     const ofParent = parent?.name.value === 'topic' ? argumentsOf(parent, variables)['name'] : undefined;
     const { topic = ofParent, before, ...others } = argumentsOf(field, variables);
-    // Older messages do not move a list, but a `merge` function may replace its other fields with theirs.
+    // A page of older messages does not move a list's position. But a `merge` function may replace the list's other
+    // fields with the fields of that page.
     if (topic === undefined || (before != null && added === 'consistencyToken')) continue;
     const messageAdded = selectionOf('messageAdded', { topic, ...others });
     const messageErased = selectionOf('messageErased', { topic });
@@ -76,13 +77,17 @@ export function withPageField({ query, variables }: Request, added: 'consistency
   if (fields.size === 0) return { query, pages: [] };
   const changed = visit(query, {
     Field: (field) => (fields.has(field) ? withField(field, added) : undefined),
-    // Apollo's cache remembers results by selection set, so one that spreads a changed fragment must be a new object.
+    // Apollo's cache remembers results by selection set, so a selection set that spreads a changed fragment must be a
+    // new object.
     FragmentSpread: (spread) => ({ ...spread }),
   });
   return { query: changed, pages: [...pages.values()] };
 }
 
-/** Returns the data of a query without the messages that `isUnwanted` selects. `before` has earlier ids. */
+/**
+ * Returns the data of a query without the messages that `isUnwanted` selects. `before` has the ids of the earlier
+ * messages in the same list.
+ */
 export function withoutMessages(
   query: DocumentNode,
   data: unknown,
@@ -109,7 +114,7 @@ export function rootFieldsOf(query: DocumentNode): string[] {
   return fields.filter(([, parents]) => parents.length === 0).map(([field]) => field.name.value);
 }
 
-/** Returns each field with those around it. `open` are the fragments around it, by which a cycle is noticed. */
+/** Yields each field with its parent fields. `open` lists the enclosing fragments, so that a cycle is detected. */
 function* fieldsIn(
   query: DocumentNode,
   set: SelectionSetNode | undefined,
@@ -218,7 +223,10 @@ function keyOf({ alias, name }: FieldNode): string {
   return (alias ?? name).value;
 }
 
-/** Without an alias, because the server limits their number. It merges the field with the application's own. */
+/**
+ * Adds a field without an alias, because the server limits the number of aliases. If the application selects the same
+ * field, the server merges the two.
+ */
 function withField(field: FieldNode, name: string): FieldNode {
   const selections = [...(field.selectionSet?.selections ?? []), { kind: Kind.FIELD, name: nameOf(name) } as const];
   return { ...field, selectionSet: { kind: Kind.SELECTION_SET, selections } };

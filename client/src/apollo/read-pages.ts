@@ -9,14 +9,20 @@ import {
   withPageField,
 } from './position-fields.ts';
 
-/** Tokens to remember, about three for each room: more rooms than a user opens in one visit. */
+/**
+ * The most tokens to remember. A chat room needs about three, so this covers more rooms than a user opens in one visit.
+ */
 const maxTokens = 3_000;
 
-/** Gives the pages of an application's queries their positions, and remembers those that no watched list has. */
+/**
+ * Gives the pages of an application's queries their positions, and remembers the positions that no watched list holds.
+ */
 export class ReadPages {
-  /** An entry is a new object also if its token is the same, so that a new page shows. */
+  /**
+   * Each page gets a new entry object, even with the same token, so that `tokenFrom` can tell that a page has arrived.
+   */
   readonly #tokens = new Map<string, { readonly token: string }>();
-  /** The pages that queries are reading, by the end of each query. */
+  /** The pages that queries are reading. Each key is a promise that resolves when its query ends. */
   readonly #underWay = new Map<Promise<void>, readonly PageField[]>();
   readonly #erased: RecentIds;
 
@@ -40,7 +46,8 @@ export class ReadPages {
       next: (result) => {
         let { data } = result;
         for (const page of pages) data = this.#note(page, data);
-        // An erasure can overtake the page with its message. After `fetchMore`, no subscription would repeat it.
+        // An erasure can arrive before the page that contains the erased message. After `fetchMore`, no subscription
+        // would repeat the erasure.
         data = withoutMessages(query, data, (id) => this.#erased.has(id));
         observer.next(data === result.data ? result : { ...result, data });
       },
@@ -60,18 +67,20 @@ export class ReadPages {
     };
   }
 
-  /** The ends of the queries that are reading a page for this subscription. */
+  /**
+   * Returns a promise per query that is reading a page for this subscription. The promise resolves when the query ends.
+   */
   underWay({ kind, selection }: ResumableSubscription): Promise<void>[] {
     const fits = ({ selections }: PageField): boolean => selections[kind] === selection;
     return [...this.#underWay].filter(([, pages]) => pages.some(fits)).map(([ended]) => ended);
   }
 
-  /** Returns a remembered token. That of a selection is the token of its latest page. */
+  /** Returns a remembered token. If `key` is a selection, this is the token of the selection's latest page. */
   recall(key: string): string | undefined {
     return this.#tokens.get(key)?.token;
   }
 
-  /** Returns the token of the latest page with this selection, if that has arrived while `read` was running. */
+  /** Returns the token of the latest page with this selection, if that page has arrived while `read` was running. */
   async tokenFrom(selection: string, read: () => Promise<unknown>): Promise<string | undefined> {
     const before = this.#tokens.get(selection);
     await read();

@@ -24,8 +24,8 @@ export async function refetch(queries: Queries, signal: AbortSignal): Promise<bo
 }
 
 /**
- * Returns a function that makes queries catch up with what has happened before its call. They are refetched twice:
- * Apollo may give the first refetch the response of an earlier request, or write an event only after its page.
+ * Returns a function that makes queries catch up with what has happened before its call. The queries are refetched
+ * twice: Apollo may give the first refetch the response of an earlier request, or write an event only after its page.
  */
 export function refetcher(refetchOnce: (isLast: () => boolean) => Promise<void>, signal: AbortSignal): () => void {
   let due = 0;

@@ -10,7 +10,10 @@ import type { ReadPages } from './read-pages.ts';
 import { refetch, refetcher } from './refetch.ts';
 import { isOwner, type ObservableQuery } from './watched-queries.ts';
 
-/** Apollo does not report that a query has changed to another cached list, so this is checked; in milliseconds. */
+/**
+ * Apollo does not report that a query has switched to another cached list, so the link polls at this interval, in
+ * milliseconds.
+ */
 const checkEveryMs = 1_000;
 
 interface Parts extends Pick<FeedHost, 'resumable' | 'stream' | 'questions'> {
@@ -18,27 +21,28 @@ interface Parts extends Pick<FeedHost, 'resumable' | 'stream' | 'questions'> {
   readonly observer: Observer;
   readonly pages: ReadPages;
   readonly lists: CachedLists | undefined;
-  /** Erasures have a subscription of their own, so one can arrive before its message. */
+  /** Erasures have a subscription of their own, so an erasure can arrive before its message. */
   readonly erased: RecentIds;
 }
 
 /**
  * Decides where a `messageAdded` or `messageErased` without its own `since` continues.
  *
- * A list continues from its position only if it is the one fitting list of the subscription's query, and the
- * application writes each event to it during the delivery. Otherwise the events are delivered, and the query refetched.
+ * A list continues from its position only if it is the only matching list of the subscription's query, and the
+ * application writes each event to that list during the delivery. Otherwise the events are delivered, and the query is
+ * refetched.
  */
 export class ResumedSubscription {
   readonly #parts: Parts;
   readonly #stopped: AbortSignal;
   readonly #catchUp: () => void;
-  /** The names of the lists that have got a page, and no feed for it yet. */
+  /** The names of the lists that have received a page, but have no feed from that page yet. */
   readonly #justRead = new Set<string>();
-  /** Its events, and the name of the list that they continue, if any. */
+  /** The running feed of events, and the name of the list that the feed continues, if any. */
   #feeding: { readonly feed: ListFeed; readonly name?: string | undefined } | undefined;
-  /** Ends the running call of `#place`. Undefined before the first. */
+  /** Ends the running call of `#place`. Undefined before the first call. */
   #placing: AbortController | undefined;
-  /** The variables of its query at the last call of `#place`. */
+  /** The variables of the subscription's query at the last call of `#place`. */
   #placedFor = '';
   #hadQuery = false;
 
@@ -78,7 +82,7 @@ export class ResumedSubscription {
     return this.#parts.lists?.listsOf(queries, this.#parts.resumable) ?? [];
   }
 
-  /** The query whose `subscribeToMore` this is. */
+  /** Returns the query whose `subscribeToMore` has started this subscription. */
   #ownQueries(): ObservableQuery[] {
     return this.#parts.lists?.queries().filter((query) => isOwner(query, this.#parts.operation)) ?? [];
   }
@@ -89,7 +93,7 @@ export class ResumedSubscription {
     return list?.position !== undefined && others.every(({ name }) => name === list.name) ? list : undefined;
   }
 
-  /** Whether its query has fitting lists, and all are loading, evicted or have failed. */
+  /** Whether the subscription's query has matching lists, and each of them is loading, was evicted or has failed. */
   #lacksResponse(): boolean {
     const lists = this.#matchingLists(this.#ownQueries());
     return lists.length > 0 && !lists.some(({ isLoaded }) => isLoaded);
@@ -99,7 +103,7 @@ export class ResumedSubscription {
     return JSON.stringify(this.#ownQueries().map(({ variables }) => variables));
   }
 
-  /** The cache reports a change while it is making it, so this waits for a microtask. */
+  /** The cache reports a change before the change is complete, so this waits for a microtask. */
   #placeSoon(): void {
     if (this.#stopped.aborted) return;
     this.#placing?.abort();
@@ -118,7 +122,7 @@ export class ResumedSubscription {
     this.#hadQuery ||= hasQuery;
     const list = this.#ownList();
     if (list?.position !== undefined) return this.#feed(list.position, list.name);
-    // Events that continue no list need no new start.
+    // If the running feed continues no list, it need not be restarted.
     if (isSame && this.#feeding && this.#feeding.name === undefined && !this.#lacksResponse()) return;
     this.#endEvents();
     await Promise.all(pages.underWay(resumable));
@@ -146,7 +150,7 @@ export class ResumedSubscription {
     const { pages, resumable } = this.#parts;
     const queries = () => (this.#hadQuery ? this.#ownQueries() : this.#matchingLists().map(({ query }) => query));
     const position = await pages.tokenFrom(resumable.selection, () => refetch(queries, this.#stopped));
-    // Without a fitting list, the page is that of another query, and can be newer than the response.
+    // Without a matching list, the page belongs to another query, and can be newer than the response to this query.
     if (position === undefined || this.#matchingLists(this.#ownQueries()).length === 0) return;
     if (this.#feeding && this.#feeding.name === undefined && isLast()) this.#feed(position, undefined);
   }
@@ -159,7 +163,8 @@ export class ResumedSubscription {
       ...this.#parts,
       ...(name !== undefined && { list: () => this.#ownList() }),
       deliver: (result, before, after) => this.#deliverToQuery(result, name, before, after),
-      // The query shows the error. It is read again with the next valid token, and must then not just look live.
+      // The query shows the error. With the next valid token the query is read again, and its events must then really
+      // resume.
       awaitCredentials: () => {
         this.#endEvents();
         void refetch(() => this.#ownQueries(), this.#stopped);
@@ -219,7 +224,7 @@ export class ResumedSubscription {
     this.#feeding = { feed: new ListFeed({ ...this.#parts, deliver }, pages.recall(key) ?? start, false) };
   }
 
-  /** Returns whether the application has written the event to a fitting list. */
+  /** Returns whether the application has written the event to a matching list. */
   #deliver(result: Result, positionAfter: Delivery['positionAfter']): boolean {
     const { lists, observer, erased, resumable } = this.#parts;
     if (lists === undefined) {

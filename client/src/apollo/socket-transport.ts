@@ -14,7 +14,7 @@ const maxRefusals = 5;
 /** Sends subscriptions by the application's client of graphql-ws, with the library's heartbeat and pauses. */
 export class SocketTransport implements Transport {
   readonly #socket: SocketClient;
-  /** The connections that were lost, and those that were refused, since one has worked. */
+  /** Counts of the lost and of the refused connections since the last working connection. */
   #losses = 0;
   #refusals = 0;
   /** All subscriptions of a lost connection wait until this time, so that they share the next attempt. */
@@ -55,7 +55,8 @@ export class SocketTransport implements Transport {
         complete: resolve,
       });
       whenAborted(ended.signal, unsubscribe);
-      // Without `retryAttempts: 0`, graphql-ws would subscribe again unnoticed. The timer lets it report an end first.
+      // Without `retryAttempts: 0`, graphql-ws would subscribe again unnoticed. The timer lets graphql-ws report the
+      // end of the subscription first.
       const stopListening = this.#socket.on?.('closed', (loss) => {
         if (Object(loss).code !== normalClosure) setTimeout(() => reject(loss));
       });
@@ -64,10 +65,10 @@ export class SocketTransport implements Transport {
     return unlessAborted(completion, signal).finally(() => ended.abort());
   }
 
-  /** `loss` is a close event or an error of the connection. Throws if another connection cannot help. */
+  /** `loss` is a close event or an error of the connection. Throws if a new connection cannot help. */
   #pauseAfter(loss: unknown, signal: AbortSignal): Promise<void> {
     const { code, reason } = Object(loss);
-    // What `connectionParams` has thrown has no close code.
+    // An error that `connectionParams` has thrown has no close code.
     const isOwnError = loss instanceof Error && typeof code !== 'number';
     const nowMs = performance.now();
     if (nowMs >= this.#nextAttemptMs) {

@@ -1,6 +1,7 @@
 /**
- * Returns whether the link is tested with this version of Apollo Client, and warns if not. Version 3 shows a link
- * neither its client nor its number, so only a release before 3.12 is recognized, by a method that its cache lacks.
+ * Returns whether the link is tested with this version of Apollo Client, and warns if not. Version 3 gives a link
+ * neither the client nor the version number. So only a release before 3.12 is recognized as untested, because its cache
+ * is missing `lookupFragment`.
  */
 export function checkVersion(version: string | undefined, cache: object): boolean {
   const [major, minor = 0, patch = 0] = version?.split('.').map((part) => Number.parseInt(part, 10)) ?? [];

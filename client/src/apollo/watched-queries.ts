@@ -19,20 +19,24 @@ export interface ObservableQuery extends Request {
   refetch(): Promise<{ readonly error?: unknown; readonly errors?: unknown } | undefined>;
 }
 
-/** An entry of the cache's `watches`. Its watcher is the query in version 4, and has the query in version 3. */
+/**
+ * An entry of the cache's `watches`. In version 4, `watcher` is the query; in version 3, `watcher.observableQuery` is.
+ */
 export interface Watch {
   readonly watcher?: Partial<ObservableQuery> & { readonly observableQuery?: ObservableQuery };
 }
 
 const tracedManagers = new WeakSet<object>();
-/** The mark of each of Apollo's subscriptions. The context of its operation has the same one. */
+/** The mark of each of Apollo's subscriptions. The context of its operation has the same mark. */
 const marks = new WeakMap<object, symbol>();
 
 export function managerOf({ watcher }: Watch): QueryManager | undefined {
   return (watcher?.observableQuery ?? watcher)?.queryManager;
 }
 
-/** Marks all further subscriptions for `isOwner`, and keeps Apollo from sharing those of `subscribeToMore`. */
+/**
+ * Marks all later subscriptions for `isOwner`, and keeps Apollo from sharing the subscriptions of `subscribeToMore`.
+ */
 export function traceSubscriptions(manager: QueryManager): void {
   if (manager.startGraphQLSubscription === undefined || tracedManagers.has(manager)) return;
   tracedManagers.add(manager);

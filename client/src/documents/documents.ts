@@ -12,7 +12,7 @@ export { documents };
 export const failingIfExpired = (document: string): string =>
   document.replace('since: $since', '$&, failIfExpired: true');
 
-/** All of these forms that libraries send. */
+/** The `failingIfExpired` form of each subscription that any release of the library sends. */
 export const failingDocuments = (): string[] =>
   [
     documents.messageAdded,
@@ -22,8 +22,8 @@ export const failingDocuments = (): string[] =>
   ].map(failingIfExpired);
 
 /**
- * What only the command line and the console send. It is a function, so that the bundles of applications leave them
- * out.
+ * The documents that only the command line and the console send. This is a function, so that the bundles of
+ * applications leave them out.
  */
 export const placedDocuments = () => ({
   page: `query (${pageVariables}) { messages(${pageArguments}) { ${pageOf(placedFields)} } }`,

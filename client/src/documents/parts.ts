@@ -1,7 +1,7 @@
 /** What several GraphQL documents have in common. */
 import { messageFields } from '../message.ts';
 
-/** With the place of a message in its log, which the command line and the console show. */
+/** The message fields plus the position of the message in its log, which the command line and the console show. */
 export const placedFields = `${messageFields} origin seq`;
 
 export const jobFields = 'id state attempts why until reason progress result';

@@ -1,4 +1,4 @@
-/** The members of `documents`. They are exports of their own, so that bundlers can shorten their names. */
+/** The members of `documents`. Each is a separate export, so that bundlers can shorten their names. */
 
 import { messageFields } from '../message.ts';
 import {
@@ -50,7 +50,7 @@ export const erasureProof = `query ($id: ID!) { inclusionProof(id: $id) { erasur
 export const statement = `query ($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
   node origin root publicKey signature members { name origin } heads { origin size root hlc publicKey signature } } }`;
 
-/** Only libraries before 0.5.0 send this one and `messageErased`, so bundles may leave them out. */
+/** Only libraries before 0.5.0 send this document and `messageErased`, so bundles may leave them out. */
 export const messageAdded = /* @__PURE__ */ messageAddedOf(messageFields);
 export const selectedMessageAdded = selectedMessageAddedOf(messageFields);
 

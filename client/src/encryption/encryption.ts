@@ -21,16 +21,19 @@ export type { EncryptionKey, EncryptionKeys } from './keyring.ts';
 
 export interface EncryptionOptions {
   /**
-   * The names, or prefixes followed by `*`, of the topics and groups that have only encrypted text. Plain text is an
-   * error there.
+   * The names, or prefixes followed by `*`, of the topics and groups that have only encrypted text. A plain-text
+   * message in these topics is an error.
    */
   readonly topics: readonly string[];
   /**
-   * All keys that messages may have, by ids of up to 64 characters of `A-Z a-z 0-9 . _ / -`. A function has 10 s, and
-   * is not asked again for the latest 1,000 keys that it has returned.
+   * All keys that messages may have, by ids of up to 64 characters of `A-Z a-z 0-9 . _ / -`. A function must return
+   * within 10 s. The latest 1,000 keys that it has returned are cached.
    */
   readonly keys: EncryptionKeys;
-  /** The id of the key for new messages, or a function that returns it for a topic. A reader needs none. */
+  /**
+   * The id of the key for new messages, or a function that returns it for a topic. A client that only reads needs no
+   * `keyId`.
+   */
   readonly keyId?: string | ((topic: string) => string) | undefined;
 }
 

@@ -16,12 +16,15 @@ export interface Key {
   readonly mac: CryptoKey;
 }
 
-/** With at most 64 characters, a sealed reason still has room for 68 bytes. */
+/** With a key id of at most 64 characters, a sealed failure reason can still hold 68 bytes of text. */
 export const keyIdForm = '[\\w./-]{1,64}';
 const keyBytes = 32;
-/** Enough for a key for each room of a user. Others are requested again. */
+/** Enough for one key per chat room of a user. A key that was evicted is requested again. */
 const maxCachedKeys = 1_000;
-/** In milliseconds. Later messages wait for the application's function, and so does a job, whose lease lasts 30 s. */
+/**
+ * Timeout of the application's key function, in milliseconds. Later messages wait for that function, and so does a job,
+ * whose lease lasts 30 s.
+ */
 const findWithinMs = 10_000;
 
 /** The keys of an application, ready for use. */

@@ -30,7 +30,7 @@ function sealStart(key: Key, binding: Binding, text: string, characters: number)
   return seal(key, binding, start.subarray(0, written));
 }
 
-/** With `mustBeSealed`, a result or progress in plain text is left out like one that cannot be opened. */
+/** With `mustBeSealed`, a result or progress in plain text is left out like a value that cannot be opened. */
 export async function openStatus(
   keyring: Keyring,
   group: string,
@@ -43,7 +43,7 @@ export async function openStatus(
     if (!text || !(mustBeSealed || keyIdOf(text))) continue;
     try {
       opened[part] = fromUtf8(await open(keyring, [`${part} ${group}`], text));
-      // Nodes check that results are JSON, but not inside sealed ones.
+      // Nodes check that results are JSON, but cannot check a sealed result.
       JSON.parse(opened[part]);
     } catch (error) {
       opened[part] = null;
@@ -53,7 +53,7 @@ export async function openStatus(
   return opened;
 }
 
-/** Nodes give reasons of their own, such as a lease that has ended. These are plain text. */
+/** Nodes also write reasons, for example when a lease has ended. These reasons are plain text. */
 export async function openReason(keyring: Keyring, group: string, reason: string): Promise<string> {
   if (keyIdOf(reason) === undefined) return reason;
   return open(keyring, [`reason ${group}`], reason).then(

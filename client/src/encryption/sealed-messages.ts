@@ -14,7 +14,7 @@ type Headers = Message['headers'];
 const newline = 0x0a;
 const deadSuffixes = /(\.dead)+$/;
 
-/** Throws `TypeError` for what a node would have refused if it could read it. */
+/** Throws `TypeError` for a draft that a node would refuse if the draft were not encrypted. */
 export async function sealDraft(key: Key, draft: Draft): Promise<Draft> {
   const { topic, bytes, contentType, headers, idempotencyKey } = unsentFrom(draft);
   if (/\p{Surrogate}/u.test(draft.body)) throw new TypeError('Expected well-formed Unicode, found a lone surrogate.');

@@ -6,7 +6,10 @@ import { fromBase64, toBase64 } from '../binary-body.ts';
 import { DecryptionFailed } from './decryption-failed.ts';
 import { type Key, type Keyring, keyIdForm } from './keyring.ts';
 
-/** What a text is, and the topic or group to which it belongs. It cannot be opened with any other. */
+/**
+ * What a text is, and the topic or group to which it belongs. A sealed text opens only with the binding that it was
+ * sealed with.
+ */
 export type Binding = `${'body' | 'result' | 'progress' | 'reason' | 'stack'} ${string}`;
 
 const nonceBytes = 12;
@@ -56,8 +59,8 @@ export async function open(keyring: Keyring, bindings: readonly Binding[], text:
 }
 
 /**
- * A nonce must never be used for two different texts. This one is a MAC of everything that is sealed, as in SIV mode
- * (RFC 5297), so it repeats only together with all of that.
+ * A nonce must never be used for two different texts. This nonce is a MAC of everything that is sealed, as in SIV mode
+ * (RFC 5297), so the nonce repeats only if the whole input repeats.
  */
 async function derivedNonce({ mac }: Key, input: Uint8Array<ArrayBuffer>): Promise<Uint8Array<ArrayBuffer>> {
   return new Uint8Array(await crypto.subtle.sign('HMAC', mac, input), 0, nonceBytes);

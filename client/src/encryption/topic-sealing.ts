@@ -10,8 +10,8 @@ import { openBody, sealDraft, topicsOf } from './sealed-messages.ts';
 import { keyIdOf } from './sealed-text.ts';
 
 /**
- * Lets work that starts in one turn of the event loop end in one turn, in the order of its start, and after that of
- * earlier turns. The publisher keeps the order of messages only if they reach it like this.
+ * Tasks that start in the same turn of the event loop also end in one turn, in the order in which they started, and
+ * after the tasks of earlier turns. The publisher keeps the order of messages only if they reach it in this way.
  */
 class SameTurn {
   /** The work that has started in this turn. */
@@ -49,7 +49,7 @@ export class TopicSealing implements Sealing {
   }
 
   seal(draft: Draft): Promise<Draft> {
-    // Other topics wait too, so that their messages do not overtake sealed ones.
+    // Plain messages wait too, so that they do not overtake sealed messages.
     const staysPlain = !this.#covers(draft.topic) || (draft.body === '' && Boolean(draft.key));
     const sealing = async () => (staysPlain ? draft : sealDraft(await this.#keyFor(draft.topic), draft));
     return this.#turns.add(sealing());
@@ -70,7 +70,8 @@ export class TopicSealing implements Sealing {
     const { id, topic, author, body, contentType, headers, key, endsKey, createdAt } = job;
     const stored = { id, topic, author, body, contentType, headers, key, endsKey, createdAt };
     if (this.#needsOpening(stored)) {
-      // Listeners get the job too, also while its key is requested and if there is none.
+      // The worker's listeners can see the job while its key is being requested, or if the key is missing. So the
+      // ciphertext is removed first.
       Object.assign(job, { body: undefined, bytes: undefined, text: '', sealed: stored });
       const draft = await openBody(this.#keyring, topic, body, headers).catch((error: Error) => {
         Object.assign(job, { error });
@@ -78,7 +79,8 @@ export class TopicSealing implements Sealing {
       });
       Object.assign(job, contentOf(draft), { text: draft.body });
     } else if (!this.#covers(group) && !this.#covers(topic)) return undefined;
-    // The client that added the job has its encryption key, but may not have a newer one.
+    // The result is sealed with the job's key: the client that added the job has that key, but may not have a newer
+    // key.
     const keyId = job.sealed && keyIdOf(body);
     return jobSealer(await (keyId === undefined ? this.#keyFor(topic) : this.#keyring.find(keyId)), group);
   }

@@ -1,6 +1,6 @@
 /** A client that is present in a topic. */
 export interface Member<State = unknown> {
-  /** Stays the same when the client reconnects or changes its state. Two tabs of one principal have different ones. */
+  /** Stays the same when the client reconnects or changes its state. Two tabs of one principal have different ids. */
   readonly id: string;
   /** The authenticated principal. */
   readonly author: string;
@@ -25,7 +25,8 @@ export interface MemberChanges<State = unknown> {
 }
 
 /**
- * Returns the list after a change. If `isWhole`, the change has all members, as the first one of a subscription does.
+ * Returns the list after a change. If `isWhole`, the change has all members, as the first change of a subscription
+ * does.
  */
 export function listAfter<State>(
   list: MemberList<State>,

@@ -20,9 +20,12 @@ import { asJson } from './signals.ts';
 const changeGapMs = 125;
 
 export interface PresenceOptions<State = unknown> {
-  /** What the others see of this client: a small JSON value. Without it, the client sees the members but is not one. */
+  /**
+   * What other members see of this client: a small JSON value. Without a state, the client sees the members but is not
+   * a member.
+   */
   readonly state?: State;
-  /** Ends the call, and later leaves. */
+  /** Aborts the call. After the call has returned, aborting leaves the topic. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -79,7 +82,7 @@ export class Presence<State = unknown> {
     return this.#members;
   }
 
-  /** All members, including those that are not listed. */
+  /** The number of all members, including members that are not in `members`. */
   get count(): number {
     return this.#count ?? 0;
   }
@@ -90,8 +93,8 @@ export class Presence<State = unknown> {
   }
 
   /**
-   * The changes from this call on; for a slow reader, several as one. Ends after `leave`. Throws an error that a retry
-   * cannot solve.
+   * Yields the changes from this call on. A slow reader gets several changes merged into one. Ends after `leave`.
+   * Throws an error that a retry cannot solve.
    *
    * @example
    * for await (const { joined } of presence.changes()) {
@@ -104,7 +107,7 @@ export class Presence<State = unknown> {
 
   /**
    * Replaces the state of this client. It can be called for every move of a mouse: up to eight changes a second are
-   * sent, and of several calls that wait, only the last one. After an error, the earlier state stays.
+   * sent, and of several calls that wait, only the last call is sent. After an error, the earlier state stays.
    *
    * @example
    * await presence.update({ status: 'away' });
@@ -138,7 +141,10 @@ export class Presence<State = unknown> {
     return this.#id === undefined || this.#list.has(this.#id) || this.#count > this.#list.size;
   }
 
-  /** Ends the earlier subscription only after the new one has begun, so that the others see no gap. */
+  /**
+   * Ends the earlier subscription only after the new subscription has begun, so that other members do not see this
+   * client leave.
+   */
   async #join(state: unknown): Promise<void> {
     const joined = endedBy(this.#ended.signal);
     const variables = { topic: this.#topic, session: this.#session, state };

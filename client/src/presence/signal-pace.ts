@@ -1,14 +1,18 @@
 import { GrapevineError } from '../client-error.ts';
 import { pause } from '../transport/retry.ts';
 
-/** Milliseconds between two paced signals. One WebSocket carries that many, and three tabs stay within the limit. */
+/**
+ * Milliseconds between two paced signals. One WebSocket can carry this rate, and three tabs stay within the server's
+ * limit.
+ */
 const gapMs = 70;
 /** How long signals are paced after one was refused, in milliseconds. */
 const pacedMs = 10_000;
 /** Signals of one topic that wait for their turn. With more, a cursor would lag visibly. */
 const maxWaiting = 4;
 /**
- * A signal is given up after so many refusals. Together they take longer than the second in which the server counts.
+ * A signal is given up after so many refusals. Together the attempts take longer than the server's one-second rate
+ * window.
  */
 const maxRefusals = 20;
 
@@ -19,7 +23,7 @@ interface Turn {
 
 /**
  * Keeps the signals of a client within the server's limit. The client does not know that limit, so it sends signals at
- * once until one is refused, and then for a while one after the other.
+ * once until a signal is refused, and then for a while sends them one at a time.
  */
 export class SignalPace {
   readonly #turns: Turn[] = [];
@@ -28,7 +32,7 @@ export class SignalPace {
 
   /**
    * Calls `send`, and again if it throws `RATE_LIMITED`: a refused signal has reached no reader. Throws that error if
-   * newer signals of the topic have displaced this one.
+   * newer signals of the topic have displaced this signal.
    */
   async run(topic: string, send: () => Promise<unknown>): Promise<void> {
     for (let refusals = 0; refusals < maxRefusals; refusals++) {

@@ -9,7 +9,8 @@ import { throwIfAborted, unlessAborted } from '../transport/retry.ts';
 import type { SignalPace } from './signal-pace.ts';
 
 /**
- * Characters of JSON above which no server accepts a body or state. A far larger one would make it close the WebSocket.
+ * Characters of JSON above which no server accepts a body or state. A far larger value would make the server close the
+ * WebSocket.
  */
 const maxJsonLength = 65_536;
 
@@ -22,7 +23,7 @@ export interface Signal<Body = unknown> {
 }
 
 /**
- * Sends a signal on an open WebSocket that has room for it, or else in a request. It is not retried after a lost
+ * Sends a signal on an open WebSocket with free capacity, or else in a request. The signal is not retried after a lost
  * connection, because it could arrive twice.
  */
 export async function sendSignal(
@@ -37,7 +38,7 @@ export async function sendSignal(
   const send = (): Promise<unknown> => {
     throwIfAborted(signal);
     const sent = streams.mutate(documents.signal, variables)?.catch((error: GrapevineError) => {
-      // A connection keeps its token, whereas a request can get another one.
+      // A WebSocket keeps the token that opened it, whereas an HTTP request can get a new token.
       if (error.code === 'FORBIDDEN' && api.credentials.isRenewable) return request();
       throw error;
     });
@@ -65,8 +66,8 @@ export function readSignals<Body>(transports: Transports, topic: string, ended: 
 }
 
 /**
- * Returns a copy of a value as JSON has it. Throws `TypeError` and `PAYLOAD_TOO_LARGE` here, instead of later on a
- * connection that others share.
+ * Returns a copy of a value after a round trip through JSON. Throws `TypeError` and `PAYLOAD_TOO_LARGE` here, instead
+ * of later on a connection that other subscriptions share.
  */
 export function asJson(value: unknown): unknown {
   const text = jsonText(value ?? null);

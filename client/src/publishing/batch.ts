@@ -34,9 +34,12 @@ export class Batch {
   /** Calls that have not ended, oldest first. */
   readonly #open = new Set<Publish>();
   readonly #full = new FullTopics();
-  /** The latest time for sending a message again after `QUEUE_FULL`. If the wait for room would end later, it fails. */
+  /**
+   * The latest time for sending a message again after `QUEUE_FULL`. If the wait for free space would end later, the
+   * publish fails.
+   */
   readonly #lastRetryMs = Date.now() + retryForMs;
-  /** The request in progress, or the wait for room after `QUEUE_FULL`. */
+  /** The request in progress, or the wait for free space after `QUEUE_FULL`. */
   #current: { readonly publishes: readonly Publish[]; readonly stop: AbortController } | undefined;
   /** The subscriptions that had no start position at the latest call. */
   #after: readonly Start[] = [];
@@ -75,7 +78,7 @@ export class Batch {
         await (next.length > 0 ? this.#request(next) : this.#awaitRoom());
       }
     } catch (error) {
-      // It is not about a message, so further requests would fail in the same way.
+      // The error is not about a single message, so more requests would fail in the same way.
       for (const publish of this.#open) this.#fail(publish, error);
     }
   }
@@ -85,7 +88,10 @@ export class Batch {
     return this.#after.filter(({ selects }) => publishes.some(({ draft }) => selects(draft)));
   }
 
-  /** The oldest calls that wait neither for `starts` nor for room after `QUEUE_FULL`, as many as one request takes. */
+  /**
+   * The oldest calls that wait neither for `starts` nor for free space after `QUEUE_FULL`, as many as one request
+   * takes.
+   */
   #next(starts: readonly Start[]): Publish[] {
     const next: Publish[] = [];
     let characters = 0;
@@ -107,7 +113,7 @@ export class Batch {
 
   /**
    * Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have
-   * ended, or are waiting for room after `QUEUE_FULL`.
+   * ended, or are waiting for free space after `QUEUE_FULL`.
    */
   async #request(publishes: readonly Publish[]): Promise<void> {
     let sent = this.#stillOpen(publishes);
@@ -142,8 +148,8 @@ export class Batch {
   }
 
   /**
-   * Ends the calls whose messages were stored or refused. If others need a retry or a new token, returns the error of
-   * one of them.
+   * Ends the calls whose messages were stored or refused. If other calls need a retry or a new token, returns the error
+   * of one of them.
    */
   #finish(sent: readonly Publish[], response: unknown, mayRenew: boolean): GrapevineError | undefined {
     const results = resultsIn(this.#api, response);
@@ -164,17 +170,20 @@ export class Batch {
       else this.#fail(publish, error);
     }
     for (const [publish, error] of full) this.#postpone(publish, error);
-    // Messages that wait for room after `QUEUE_FULL` are left out of a retry, which must not be empty.
+    // Messages that wait for free space after `QUEUE_FULL` are left out of a retry, which must not be empty.
     return this.#stillOpen(sent).length > 0 ? unfinished : undefined;
   }
 
-  /** If the time for retries is over, all calls for the topic fail. A later one would overtake this one otherwise. */
+  /** If the time for retries is over, all calls for the topic fail. Otherwise a later call would overtake this call. */
   #postpone({ draft: { topic } }: Publish, error: GrapevineError): void {
     if (this.#full.add(topic, error) <= this.#lastRetryMs) return;
     for (const publish of this.#open) if (publish.draft.topic === topic) this.#fail(publish, error);
   }
 
-  /** A request continues as long as it has another message to send. A wait for room begins again if it is needed. */
+  /**
+   * A request continues as long as it has another message to send. If a wait for free space is aborted, `send` starts
+   * the wait again for the remaining calls.
+   */
   #abort(publish: Publish, reason: unknown): void {
     this.#fail(publish, reason);
     if (this.#current && this.#stillOpen(this.#current.publishes).length === 0) this.#current.stop.abort();

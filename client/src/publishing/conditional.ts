@@ -7,16 +7,16 @@ import { pause, retryForMs } from '../transport/retry.ts';
 import type { Published } from './publishing.ts';
 
 /**
- * After each conflict, the longest pause of `update` doubles from the first to the last, in milliseconds. A conflict
- * takes a few milliseconds, and the last pause leaves room for hundreds of clients that change one key.
+ * After each conflict, the longest pause of `update` doubles from `firstPauseMs` to `lastPauseMs`, in milliseconds. A
+ * conflict takes a few milliseconds, and the last pause is long enough for hundreds of clients that change one key.
  */
 const firstPauseMs = 10;
 const lastPauseMs = 1_000;
 
 /**
  * Publishes a message if `newest` is the newest message of its key. Later reads of this client include the message, or
- * after `KEY_CHANGED`, the one that has prevented it. `written` is a token for the writes that the condition has to
- * see. `hasOwnKey`: whether the application has chosen the idempotency key.
+ * after `KEY_CHANGED`, the message that caused the conflict. `written` is a token for the writes that the condition has
+ * to see. `hasOwnKey`: whether the application has chosen the idempotency key.
  */
 export async function publishDraftIf(
   api: Api,
@@ -36,7 +36,8 @@ export async function publishDraftIf(
       options,
     );
     const { id, heldBy, idMayChange, token } = response as Published & { readonly token: string };
-    // The owner of this topic has the message anyway. Those of others need it only to notice a reused idempotency key.
+    // The node that owns this topic has the message anyway. The owners of other topics need the message only to detect
+    // a reused idempotency key, and only the application reuses keys.
     if (hasOwnKey) api.coverage.wrote(token);
     else api.coverage.add(token);
     return { id, heldBy, idMayChange };
@@ -57,7 +58,7 @@ export async function updateKey<Body>(
   const lastRetryMs = Date.now() + retryForMs;
   for (let key = given, pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, lastPauseMs)) {
     const [old] = (await read(key)).messages;
-    // Without its body, the message would count as absent, and be overwritten.
+    // A message that cannot be decrypted has no body, so `change` would treat the key as absent and overwrite it.
     if (old?.error) throw old.error;
     const body = await change(old);
     try {

@@ -2,8 +2,8 @@ import type { GrapevineError } from '../client-error.ts';
 import { pauseMs } from '../transport/retry.ts';
 
 /**
- * Topics that got `QUEUE_FULL`. Their messages wait for as long as the server has asked, while those of other topics
- * are sent.
+ * Topics that got `QUEUE_FULL`. Their messages wait for as long as the server has asked, while the messages of other
+ * topics are sent.
  */
 export class FullTopics {
   readonly #untilMs = new Map<string, number>();
@@ -14,7 +14,7 @@ export class FullTopics {
 
   /**
    * Returns the time at which the wait ends. The pause does not grow, because the queue would run empty during a long
-   * one.
+   * pause.
    */
   add(topic: string, error: GrapevineError): number {
     const untilMs = this.#untilMs.get(topic) ?? Date.now() + pauseMs(0, error);
@@ -23,7 +23,7 @@ export class FullTopics {
   }
 
   /**
-   * Ends the waits that are over. Call it only between requests, or a message could overtake an earlier one of its
+   * Ends the waits that are over. Call it only between requests, or a message could overtake an earlier message of its
    * topic.
    */
   review(): void {

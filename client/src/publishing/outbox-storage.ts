@@ -1,4 +1,4 @@
-/** Where an outbox keeps its messages. React Native's `AsyncStorage` fits as it is. */
+/** Where an outbox keeps its messages. React Native's `AsyncStorage` works without an adapter. */
 export interface OutboxStorage {
   getItem(key: string): Promise<string | null>;
   setItem(key: string, value: string): Promise<void>;
@@ -8,7 +8,10 @@ export interface OutboxStorage {
 
 const store = 'outbox';
 
-/** The storage of the platform. Without one it is empty and refuses writes, so that a server can render a page. */
+/**
+ * The storage of the platform. On a platform without IndexedDB, the storage is empty and refuses writes, so that a
+ * server can render a page.
+ */
 export function defaultStorage(): OutboxStorage {
   if (globalThis.indexedDB !== undefined) return browserStorage;
   const refuse = (): Promise<never> =>

@@ -31,7 +31,7 @@ export interface OutboxChange {
 }
 
 export interface OutboxOptions {
-  /** Where messages wait. Browsers have a storage by themselves; React Native's `AsyncStorage` fits as it is. */
+  /** Where messages wait. Browsers use IndexedDB by default; React Native's `AsyncStorage` works without an adapter. */
   readonly storage?: OutboxStorage;
   /**
    * Tells outboxes with the same storage apart: with API keys, choose one per account. `grapevine-outbox` when absent.
@@ -46,7 +46,7 @@ export interface OutboxOptions {
 
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
 const placeDigits = 16;
-/** That number follows the prefix of a key, and comes before the mark of the author, if there is one. */
+/** The sequence number follows the prefix of a key, and comes before the mark of the author, if there is one. */
 const placePattern = /^\d{16}[@/]/;
 
 /**
@@ -56,10 +56,15 @@ const firstTokenMs = 1_000;
 
 /** No cluster accepts a body of more characters, and Android's storage could write a larger item but not read it. */
 const maxBodyLength = 2 ** 20;
-/** Attempts to read an item, with growing pauses, before it counts as lost. A storage can fail for a moment. */
+/**
+ * Attempts to read an item, with growing pauses, before the item is treated as lost. A storage can fail for a moment.
+ */
 const maxReads = 8;
 
-/** The size of requests after a failure, which may be due to the line. On a poor one, so much takes a few seconds. */
+/**
+ * The size of requests after a failure, which a poor network may have caused. On such a network, this much takes a few
+ * seconds.
+ */
 const charactersAfterFailure = 16 * 1024;
 /** The slowest upload that a gateway accepts. A large message cannot be divided, so it gets the time that it needs. */
 const slowestCharactersPerMs = 1;
@@ -71,9 +76,9 @@ interface Stored {
 
 /**
  * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the
- * cluster can be reached; only a topic whose queue is full lets others pass. Each has an idempotency key, so that
- * sending it again stores nothing twice. Tabs can share an outbox. Each user has their own: a client neither lists nor
- * sends what another user wrote.
+ * cluster can be reached; only if a topic's queue is full can messages of other topics overtake. Each message has an
+ * idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox. Users are kept apart: a
+ * client neither lists nor sends what another user wrote.
  */
 export class Outbox {
   readonly #api: Api;
@@ -84,14 +89,14 @@ export class Outbox {
   readonly #closed = new AbortController();
   readonly #full = new FullTopics();
   /**
-   * The topics of the messages that were passed over because they wait for room after `QUEUE_FULL`, by their keys in
-   * the storage. This saves reading those messages for each request.
+   * The topics of the messages that were passed over because they wait for free space after `QUEUE_FULL`, by their keys
+   * in the storage. This saves reading those messages for every request.
    */
   readonly #passed = new Map<string, string>();
-  /** Ends the wait for room after `QUEUE_FULL`. */
+  /** Ends the wait for free space after `QUEUE_FULL`. */
   #waiting: AbortController | undefined;
   #lastPlace = 0;
-  /** The limit of a request. After a failure, it stays low until nothing waits. */
+  /** The size limit of a request. After a failure, the limit stays low until the outbox is empty. */
   #maxCharacters = charactersPerRequest;
   /** The item that could not be read last, and how often in a row. */
   #failedKey: string | undefined;
@@ -109,7 +114,7 @@ export class Outbox {
     this.#storage = storage ?? defaultStorage();
     this.#name = name;
     this.#onRefused = onRefused;
-    // Sends what other tabs left behind when their user comes to this one.
+    // When the user returns to this tab, sends the messages that other tabs have left behind.
     whenAwake(() => void this.#send(), this.#closed.signal);
     void this.#send();
   }
@@ -131,8 +136,8 @@ export class Outbox {
   }
 
   /**
-   * The messages that wait to be sent, oldest first, including those of other tabs. One that the storage cannot read
-   * has an empty `topic` and `body`.
+   * The messages that wait to be sent, oldest first, including those of other tabs. A message that the storage cannot
+   * read has an empty `topic` and `body`.
    *
    * @example
    * for (const { topic, body } of await outbox.waiting()) show({ topic, body });
@@ -150,7 +155,8 @@ export class Outbox {
   }
 
   /**
-   * Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that ends this.
+   * Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that removes the
+   * listener.
    *
    * @example
    * const stop = outbox.watch(({ state, message }) => show(`${message.topic}: ${state}`));
@@ -241,7 +247,8 @@ export class Outbox {
       } catch (error) {
         this.#mustLookAgain = true;
         this.#maxCharacters = charactersAfterFailure;
-        // Messages also wait if the token is refused, because a later one can send them. A session reports its own end.
+        // Messages also wait if the token is refused, because a later token can send them. A session reports its own
+        // end.
         if (error instanceof GrapevineError && error.code !== 'SIGNED_OUT') connection.fails(this, error);
         else connection.remove(this);
         await this.#api.pause(pauseMs(attempt++, error), signal).catch(() => undefined);
@@ -252,7 +259,10 @@ export class Outbox {
     this.#sending = undefined;
   }
 
-  /** If messages wait for room after `QUEUE_FULL`, resolves when they can be sent again, or others have been stored. */
+  /**
+   * If messages wait for free space after `QUEUE_FULL`, resolves when they can be sent again, or when new messages have
+   * been stored.
+   */
   async #awaitRoom(): Promise<void> {
     const { waitMs } = this.#full;
     if (waitMs === undefined) return this.#passed.clear();
@@ -307,7 +317,7 @@ export class Outbox {
     try {
       if (error) await this.#onRefused({ topic, body, idempotencyKey, error });
     } catch (thrown) {
-      // An error of the application's function becomes an uncaught one, and does not stop the outbox.
+      // An error of the application's function is rethrown as an uncaught error, and does not stop the outbox.
       setTimeout(() => {
         throw thrown;
       });
@@ -316,7 +326,7 @@ export class Outbox {
     this.#report(error ? 'refused' : 'sent', plain, error);
   }
 
-  /** The oldest messages that are not waiting for room after `QUEUE_FULL`, as many as one request takes. */
+  /** The oldest messages that are not waiting for free space after `QUEUE_FULL`, as many as one request takes. */
   async #next(maxItems: number): Promise<readonly Stored[]> {
     const next: Stored[] = [];
     let characters = 0;
@@ -348,34 +358,38 @@ export class Outbox {
   }
 
   /**
-   * The keys of the user's messages, and of those without an author, oldest first. While the user is unknown, as on a
-   * page that was loaded offline, these are all keys. So sending passes a `learnUser` that throws in that case.
+   * The keys of the user's messages, and of messages without an author, oldest first. While the user is unknown, as on
+   * a page that was loaded offline, all keys are returned. So the sender passes a `learnUser` that throws in that case.
    */
   async #keys(learnUser: () => Promise<unknown> = () => this.#learnUser()): Promise<readonly string[]> {
     const prefix = await this.#prefix();
     if (prefix === undefined) return [];
-    // The storage may also have the application's own keys, and those of outboxes with longer names.
+    // The storage may also have the application's own keys, and the keys of outboxes with longer names.
     const keys = (await this.#storage.getAllKeys())
       .filter((key) => key.startsWith(prefix) && placePattern.test(key.slice(prefix.length)))
       .sort();
     const authorIn = (key: string): string => key.slice(prefix.length + placeDigits).split('/')[0] ?? '';
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
-    // Without a token, the user may be any of those whose marks begin with what is known.
+    // Until a token arrives, the user may be known only in part. With the mark `@ada`, the keys marked `@ada@ISSUER`
+    // match too.
     const isOpen = this.#api.credentials.ready === undefined;
     return keys.filter((key) => includes(authorIn(key), author) || (isOpen && includes(author, authorIn(key))));
   }
 
   /**
-   * Marks the keys of the user of a token as far as the user is known: `@SUBJECT@ISSUER`, `@SUBJECT` or nothing.
-   * Releases before 0.5.0 left out the issuer. A session has no mark.
+   * The mark in a storage key that names the token's user, as far as the user is known: `@SUBJECT@ISSUER`, `@SUBJECT`
+   * or nothing. Releases before 0.5.0 left out the issuer. A session has no mark.
    */
   get #author(): string {
     const { subject, issuer } = this.#api.credentials;
     return markOf(subject) && markOf(subject) + markOf(issuer);
   }
 
-  /** Waits briefly for the first token, which says who the user is; only once if the subject is known. Never fails. */
+  /**
+   * Waits briefly for the first token, which says who the user is; if the subject is already known, waits only once.
+   * Never fails.
+   */
   async #learnUser(): Promise<void> {
     const { credentials, session } = this.#api;
     if (credentials.issuer || session) return;
@@ -392,7 +406,10 @@ export class Outbox {
   }
 }
 
-/** What the key of an item says about its message. */
+/**
+ * Returns a placeholder for an item that cannot be read. Only the idempotency key can be recovered from the storage
+ * key.
+ */
 function unreadable(key: string): Draft {
   return { topic: '', body: '', idempotencyKey: key.replace(/.*?\/\d{16}.*?\//, '') };
 }
@@ -401,7 +418,7 @@ function markOf(claim: unknown): string {
   return claim ? `@${encodeURIComponent(claim as string)}` : '';
 }
 
-/** Whether the users with the mark `wider` include those with `mark`. */
+/** Whether `mark` equals `wider` or is more specific. For example, `@ada` includes `@ada@ISSUER`. */
 function includes(wider: string, mark: string): boolean {
   return `${mark}@`.startsWith(`${wider}@`);
 }

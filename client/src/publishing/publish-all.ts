@@ -12,7 +12,9 @@ export type PublishResult =
 /** A message, and the index of its result. */
 type Placed = readonly [index: number, draft: Draft];
 
-/** Publishes messages in one request after another, or all in one if they are `atomic`. Returns a result for each. */
+/**
+ * Publishes messages in one request after another, or all in one if they are `atomic`. Returns one result per message.
+ */
 export async function publishAll(
   api: Api,
   drafts: readonly Draft[],

@@ -6,18 +6,18 @@ import { Batch } from './batch.ts';
 import { type Copies, outboxPath, type Published } from './publishing.ts';
 
 /**
- * Longest time for which calls wait for an earlier batch, in milliseconds. It usually ends before, but one that waits
- * for distant nodes or is being retried must not delay the next.
+ * Longest time for which calls wait for an earlier batch, in milliseconds. That batch usually ends sooner, but a batch
+ * that waits for distant nodes or is being retried must not delay the next.
  */
 const maxWaitMs = 5;
 
 /**
  * Collects calls of `publish` in batches, because a request costs far more than a message. A batch has the calls of one
- * turn of the event loop, and those that are made while it waits for an earlier batch.
+ * turn of the event loop, and the calls that are made while the batch waits for an earlier batch.
  */
 export class Publisher {
   readonly #api: Api;
-  /** Batches that still take calls, by the path of their requests, which says how many copies they wait for. */
+  /** Batches that still take calls, by the path of their requests, which says how many replicas they wait for. */
   readonly #open = new Map<string, Batch>();
   /** The batch that was sent last, by path, until it has ended. */
   readonly #sending = new Map<string, Promise<void>>();

@@ -15,16 +15,22 @@ export const charactersPerRequest = 256 * 1024;
 export interface Copies {
   /** Nodes that must have the message on disk before the call returns; 1 when absent. */
   readonly acks?: number | undefined;
-  /** Whether fewer than `acks` nodes are an error, `TOO_FEW_COPIES`, which is retried like others. */
+  /**
+   * Whether the publish fails with `TOO_FEW_COPIES` if fewer than `acks` nodes have the message. That error is retried
+   * like other retryable errors.
+   */
   readonly requireAcks?: boolean | undefined;
 }
 
 export interface PublishAllOptions extends Copies {
-  /** Whether all messages after one that gets `QUEUE_FULL` get this error too, so that none overtakes it. */
+  /**
+   * If true, all messages after a message that gets `QUEUE_FULL` get this error too, so that no message overtakes the
+   * refused message.
+   */
   readonly inOrder?: boolean | undefined;
   /**
-   * Whether no message is stored if one is refused. The others then get its error too. All must fit into one request:
-   * at most 100, and by default 2 MiB.
+   * If true, no message is stored if any message is refused, and all messages get that error. All messages must fit
+   * into one request: at most 100, and by default 2 MiB.
    */
   readonly atomic?: boolean | undefined;
 }
@@ -33,7 +39,7 @@ export interface Published {
   readonly id: string;
   /** Nodes that have the message on disk. */
   readonly heldBy: number;
-  /** Whether another message with the same idempotency key can still replace this one. */
+  /** Whether another message with the same idempotency key can still replace this message. */
   readonly idMayChange: boolean;
 }
 

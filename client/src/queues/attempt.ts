@@ -17,7 +17,8 @@ export async function handleWithin(
   const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => {
       const error = new JobTimedOut(`the job took longer than its timeout of ${timeoutMs} ms`);
-      // First, so that this is the reason of the failure, whatever the function does when it is aborted.
+      // Reject before aborting, so that the timeout is the reason of the failure, whatever the function does when it is
+      // aborted.
       reject(error);
       abort.abort(error);
     }, timeoutMs);
@@ -43,12 +44,12 @@ export function settlementAfter(error: unknown, receipt: string, withStack: bool
   return stack ? { ...failure, stack } : failure;
 }
 
-/** The server refuses half characters, and with them the settlements of other jobs in the same call. */
+/** The server refuses lone surrogates, and would then also refuse the settlements of other jobs in the same call. */
 function startOf(text: string, length: number): string {
   return text.slice(0, length).replace(/[\uD800-\uDFFF]/gu, '\uFFFD');
 }
 
-/** A long message is shortened, because it would leave no room for the frames. */
+/** A long error message is shortened, because it would leave no space for the stack frames. */
 function stackOf(thrown: unknown): string[] {
   const stack = (thrown as Error | undefined)?.stack;
   return typeof stack === 'string' ? [stack.replace(textOf(thrown), (text) => text.slice(0, maxStackLength / 4))] : [];

@@ -5,7 +5,9 @@ import { callQueues, waitMs } from './queue-call.ts';
 
 interface Cancellation {
   readonly id: string;
-  /** Higher than that of the deliveries that it ends, and than those of earlier cancellations. */
+  /**
+   * Higher than the tokens of the deliveries that this cancellation ends, and than the tokens of earlier cancellations.
+   */
   readonly fencingToken: string;
 }
 
@@ -30,7 +32,7 @@ export class CancellationWatch {
 
   add(job: Job, abort: AbortController): void {
     this.#running.set(job, abort);
-    // It ends with an error when the worker stops.
+    // The watch ends with an error when the worker stops.
     if (!this.#isWatching) this.#watch().catch(() => undefined);
   }
 

@@ -23,7 +23,7 @@ export interface DeadLetterPage {
   readonly next: string | undefined;
 }
 
-/** Texts that are absent are empty, and large numbers are texts. */
+/** A page as the API sends it: absent strings are empty, and 64-bit numbers are strings. */
 export interface DeadLetterPageData {
   readonly deadLetters: readonly (Record<
     'id' | 'originalId' | 'topic' | 'key' | 'body' | 'reason' | 'failedMs',

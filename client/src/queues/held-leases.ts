@@ -4,7 +4,7 @@ import { callQueues, jobsPerCall } from './queue-call.ts';
 interface Lease {
   /** Undefined once the job has returned, and only waits for its settlement. */
   onLost: (() => void) | undefined;
-  /** When it ends, as `Date.now()`. */
+  /** When the lease ends, as `Date.now()`. */
   endsAtMs: number;
   expiry: ReturnType<typeof setTimeout> | undefined;
 }
@@ -27,7 +27,7 @@ export class HeldLeases {
   #next: ReturnType<typeof setTimeout> | undefined;
   /** The time between extensions. It follows the shortest lease, because a group's `leaseMs` can change. */
   #everyMs = 0;
-  /** The numbers of the last call, and of the last one whose response was used. */
+  /** The sequence numbers of the last call that was sent, and of the last call whose response was used. */
   #sent = 0;
   #used = 0;
 
@@ -50,7 +50,10 @@ export class HeldLeases {
     if (this.#next === undefined || intervalFor(leaseMs) < this.#everyMs) this.#extendEvery(intervalFor(leaseMs));
   }
 
-  /** The job has returned. If it has blocked the thread, no timer could tell that its lease has ended. */
+  /**
+   * Records that the job has returned. The lease is checked here too, because a job that blocks the thread keeps the
+   * expiry timer from firing.
+   */
   finish(receipt: string): void {
     const lease = this.#leases.get(receipt);
     if (lease === undefined) return;
@@ -74,8 +77,8 @@ export class HeldLeases {
   }
 
   /**
-   * A call without a response does not delay the next one, which gets another connection. It is not aborted, because
-   * the server may just be slow.
+   * A call without a response does not delay the next call, which gets another connection. The first call is not
+   * aborted, because the server may just be slow.
    */
   async #extend(): Promise<void> {
     this.#extendAfter(this.#everyMs / 2);
@@ -93,7 +96,7 @@ export class HeldLeases {
       const leaseMs = (await Promise.all(calls)).flatMap((response) => response.leaseMs);
       if (call < this.#used) return;
       this.#used = call;
-      // The response may have been on its way for most of that time.
+      // Count from the time of sending, because the response may have been delayed on its way back.
       for (const [i, receipt] of receipts.entries()) this.#renew(receipt, sentMs + (leaseMs[i] ?? 0));
       if (call !== this.#sent) return;
       const lengths = Array.from(this.#leases.values(), ({ endsAtMs }) => endsAtMs - sentMs).filter((ms) => ms > 0);

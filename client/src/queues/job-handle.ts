@@ -64,7 +64,8 @@ export class JobHandle<Result = unknown, Progress = unknown> {
       for await (const data of this.#parts.watcher.watch(this.group, this.id, options.signal)) {
         unknownSinceMs = data.state === 'unknown' ? (unknownSinceMs ?? Date.now()) : undefined;
         const mayReturn = unknownSinceMs !== undefined && Date.now() < unknownSinceMs + returnsWithinMs;
-        // With a reason, the node has the message, and waiting would not make it a job.
+        // A status with a reason means that the node has the message but the message is not a job of this group, so
+        // waiting would not help.
         if (mayReturn && this.#wasAdded && !data.reason) break;
         // A new connection begins with the current status.
         const seen = JSON.stringify({ ...data, until: undefined });
@@ -92,9 +93,10 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /**
-   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true even if it was
-   * cancelled before, and false if it has ended in another way. Throws like `status`, and `FORBIDDEN` for an author if
-   * the group does not have the name of the job's topic, or for an end user if it lacks `keepResults`.
+   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true even if the job
+   * was cancelled before, and false if it has ended in another way. Throws like `status`. Also throws `FORBIDDEN` for
+   * the job's author if the group's name differs from the job's topic, and for an end user if the group does not have
+   * `keepResults`.
    *
    * @example
    * if (!(await job.cancel())) show('The job has already ended.');

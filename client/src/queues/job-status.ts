@@ -4,11 +4,11 @@ export interface JobStatus<Result = unknown, Progress = unknown> {
   readonly state: 'waiting' | 'running' | 'done' | 'dead' | 'cancelled' | 'erased';
   /** Failed attempts so far. */
   readonly attempts: number;
-  /** What it waits for, such as `no-worker`, `retry`, `scheduled`, `key` or `paused`. */
+  /** What the job waits for, such as `no-worker`, `retry`, `scheduled`, `key` or `paused`. */
   readonly why: string | undefined;
-  /** When that ends, if it is known. */
+  /** When the wait ends, if that time is known. */
   readonly until: Date | undefined;
-  /** Why the last attempt failed, or why a job that is done lacks its result. */
+  /** Why the last attempt failed, or why a job that is done has no result. */
   readonly reason: string | undefined;
   /** What the worker of a running job has reported last. */
   readonly progress: Progress | undefined;
@@ -51,7 +51,7 @@ export function statusFrom<Result, Progress>(
   };
 }
 
-/** What `result()` throws for a job that has ended without one. */
+/** What `result()` throws for a job that has ended without a result. */
 export class JobFailed extends Error {
   override readonly name = 'JobFailed';
   /**

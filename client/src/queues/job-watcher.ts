@@ -8,8 +8,8 @@ import { hasEnded, type JobStatusData } from './job-status.ts';
 /** Jobs in one subscription: the API's limit. */
 const jobsPerSubscription = 100;
 /**
- * While other subscriptions are open, a new one waits this many milliseconds for more jobs. A connection takes fewer
- * than 20 a second.
+ * While other subscriptions are open, a new one waits this many milliseconds for more jobs. A connection accepts fewer
+ * than 20 subscriptions a second.
  */
 const gatherMs = 60;
 
@@ -22,12 +22,12 @@ interface Reader {
 /** The readers of one subscription. */
 interface Batch {
   readonly readers: Set<Reader>;
-  /** Aborted when the last one has left. */
+  /** Aborted when the last reader has left. */
   readonly stop: AbortController;
 }
 
 /**
- * Follows the states of a client's jobs. Those of a group that are asked for at about the same time share a
+ * Follows the states of a client's jobs. Jobs of one group that are asked for at about the same time share a
  * subscription.
  */
 export class JobWatcher {
@@ -115,7 +115,7 @@ export class JobWatcher {
     if (stop.signal.aborted) return;
     const variables = {
       group,
-      /** After a lost connection, only the jobs that have not ended. */
+      /** After a lost connection, the subscription is renewed only for the jobs that have not ended. */
       get ids(): string[] {
         return Array.from(readers, ({ id }) => id);
       },

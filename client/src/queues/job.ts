@@ -3,20 +3,21 @@ import type { Message } from '../message.ts';
 /** Longest time that a job can choose until it is tried again, in milliseconds. */
 const maxDelayMs = 86_400_000;
 
-/** A message that only this worker has. */
+/** A message that is leased to this worker. No other worker has it while the lease lasts. */
 export interface Job<Body = unknown, Progress = unknown> extends Message<Body> {
   /** The body as it was published. */
   readonly text: string;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
   /**
-   * Increases with every delivery of the group: a database that remembers the highest one can refuse a worker that was
-   * too slow.
+   * Increases with every delivery of the group: a database that remembers the highest token can refuse a worker that
+   * was too slow.
    */
   readonly fencingToken: bigint;
   /**
-   * With which the message was published. If a node fails during a publish, and the client repeats it at another node,
-   * two jobs can have the same author and idempotency key. `undefined` for messages without one.
+   * The idempotency key with which the message was published. If a node fails during a publish, and the client repeats
+   * it at another node, two jobs can have the same author and idempotency key. `undefined` for messages without an
+   * idempotency key.
    */
   readonly idempotencyKey: string | undefined;
   /**
@@ -25,9 +26,9 @@ export interface Job<Body = unknown, Progress = unknown> extends Message<Body> {
    */
   readonly signal: AbortSignal;
   /**
-   * Shows the readers of the job how far it is: any value with at most 1 KiB of JSON, or it throws. Frequent calls are
-   * cheap, because only the latest value is sent. It is not stored, and a failure to send it is ignored. Awaiting it
-   * lets the worker extend leases and notice cancellations.
+   * Reports the job's progress to clients that watch the job. Takes any value with at most 1 KiB of JSON, and throws
+   * for other values. Frequent calls are cheap, because only the latest value is sent. Progress is not stored, and a
+   * failure to send it is ignored. Awaiting the call lets the worker extend leases and notice cancellations.
    *
    * @example
    * await queue.work(async (job) => {
@@ -39,7 +40,7 @@ export interface Job<Body = unknown, Progress = unknown> extends Message<Body> {
 }
 
 /**
- * Throw it in a job that no further attempt can complete. The message moves to the dead-letter topic, `GROUP.dead`.
+ * Throw this error in a job that no retry can complete. The message moves to the dead-letter topic, `GROUP.dead`.
  *
  * @example
  * if (response.status === 404) throw new JobRejected('There is no such order.');
@@ -49,8 +50,8 @@ export class JobRejected extends Error {
 }
 
 /**
- * Throw it in a job to choose when it is tried again: within a day, or immediately if `delayMs` is negative. After
- * other errors, the time grows with each attempt.
+ * Throw this error in a job to choose when the job is tried again: within a day, or immediately if `delayMs` is
+ * negative. After other errors, the delay grows with each attempt.
  *
  * @example
  * if (response.status === 429) throw new RetryLater('The printer is busy.', 30_000);

@@ -21,8 +21,8 @@ const jobsWithinMs = 1_000;
 const abandonMs = 5_000;
 
 /**
- * Waits for up to `count` jobs. Once `stop` is aborted, it returns none, and hands back those that are on their way:
- * they would wait until their leases end, and lose an attempt.
+ * Waits for up to `count` jobs. Once `stop` is aborted, returns no jobs, and releases the jobs that are on their way.
+ * Otherwise these jobs would wait until their leases end, and lose an attempt.
  */
 export async function leaseJobs(api: Api, group: string, count: number, stop: AbortSignal): Promise<JobData[]> {
   const call = new AbortController();
@@ -33,7 +33,7 @@ export async function leaseJobs(api: Api, group: string, count: number, stop: Ab
   };
   let leaseRequest: string | undefined;
   const nameRequest = () => {
-    // A page would need the gateway's permission for this header.
+    // A browser would need the gateway's CORS permission for this header.
     if (globalThis.origin !== undefined) return {};
     leaseRequest = randomKey();
     return { 'grapevine-lease-request': leaseRequest };

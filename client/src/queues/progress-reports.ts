@@ -4,12 +4,16 @@ import { pause } from '../transport/retry.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 /**
- * Time between two calls, in milliseconds. Each counts for the rate limit, which the worker needs for its settlements.
+ * Time between two calls, in milliseconds. Each call is charged to the rate limit, which the worker needs for its
+ * settlements.
  */
 const everyMs = 250;
 /** How long a job waits for a call at most, in milliseconds. */
 const timeoutMs = 2_000;
-/** Time between two pauses of a millisecond, in milliseconds: they slow a job down by a few percent. */
+/**
+ * A job that reports progress yields to the event loop for 1 ms at this interval, in milliseconds. That slows the job
+ * down by a few percent.
+ */
 const yieldMs = 50;
 
 /**
@@ -31,7 +35,7 @@ export class ProgressReports {
     this.#ended = ended;
   }
 
-  /** Resolves when it was sent, or soon if it has to wait for the next call. Never rejects. */
+  /** Resolves when the progress was sent, or soon if the progress has to wait for the next call. Never rejects. */
   async add(receipt: string, progress: string, sealer?: JobSealer): Promise<void> {
     if (this.#ended.aborted) return;
     this.#unsent.set(receipt, [progress, sealer]);
@@ -56,7 +60,7 @@ export class ProgressReports {
     if (!this.#isBusy) return;
     const body = { group: this.#group, reports: await Promise.all(reports) };
     await callQueues(this.#api, 'ReportProgress', body, { retryForMs: 0, timeoutMs }).catch(() => undefined);
-    // It rejects when the worker has ended.
+    // The pause rejects when the worker has ended.
     pause(everyMs, this.#ended)
       .then(() => this.#send())
       .catch(() => undefined);

@@ -15,7 +15,7 @@ import { maxConcurrency, Worker, type WorkerParts } from './worker.ts';
 
 /** The options of `publish`. A repeated job has no result. */
 export interface AddOptions extends Omit<PublishOptions, 'cron' | 'timezone'>, Copies {
-  /** One of the topics of the group. Default: the one with its name. */
+  /** One of the topics of the group. Default: the topic with the group's name. */
   readonly topic?: string;
   readonly signal?: AbortSignal;
 }
@@ -25,9 +25,9 @@ export interface QueueParts extends JobParts, WorkerParts {
 }
 
 export interface WorkOptions {
-  /** Jobs at the same time: 1 when absent, at most 100. */
+  /** How many jobs run at the same time: 1 when absent, at most 100. */
   readonly concurrency?: number;
-  /** Ends the work: no further jobs start, and `work` returns when those in progress are settled. */
+  /** Ends the work: no new jobs start, and `work` returns when the running jobs are settled. */
   readonly signal?: AbortSignal;
   /**
    * Called when the lease of a job ends before the job does. The error says why, and what to do. Default:
@@ -35,8 +35,8 @@ export interface WorkOptions {
    */
   readonly onLeaseLost?: (error: Error, job: Job) => void;
   /**
-   * Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. If it fails,
-   * `work` ends with its error.
+   * Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. If `onError`
+   * throws, `work` ends with that error.
    */
   readonly onError?: (error: unknown, job: Job) => unknown;
   /**
@@ -44,7 +44,10 @@ export interface WorkOptions {
    * continues without waiting for the function. Default: none.
    */
   readonly timeoutMs?: number;
-  /** Lets a client without `encryption` get encrypted jobs as they are, to pass them on. Otherwise they fail. */
+  /**
+   * Lets a client without `encryption` get encrypted jobs as they are, to pass them on. Without this option, such jobs
+   * fail.
+   */
   readonly keepSealed?: boolean;
 }
 
@@ -56,11 +59,11 @@ export interface RateLimit {
   readonly perMs: number;
 }
 
-/** Settings of a group. Those that are left out stay as they are. */
+/** Settings of a group. Settings that are left out stay as they are. */
 export interface GroupSettings {
-  /** The topics whose messages the group processes, at most 16. Default: the one with its name. */
+  /** The topics whose messages the group processes, at most 16. Default: the topic with the group's name. */
   readonly topics?: readonly string[];
-  /** The group skips other messages. With `topics` and without `filter`, it has none. */
+  /** The group processes only messages that match this filter. Passing `topics` without `filter` removes the filter. */
   readonly filter?: MessageFilter | undefined;
   /** Delivers messages with the same key in order, one at a time. */
   readonly ordered?: boolean;
@@ -73,19 +76,19 @@ export interface GroupSettings {
   readonly maxAttempts?: number;
   /** Messages that workers can have at the same time: at most 1,000, which is the default. */
   readonly maxInFlight?: number;
-  /** Null ends the limit. */
+  /** Limits how fast the group's jobs are delivered. Null removes the limit. */
   readonly rateLimit?: RateLimit | null;
   /**
-   * With about so many unsettled messages, publishes to its topics wait, and then fail with `QUEUE_FULL`. Null ends the
-   * limit.
+   * When the group has about this many unsettled messages, publishes to its topics wait, and then fail with
+   * `QUEUE_FULL`. Null removes the limit.
    */
   readonly maxDepth?: number | null;
   /**
-   * How long the jobs of a worker that has died wait for another: 3,000 to 3,600,000 ms. Default: null, which is the
-   * cluster's `node.queues.leaseMs`.
+   * How long the jobs of a worker that has died wait for another worker: 3,000 to 3,600,000 ms. Default: null, which is
+   * the cluster's `node.queues.leaseMs`.
    */
   readonly leaseMs?: number | null;
-  /** Keeps the results of all jobs, also of those that do not ask for it. */
+  /** Keeps the results of all jobs, including jobs that were published without asking for a result. */
   readonly keepResults?: boolean;
   /** While a group is paused, its messages wait. */
   readonly paused?: boolean;
@@ -93,7 +96,7 @@ export interface GroupSettings {
   readonly skipBefore?: Date;
 }
 
-/** The settings of a group, and what it has to do. */
+/** The settings of a group, and the size of its backlog. */
 export interface GroupReport {
   readonly topics: readonly string[];
   readonly filter?: MessageFilter;
@@ -109,7 +112,7 @@ export interface GroupReport {
   readonly paused: boolean;
   /** Messages that are not settled. */
   readonly depth: number;
-  /** When the oldest of them was published. */
+  /** When the oldest unsettled message was published. */
   readonly oldest: Date | undefined;
   /** Messages that failed and will be tried again. */
   readonly retrying: number;
@@ -117,7 +120,7 @@ export interface GroupReport {
   readonly deadLetters: number;
 }
 
-/** Large numbers are texts in JSON. */
+/** A report as the API sends it: 64-bit numbers are strings in JSON. */
 interface GroupFigures extends Omit<GroupReport, 'depth' | 'oldest' | 'deadLetters'> {
   readonly depth: string;
   readonly oldestMs: string;
@@ -127,7 +130,7 @@ interface GroupFigures extends Omit<GroupReport, 'depth' | 'oldest' | 'deadLette
 /** Nodes extend no lease beyond this time, in milliseconds. */
 const maxJobMs = 43_200_000;
 
-/** The work queue of a group. Its types are those that `QueueTypes` declares for the group. */
+/** The work queue of a group. The jobs have the types that `QueueTypes` declares for the group. */
 export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown> {
   readonly #parts: QueueParts;
   readonly #api: Api;
@@ -172,7 +175,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 
   /**
-   * Changes how the group works. Topics, filter and order cannot change once it has delivered messages.
+   * Changes how the group works. Topics, filter and order cannot change once the group has delivered messages.
    *
    * @example
    * await queue.define({ topics: ['orders/eu'], ordered: true, maxAttempts: 5 });
@@ -200,7 +203,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
 
   /**
    * Ends the group: its messages are not delivered any more, and retention can erase them. `work` then throws
-   * `NO_GROUP` until the group is defined again. It starts as a new one.
+   * `NO_GROUP` until the group is defined again. The group then starts as a new group.
    *
    * @example
    * await grapevine.queue('old-invoices').remove();
@@ -287,10 +290,10 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   }
 
   /**
-   * Calls `handle` with one job after another. A job is done when it returns, with that value as its result, and is
-   * repeated later if it throws; `JobRejected` gives it up. A job may take hours, and is never delivered again once it
-   * is settled, but can be repeated if this process dies. Returns after `signal` or `close()`; throws `GrapevineError`
-   * for errors that retries cannot solve, such as `FORBIDDEN`.
+   * Calls `handle` with one job after another. If `handle` returns, the job is done, and the returned value is its
+   * result. If `handle` throws, the job is retried later, unless the error is `JobRejected`. A job may take hours, and
+   * is never delivered again once it is settled, but can be repeated if this process dies. Returns after `signal` or
+   * `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
    *
    * @example
    * await queue.work<{ orderId: number }>((job) => printInvoice(job.body.orderId), { concurrency: 10 });

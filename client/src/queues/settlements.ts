@@ -17,29 +17,29 @@ export interface Settlement {
 
 /** What settlements need from their worker. */
 export interface Settler {
-  /** Resolves when the jobs that end together with the last one have ended. */
+  /** Resolves when other jobs that end in the same moment have ended too, so that their settlements share a call. */
   readonly others: () => Promise<void>;
   /** A call has ended, in whatever way. */
   readonly onSent: (settlements: readonly Settlement[]) => void;
   readonly onError: (error: unknown) => void;
 }
 
-/** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
+/** Retries of a settlement end after this time, in milliseconds: by then, another worker has the job. */
 const settleForMs = 60_000;
 /**
- * Time between two calls whose settlements all may wait, in milliseconds. Their jobs are delivered again if the worker
- * crashes meanwhile.
+ * Time between two calls that contain no urgent settlement, in milliseconds. If the worker crashes meanwhile, the jobs
+ * of the unsent settlements are delivered again.
  */
 const gatherMs = 250;
 /**
- * Characters of results and stacks in one call. With three bytes each, they stay below the gateway's default limit for
- * a request.
+ * Characters of results and stacks in one call. Even at three bytes per character, a call stays below the gateway's
+ * default limit for a request.
  */
 const maxResultCharacters = 256 * 1024;
 
 /**
- * Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. A call
- * costs a signature, and a flush on every node, so settlements that may wait are sent at most every `gatherMs`.
+ * Sends the settlements of a worker, one call at a time. Settlements that are made during a call share the next call. A
+ * call costs a signature, and a flush on every node, so settlements that may wait are sent at most every `gatherMs`.
  */
 export class Settlements {
   readonly #api: Api;
@@ -64,7 +64,7 @@ export class Settlements {
   }
 
   add(settlement: Settlement, mayWait: boolean | undefined): void {
-    // With half a call of them, the worker still has room for jobs until the response arrives.
+    // Send when a call is half full, so that the worker can still lease jobs until the response arrives.
     if (this.#unsent.push(settlement) >= jobsPerCall / 2 || !mayWait) this.hurry();
     this.#sending ??= this.#sendAll();
   }
@@ -96,7 +96,7 @@ export class Settlements {
     try {
       await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });
     } catch (error) {
-      // After a long failure, the jobs go to other workers. This one continues when the connection is back.
+      // After a long failure, the jobs go to other workers. This worker continues when the connection is back.
       if (!isRetryable(error)) this.#worker.onError(error);
     }
     this.#isRateLimited = false;

@@ -4,7 +4,7 @@
  */
 const graceMs = 5_000;
 
-/** What the calls of closed clients throw. All clients share this, because a job can use any of them. */
+/** The errors that the calls of closed clients throw. All clients share this set, because a job can use any client. */
 const closeErrors = new WeakSet<object>();
 
 /** Whether a job has thrown `error` only because a client was closed. */

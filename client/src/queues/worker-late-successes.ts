@@ -1,12 +1,15 @@
 import type { Job } from './job.ts';
 import type { Settlement } from './settlements.ts';
 
-/** As many as a worker can run at once. If another worker gets such a job, it is never taken from here. */
+/**
+ * The most entries: as many as the jobs that a worker can run at once. A limit is needed, because an entry is never
+ * removed if another worker gets the job.
+ */
 const most = 100;
 
 /**
- * Jobs that a worker has completed after their leases had ended. The next attempt may be on its way to the same worker
- * by then, which need not do the job again.
+ * Jobs that a worker has completed after their leases had ended. The next attempt may be delivered to the same worker,
+ * which then need not run the job again.
  */
 export class LateSuccesses {
   /** The attempt that succeeded, by run. */
@@ -19,8 +22,8 @@ export class LateSuccesses {
   }
 
   /**
-   * Returns the settlement of the attempt before this one, with its result, if that has succeeded here. A replay begins
-   * with the first attempt again.
+   * Returns the settlement of the job's previous attempt, with its result, if that attempt has succeeded in this
+   * worker. A replay begins with the first attempt again.
    */
   take(job: Job): Settlement | undefined {
     const [attempt, settlement] = this.#attempts.get(runOf(job)) ?? [];

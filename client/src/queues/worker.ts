@@ -47,7 +47,7 @@ export class Worker {
   readonly #cancellations: CancellationWatch;
   readonly #progress: ProgressReports;
   readonly #settlements: Settlements;
-  /** Jobs whose function has not returned yet. The others only wait for their settlement. */
+  /** Jobs whose function has not returned yet. Other leased jobs only wait for their settlement. */
   #active = 0;
   #failure: unknown;
   #changed: () => void = () => undefined;
@@ -86,10 +86,10 @@ export class Worker {
       this.#changed();
     });
     while (!signal.aborted) {
-      // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind
-      // waits for them.
+      // The next jobs are leased while one call settles the previous jobs. A worker whose settlements fall further
+      // behind stops leasing until they have been sent.
       const count = Math.min(concurrency - this.#active, concurrency + jobsPerCall - this.#leases.size);
-      // Under the rate limit, a lease would use up the calls that settlements need.
+      // While the worker is rate-limited, a lease request would use up the calls that settlements need.
       if (count > 0 && !this.#settlements.isRateLimited) await this.#fetch(count).catch((error) => this.#fail(error));
       else {
         await this.#change();
@@ -168,7 +168,8 @@ export class Worker {
     receipt: string,
     { withStack, isCutOff }: { readonly withStack: boolean; readonly isCutOff: boolean },
   ): Settlement {
-    // Only a worker that stops releases jobs. Otherwise a job that closes a client of its own would repeat for ever.
+    // Only a worker that stops releases jobs. Otherwise a job that creates a client and closes it would be repeated for
+    // ever.
     if (this.#stop.signal.aborted && (isCutOff || isCausedByClose(error)))
       return { receipt, outcome: 'OUTCOME_RELEASE' };
     const { onError } = this.#handlers;
@@ -187,7 +188,7 @@ export class Worker {
     void this.#report(() => this.#handlers.onLeaseLost(error, job));
   }
 
-  /** Calls a listener of the application. If that fails, `work` ends with its error. */
+  /** Calls a listener of the application. If the listener throws, `work` ends with that error. */
   async #report(listener: () => unknown): Promise<void> {
     try {
       await listener();
@@ -196,7 +197,10 @@ export class Worker {
     }
   }
 
-  /** Jobs often end together, for example with one response of a database. This lets them share calls. */
+  /**
+   * Jobs often end together, for example with one response of a database. This pause lets their settlements share a
+   * call.
+   */
   async #others(): Promise<void> {
     if (this.#active > 0) await pause(0);
   }

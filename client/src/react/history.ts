@@ -10,10 +10,13 @@ import { type ListedMessage, listOf, nameOf } from './message-list.ts';
 const keptMessages = 500;
 /**
  * The most versions that are kept although an edit has replaced them. They are needed because an earlier version is
- * shown again if a later one is erased. Above this number, `#thin` drops most of them.
+ * shown again if a later version is erased. Above this number, `#thin` drops most of them.
  */
 const maxReplaced = 1_000;
-/** Versions of all kinds that are kept. Only a topic that mostly has ended keys or edits of old messages reaches it. */
+/**
+ * The most versions that are kept in total. Only a topic that mostly has deleted keys or edits of old messages reaches
+ * this limit.
+ */
 const maxVersions = 10_000;
 
 type PageBounds = Pick<PageOptions, 'before' | 'filter'>;
@@ -21,13 +24,13 @@ type PageBounds = Pick<PageOptions, 'before' | 'filter'>;
 /** The newest part of a topic, with the versions of its messages. Live messages extend one end, pages the other. */
 export class History<Body> {
   #versions: Message<Body>[] = [];
-  /** Erasures have a subscription of their own, so one can arrive before its message. */
+  /** Erasures have a subscription of their own, so an erasure can arrive before its message. */
   readonly #erased = new RecentIds();
   /** The names of the messages of which versions were dropped. */
   #thinned = new Set<string>();
   #older: PageBounds | undefined;
   #fromMs = Number.NEGATIVE_INFINITY;
-  /** Live messages since the older end has changed. */
+  /** The number of live messages since the start of the history last moved. */
   #arrivals = 0;
 
   /** Oldest first. */
@@ -45,12 +48,15 @@ export class History<Body> {
     return this.#older;
   }
 
-  /** The time at which this part begins. It can have earlier messages that arrived late, but not their neighbours. */
+  /**
+   * The time at which this part of the topic begins. The history can hold earlier messages that arrived late, but not
+   * the messages around them.
+   */
   get fromMs(): number {
     return this.#fromMs;
   }
 
-  /** Adds the newest page, or the one at `older`. */
+  /** Adds the newest page, or the page at `older`. */
   prepend({ messages, hasPreviousPage, startCursor }: Page<Body>): void {
     const ids = new Set(messages.map(({ id }) => id));
     const page = messages.filter(({ id }) => !this.#erased.has(id));
@@ -63,8 +69,8 @@ export class History<Body> {
   }
 
   /**
-   * Adds a live message. It belongs at the end, unless its node was cut off; then an older page can have had it
-   * already.
+   * Adds a live message. The message belongs at the end, unless its node was cut off. In that case, an older page may
+   * have contained the message already.
    */
   add(message: Message<Body>): void {
     if (this.#erased.has(message.id)) return;
@@ -76,7 +82,10 @@ export class History<Body> {
     this.#thin();
   }
 
-  /** Returns false if a dropped version may take the place of the erased one. Its message is then left out. */
+  /**
+   * Removes an erased version. Returns false if the version that should now be shown may have been dropped by `#thin`.
+   * The whole message is then left out.
+   */
   erase(id: string): boolean {
     this.#erased.add(id);
     const erased = this.#versions.find((version) => version.id === id);
@@ -93,7 +102,10 @@ export class History<Body> {
     this.#versions = this.#versions.filter(({ id }) => !expired.has(id));
   }
 
-  /** If too many versions are replaced, keeps of each message its last end, the first one after it, and the newest. */
+  /**
+   * If too many versions are replaced, keeps only three versions per message: the latest deletion of its key, the first
+   * version after that deletion, and the newest version.
+   */
   #thin(): void {
     type Kept = Partial<Record<'end' | 'first' | 'newest', Message<Body> | undefined>>;
     const byName = new Map<string, Kept>();
@@ -111,7 +123,7 @@ export class History<Body> {
   /** Live messages have no cursors, so this cuts between two milliseconds, where a page can end too. */
   #dropOldest(): void {
     this.#arrivals = 0;
-    // Versions of messages that are not listed, such as ended ones, have a limit too.
+    // Versions of messages that are not listed, such as deleted messages, have a limit too.
     const times = [this.listed.at(-keptMessages)?.writtenAt, this.#versions.at(-maxVersions)?.createdAt];
     const [until] = times.flatMap((time) => time ?? []).sort((a, b) => +b - +a);
     if (until === undefined) return;

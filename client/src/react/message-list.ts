@@ -8,8 +8,8 @@ import type { GrapevineError, Message, UnsentMessage } from '../connect.ts';
  */
 export const writeHeader = 'write-id';
 /**
- * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that this version is in
- * an older page. Authors choose it, so it never decides the time or the place of a message.
+ * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that the first version
+ * is in an older page. Authors choose the value, so the value never decides the time or the position of a message.
  */
 export const editHeader = 'edit-of';
 
@@ -18,12 +18,12 @@ export interface ListedMessage<Body = unknown> extends Message<Body> {
   /** When a node stored its first version. */
   readonly writtenAt: Date;
   readonly isEdited: boolean;
-  /** Whether `body` is that of an edit which is not stored yet. */
+  /** Whether `body` comes from an edit which is not stored yet. */
   readonly isWaiting: boolean;
 }
 
 export interface WaitingMessage<Body = unknown> extends UnsentMessage<Body> {
-  /** Why it was refused. It is then no longer in the outbox. */
+  /** Why the write was refused. A refused write is no longer in the outbox. */
   readonly error?: GrapevineError | undefined;
 }
 
@@ -31,7 +31,7 @@ export function isEdit({ headers }: Pick<Message, 'headers'>): boolean {
   return headers[editHeader] !== undefined;
 }
 
-/** The same for all versions of a message. */
+/** Returns a name that is the same for all versions of a message. */
 export function nameOf({ id, key }: Pick<Message, 'id' | 'key'>): string {
   return key === undefined ? `id ${id}` : `key ${key}`;
 }
@@ -46,8 +46,8 @@ export interface ListSource<Body> {
 }
 
 /**
- * The messages in the order in which they were written. Those that have not changed are the objects of `previous`, so
- * that React can skip them.
+ * The messages in the order in which they were written. Unchanged messages reuse their objects from `previous`, so that
+ * React can skip them.
  */
 export function listOf<Body>(
   { versions, fromMs, unsent }: ListSource<Body>,
@@ -72,7 +72,7 @@ export function listOf<Body>(
       isEdit(newest) || (newest !== first && (write === undefined || write !== first.headers[writeHeader]));
     const known = listed.get(newest.id);
     const isSame = known?.writtenAt.getTime() === +writtenAt && known.isEdited === isEdited;
-    // Another read can decrypt what an earlier one could not.
+    // Another read can decrypt what an earlier read could not.
     if (isSame && !known.isWaiting && known.error === newest.error) return known;
     return { ...newest, writtenAt, isEdited, isWaiting: false };
   });

@@ -11,11 +11,14 @@ import type { Stores } from './stores.ts';
 
 /** The largest page of the server. */
 const maxPageSize = 100;
-/** Requests with which a list is filled once. Behind more than 5,000 edits, the user has to ask for older messages. */
+/**
+ * The most requests for filling a list once. If more than 5,000 edits follow the messages, the user has to ask for
+ * older messages.
+ */
 const maxPages = 55;
 /**
- * A list keeps at most this many live messages. If it gets more within `backlogMs`, it is replaying what nobody will
- * see, and reads the newest page instead.
+ * A list keeps at most this many live messages. If more arrive within `backlogMs`, the subscription is replaying
+ * messages that nobody will see, so the list reads the newest page instead.
  */
 const maxBacklog = 1_000;
 const backlogMs = 10_000;
@@ -26,7 +29,7 @@ export interface WindowValue<Body> {
   /** Writes that the outbox has found refused, and new messages that are not stored yet. */
   readonly waiting: readonly WaitingMessage<Body>[];
   readonly hasOlder: boolean;
-  /** Reads the page before the oldest message. Does nothing while one is being read. */
+  /** Reads the page before the oldest message. Does nothing while a page is being read. */
   readonly loadOlder: () => void;
   /** The consistency token after the newest message. Save it for `useUnread`. */
   readonly position: string | undefined;
@@ -49,7 +52,7 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
   #position: string | undefined;
   /** Whether the history is initial data, from which the first call of `follow` continues. */
   #isInitial = false;
-  /** Has older pages read until so many messages are listed. Does nothing while they are being read. */
+  /** Requests older pages until `count` messages are listed. Does nothing while pages are being read. */
   #want = (_count: number): void => undefined;
   readonly #loadOlder = (): void => this.#want(this.#messages.length + this.#selection.pageSize);
 
@@ -70,7 +73,10 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
     this.#use(historyOf(initial), initial.consistencyToken);
   }
 
-  /** Starts again with the newest page if changes have expired before they arrived, or the history needs that. */
+  /**
+   * Starts again with the newest page if changes have expired before they arrived, or if the history has become
+   * incomplete.
+   */
   async follow(signal: AbortSignal): Promise<void> {
     for (let attempt = 0; ; attempt++) {
       const run = endedBy(signal);
@@ -114,7 +120,7 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
     ]);
   }
 
-  /** Replaces the history by one that lists as many messages. */
+  /** Reads a new history from the newest page on, until it lists as many messages as the old history. */
   async #readNewest(signal: AbortSignal): Promise<void> {
     const { pageSize } = this.#selection;
     const page = await this.#read({ last: pageSize }, signal);
@@ -163,7 +169,7 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
     }
   }
 
-  /** Older messages take the place of those that are gone, so that a room does not look empty. */
+  /** Older messages replace the messages that are gone, so that a chat room does not look empty. */
   #refill(): void {
     this.#want(this.#selection.pageSize);
     this.#host.changed();
@@ -180,7 +186,8 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
   }
 
   /**
-   * Reads older pages until `count` messages are listed. Pages contain versions, so they grow while too few are new.
+   * Reads older pages until `count` messages are listed. A page can consist mostly of edits, so the first request asks
+   * for the missing number, the second for twice the number that is then missing, and so on.
    */
   async #fill(history: History<Body>, count: number, signal: AbortSignal): Promise<void> {
     for (let pages = 0; pages < maxPages && history.older !== undefined && !signal.aborted; pages++) {

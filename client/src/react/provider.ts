@@ -3,7 +3,10 @@ import type { Grapevine, Outbox } from '../connect.ts';
 import { Stores } from './stores.ts';
 
 export interface GrapevineProviderProps {
-  /** Create one for each user, and keep it between renders. The hooks show nothing of an earlier one. */
+  /**
+   * Create one client per user, and keep it between renders. When the client changes, the hooks drop all data of the
+   * previous client.
+   */
   readonly client: Grapevine;
   /** With an outbox, the writes of `useMessages` and `useTopicState` also work offline. */
   readonly outbox?: Outbox | undefined;

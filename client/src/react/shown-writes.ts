@@ -5,10 +5,14 @@ import { type WaitingMessage, writeHeader } from './message-list.ts';
 import type { ModelHost } from './store.ts';
 import type { WaitingWrites, WriteChange } from './waiting-writes.ts';
 
-/** Milliseconds after which a stored write that its subscription has not delivered is suspected to be replaced. */
+/**
+ * If the subscription has not delivered a stored write after this many milliseconds, another write may have replaced
+ * it.
+ */
 const lateMs = 1_000;
 /**
- * Further milliseconds for which it is shown at most, so that it does not vanish until the subscription delivers it.
+ * How much longer such a write is shown at most, in milliseconds, so that it does not vanish before the subscription
+ * delivers it.
  */
 const arrivalMs = 9_000;
 
@@ -48,8 +52,8 @@ export class ShownWrites<Body> {
   }
 
   /**
-   * Stops showing the write that `message` is, and the earlier ones with its key, which a state may skip. Returns that
-   * write, if it was shown.
+   * Records that a stored message has arrived. Stops showing its write, and the earlier writes with the same key, which
+   * the subscription of a state may skip. Returns the message's write, if that write was shown.
    */
   noteArrival({ headers }: Pick<Message, 'headers'>): UnsentMessage<Body> | undefined {
     const arrived = this.#shown.get(headers[writeHeader] ?? '');

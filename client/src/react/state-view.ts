@@ -26,12 +26,12 @@ export class StateView<Body> implements Model<StateValue<Body>> {
   readonly #topic: string;
   readonly #host: ModelHost;
   readonly #writes: ShownWrites<Body>;
-  /** So that a waiting write stays the same object. */
+  /** Caches the provisional message of each waiting write, so that React gets the same object in every render. */
   readonly #provisional = new WeakMap<UnsentMessage<Body>, StateMessage<Body>>();
   /** The initial state, if one was given. Only the first call of `follow` continues from it. */
   #snapshot: StateSnapshot<Body> | undefined;
   #stored: ReadonlyMap<string, Message<Body>> | undefined;
-  /** What the last write that arrived has shown: this client's principal, and what is put before its keys. */
+  /** This client's principal and the prefix of its keys, as learned from the last write that arrived. */
   #author = '';
   #keyPrefix = '';
 
@@ -63,7 +63,7 @@ export class StateView<Body> implements Model<StateValue<Body>> {
   value(): StateValue<Body> {
     const { unsent, refused } = this.#writes;
     if (this.#stored === undefined) return { state: undefined, refused };
-    // A message that returns after an erasure, or arrives late, belongs before newer ones.
+    // A message that returns after an erasure, or arrives late, belongs before newer messages.
     const stored = [...this.#stored].sort(([, a], [, b]) => +a.createdAt - +b.createdAt);
     const state = new Map<string, StateMessage<Body>>(stored);
     for (const write of unsent) {
@@ -95,7 +95,7 @@ export class StateView<Body> implements Model<StateValue<Body>> {
     return message;
   }
 
-  /** A state's subscription skips a write that another one has replaced immediately. */
+  /** A state's subscription skips a write that another write has replaced immediately. */
   async #isNewest(write: UnsentMessage<Body>): Promise<boolean> {
     const selection = { last: 1, filter: { key: this.#storedKey(write) }, signal: this.#host.signal };
     return isCopyOf(write, (await this.#client.messages(this.#topic, selection)).messages[0]);

@@ -5,22 +5,25 @@ const mayNotRead = ['FORBIDDEN', 'REVOKED'];
 
 /** What a store shows. It stays the same object until something changes. */
 export interface Live<Value> {
-  /** Undefined until the first one is known. */
+  /** Undefined until the first value is known. */
   readonly value: Value | undefined;
-  /** Why there will be no further values. */
+  /** Why there will be no more values. */
   readonly error: Error | undefined;
 }
 
 /** The data of a store, and how it is read. */
 export interface Model<Value> {
   /**
-   * Reads the data and keeps it up to date until `signal` is aborted. It is called again when permissions have changed,
-   * and then keeps the old data until it has the new. Throws errors that a retry cannot solve.
+   * Reads the data and keeps it up to date until `signal` is aborted. `follow` is called again when permissions have
+   * changed, and then keeps the old data until it has read the new data. Throws errors that a retry cannot solve.
    */
   follow(signal: AbortSignal): Promise<void>;
-  /** Called once for each burst of changes, so it may copy the data. */
+  /** Called once per burst of changes, so it may copy the data. */
   value(): Value | undefined;
-  /** True if it describes the client rather than its user's data, so that it goes on when the user has left. */
+  /**
+   * True if the model describes the client rather than its user's data, so that the model keeps running when the user
+   * has left.
+   */
   readonly outlastsUser?: boolean;
 }
 
@@ -124,7 +127,7 @@ export class Store<Value> {
         Math.min(frameMs, Math.max(0, this.#shownMs + frameMs - Date.now())),
       );
     };
-    // A controlled input needs its new value within its event. Further writes of the same loop are shown together.
+    // A controlled input needs its new value within its event. Additional writes in the same turn are shown together.
     const wrote = (): void => {
       if (this.#writes++ > 0) return;
       this.#show();

@@ -15,7 +15,7 @@ export class Stores {
   readonly writes: WaitingWrites;
   readonly #stores = new Map<string, Store<unknown>>();
   #permissions: object | undefined = {};
-  /** Changes of the token since the running check began, including its cause. */
+  /** The number of token changes since the running check began, including the change that started the check. */
   #unchecked = 0;
 
   constructor(client: Grapevine, outbox: Outbox | undefined) {
@@ -23,7 +23,7 @@ export class Stores {
     this.writes = new WaitingWrites(client, outbox);
   }
 
-  /** Another object after each change of the client's permissions. Undefined while the client's user is gone. */
+  /** A new object after each change of the client's permissions. Undefined while the client's user is gone. */
   get permissions(): object | undefined {
     return this.#permissions;
   }
@@ -44,7 +44,8 @@ export class Stores {
   }
 
   /**
-   * Calls `listener` after each change of a store, which it creates if necessary. Returns a function that ends this.
+   * Calls `listener` after each change of a store, and creates the store if necessary. Returns a function that removes
+   * the listener.
    */
   subscribe<Value>(name: StoreName, create: CreateModel<Value>, listener: () => void): () => void {
     const key = JSON.stringify(name);
@@ -65,9 +66,9 @@ export class Stores {
   }
 
   /**
-   * The client reports new permissions and a user who has left in the same way, and any call tells them apart. A
-   * refused call makes the client fetch another token and report that too, so the stores do not read unless this one
-   * works.
+   * `watchToken` reports both new permissions and a user who has left, so this makes one call to find out which has
+   * happened. A refused call makes the client fetch another token and report that token too. To avoid a loop, the
+   * stores read again only if the token has not changed during this call, and the user is not gone.
    */
   async #afterTokenChange(): Promise<void> {
     if (this.#unchecked++ > 0) return;

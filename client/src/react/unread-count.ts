@@ -5,10 +5,13 @@ import { pause, pauseMs } from '../transport/retry.ts';
 import { endedBy } from '../transport/when-aborted.ts';
 import { isEdit, nameOf } from './message-list.ts';
 
-/** A badge has room for two digits, and each counted message has to be downloaded. */
+/** A badge has space for two digits, and each counted message has to be downloaded. */
 const maxCount = 99;
 
-/** Deleted keys that are remembered. The deletion of a key can overtake its message, but hardly this many do. */
+/**
+ * How many deleted keys are remembered. A deletion can arrive before the message that it deletes, but hardly ever do so
+ * many deletions arrive early.
+ */
 const maxEndedKeys = 10_000;
 
 /** The consistency token that covers no message. */
@@ -28,7 +31,9 @@ export interface UnreadCount {
   readonly exact: boolean;
 }
 
-/** Counts the messages of a subscription, because the count of a node includes edits, ended keys and own messages. */
+/**
+ * Counts the messages of a subscription, because a node's count includes edits, deleted keys and the reader's messages.
+ */
 export async function followUnread(
   client: Grapevine,
   topic: string,
@@ -43,7 +48,10 @@ export async function followUnread(
   }
 }
 
-/** Counts from the reader's position on, until a message is gone that the count of others depends on. */
+/**
+ * Counts from the reader's position on. Stops if a message that kept another message from being counted is erased or
+ * expires.
+ */
 class Counter {
   readonly #client: Grapevine;
   readonly #topic: string;
@@ -52,10 +60,10 @@ class Counter {
   readonly #signal: AbortSignal;
   /** By the name of each unread message, its newest version that counts. */
   readonly #unread = new Map<string, Pick<Message, 'id' | 'createdAt'>>();
-  /** By name, when a key has last ended. */
+  /** By message name, when the key was last deleted. */
   readonly #endedMs = new Map<string, number>();
   readonly #erased = new RecentIds();
-  /** Messages that keep another one from being counted: the deletion of its key, or a later version. */
+  /** Messages that keep another message from being counted: the deletion of its key, or a later version. */
   readonly #hiding = new RecentIds();
   #position: string;
   #shown = -1;
@@ -94,7 +102,7 @@ class Counter {
     return Promise.race([this.#followMessages(), followGone()]);
   }
 
-  /** Has no subscription at the limit, and continues when the count is lower again. */
+  /** Unsubscribes when the count reaches its limit, and subscribes again when the count is lower. */
   async #followMessages(): Promise<false> {
     while (await this.#countUpToLimit()) {
       await new Promise<void>((resolve) => {

@@ -5,8 +5,8 @@ import { following } from './store.ts';
 import { useStore } from './use-store.ts';
 
 /**
- * Whether calls, subscriptions and the outbox work, and the error if they do not. It is `SIGNED_OUT` when the user's
- * session has ended.
+ * Whether calls, subscriptions and the outbox work, and the error if they do not. The error is `SIGNED_OUT` when the
+ * user's session has ended.
  *
  * @example
  * const { isOnline } = useConnection();

@@ -15,19 +15,22 @@ import type { WriteOptions } from './waiting-writes.ts';
 export interface MessagesOptions<Body = unknown> {
   /** How many messages are listed at first, and added by `loadOlder`. At most 100; 50 when absent. */
   readonly pageSize?: number | undefined;
-  /** The newest page, which a server has read with `last`, also after JSON. The hook shows it and continues from it. */
+  /**
+   * The newest page, which a server has read with `last`. The page may have been passed as JSON. The hook shows the
+   * page and continues from it.
+   */
   readonly initial?: Page<Body> | undefined;
 }
 
 interface Writes<Body> {
   /**
-   * Publishes a message with a key of its own, which is in `waiting` at once. Resolves when it is in the outbox, or
-   * without one, when it is stored. Rejects an empty text and empty bytes.
+   * Publishes a message with a new random key. The message appears in `waiting` at once. Resolves when the message is
+   * in the outbox, or, without an outbox, when the message is stored. Rejects an empty text and empty bytes.
    */
   readonly send: (body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
   /**
-   * Replaces a message that has a key, in the same way. It keeps its headers unless `options` has others, and its
-   * content type if the body stays of the same kind: text, JSON or bytes.
+   * Replaces a message that has a key, and resolves like `send`. The message keeps its headers unless `options` has
+   * headers, and its content type if the body stays of the same kind: text, JSON or bytes.
    */
   readonly edit: (
     message: ListedMessage<Body>,
@@ -36,7 +39,8 @@ interface Writes<Body> {
   ) => Promise<void>;
   /**
    * Erases a message with all its versions, or rejects and changes nothing. Needs a connection, and the scope
-   * `messages:erase` or, for own messages, `messages:post`. Rejects while an edit of it waits.
+   * `messages:erase` or, for the user's own messages, `messages:post`. Rejects while an edit of the message is waiting
+   * to be sent.
    */
   readonly remove: (message: ListedMessage<Body>) => Promise<void>;
   /** Removes a refused write from `waiting`. */
@@ -59,9 +63,9 @@ const unread: WindowValue<never> = {
 };
 
 /**
- * The newest messages of a topic, live, and older ones on request. A message replaces the earlier one with its key, in
- * its place. After every 500 live messages, only the newest 500 stay, and `loadOlder` reads the others again. Without a
- * topic, it reads nothing.
+ * The newest messages of a topic, live, and older ones on request. A message replaces the earlier message with the same
+ * key, and keeps its position in the list. After every 500 live messages, only the newest 500 stay, and `loadOlder`
+ * reads the older messages again. Without a topic, the hook reads nothing.
  *
  * @example
  * const { messages, send } = useMessages<string>('rooms/lobby');
@@ -119,7 +123,7 @@ function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Bo
   }, [stores, topic, pageSize]);
 }
 
-/** The headers that the application has set. The others describe one version, or would schedule a job again. */
+/** The headers that the application has set. Other headers describe one version, or would schedule a job again. */
 function ownHeaders({ headers = {} }: Partial<Message>): Record<string, string> {
   const isOwn = (name: string): boolean => name !== encodingHeader && !name.startsWith('grapevine-');
   return Object.fromEntries(Object.entries(headers).filter(([name]) => isOwn(name)));
@@ -134,8 +138,8 @@ function isSameKind({ bytes, contentType, error }: Message, body: unknown): bool
 }
 
 /**
- * Erases a message with all its versions, or throws and changes nothing. With `endsKey`, it then deletes the key if the
- * client may, for followers of the state that do not follow erasures.
+ * Erases a message with all its versions, or throws and changes nothing. With `endsKey`, also deletes the key if the
+ * client may publish. Readers of the topic's state that do not follow erasures need that deletion.
  */
 async function removeMessage(client: Grapevine, { id, topic, key }: Message, endsKey: boolean): Promise<void> {
   if (key === undefined) return void (await client.erase(id));

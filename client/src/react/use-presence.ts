@@ -20,7 +20,7 @@ const noMembers = { members: [], count: 0, presence: undefined };
 
 /**
  * Who is in a topic, live. With a `state`, which need not be memoized, the component is a member while it is mounted.
- * Without a topic, it reads nothing.
+ * Without a topic, the hook reads nothing.
  *
  * @example
  * const { members } = usePresence('rooms/lobby', { status: 'here' });
@@ -35,7 +35,8 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
   useEffect(() => {
     if (json !== undefined) latest.current = state;
   });
-  // Components that only look share a store. Each member has its own, because each has its own state.
+  // Components that only watch the members share a store. Each member has a separate store, because each has its own
+  // state.
   const memberId = useId();
   const joined = useStore<Joined<State>>(
     topic ? ['presence', topic, isMember && memberId] : undefined,
@@ -43,7 +44,7 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
       const open = (options: PresenceOptions<State>): Promise<Presence<State>> =>
         keepTrying(() => client.presence<State>(requireTopic(topic), { ...options, signal }), signal);
       const first = isMember ? latest.current : undefined;
-      // If the state is refused, `useUpdate` reports that, and joins with the next one.
+      // If the state is refused, `useUpdate` reports that, and joins with the next state.
       const presence = await (first === undefined ? open({}) : open({ state: first }).catch(() => open({})));
       show({ presence, members: presence.members, count: presence.count });
       for await (const { members, count } of presence.changes()) show({ presence, members, count });
@@ -62,7 +63,10 @@ function encoded(state: unknown): { readonly json?: string; readonly error?: Err
   }
 }
 
-/** Sends each new state, also the one after joining, which may have changed meanwhile. Returns why it was refused. */
+/**
+ * Sends each new state, and also sends the state right after joining, because the state may have changed meanwhile.
+ * Returns the error if the state was refused.
+ */
 function useUpdate<State>(presence: Presence<State> | undefined, json: string | undefined): Error | undefined {
   const [refusal, setRefusal] = useState<{
     readonly presence: unknown;

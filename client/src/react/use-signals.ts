@@ -7,17 +7,20 @@ import type { Model } from './store.ts';
 import { useStore } from './use-store.ts';
 
 interface Signals<Body> {
-  /** Sends a signal. During an outage it is dropped, because signals can always be lost. So it is without a topic. */
+  /**
+   * Sends a signal. The signal is dropped during an outage, because signals can always be lost. It is also dropped if
+   * the hook has no topic.
+   */
   readonly send: (body: Body) => void;
-  /** Why signals do not arrive, or why the last one was refused, for example for its size. */
+  /** Why signals do not arrive, or why the last signal was refused, for example for its size. */
   readonly error: Error | undefined;
 }
 
 type Listeners<Body> = Set<{ readonly current: (signal: Signal<Body>) => void }>;
 
 /**
- * Calls `listener` for each signal of a topic, also for this client's own. It need not be memoized. If it throws, the
- * error is logged and later signals still arrive. Without a topic, it reads nothing.
+ * Calls `listener` for each signal of a topic, including the signals of this client. The listener need not be memoized.
+ * If the listener throws, the error is logged and later signals still arrive. Without a topic, the hook reads nothing.
  *
  * @example
  * const { send } = useSignals<'typing'>('rooms/lobby', ({ author }) => show(`${author} is typing`));

@@ -13,12 +13,15 @@ export interface InitialData<Data extends object, Value> {
   readonly toValue: (data: Data) => Value;
 }
 
-/** What each initial data was first used with. Another client, or other permissions, could not have read the same. */
+/**
+ * The permissions and the topic with which each initial data object was first used. The data is not reused with another
+ * client or other permissions, which might not be allowed to read it.
+ */
 const firstUses = new WeakMap<object, { readonly permissions: object | undefined; readonly topic: string }>();
 
 /**
  * Shows the store with this name, and creates it if no other component has. The name must contain everything on which
- * `create` depends, because neither function needs to be memoized. Without a name, this shows nothing.
+ * `create` depends, because `create` and `toValue` need not be memoized. Without a name, this shows nothing.
  */
 export function useStore<Value, Data extends object = never>(
   name: StoreName | undefined,

@@ -10,7 +10,10 @@ import { useStore } from './use-store.ts';
 import type { WriteOptions } from './waiting-writes.ts';
 
 export interface TopicStateOptions<Body = unknown> {
-  /** The `snapshot()` of a state that a server has read, also after JSON. The hook shows it and continues from it. */
+  /**
+   * The `snapshot()` of a state that a server has read. The snapshot may have been passed as JSON. The hook shows the
+   * snapshot and continues from it.
+   */
   readonly initial?: StateSnapshot<Body> | undefined;
 }
 
@@ -20,8 +23,8 @@ export interface LiveState<Body = unknown> {
   /** Why `state` is no longer live. */
   readonly error: Error | undefined;
   /**
-   * Replaces the message of a key. `state` shows it at once, and goes back if it is refused. Resolves when it is in the
-   * outbox, or without one, when it is stored. Rejects an empty text and empty bytes.
+   * Replaces the message of a key. `state` shows the write at once, and reverts if the write is refused. Resolves when
+   * the write is in the outbox, or, without an outbox, when the write is stored. Rejects an empty text and empty bytes.
    */
   readonly set: (key: string, body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
   /**
@@ -44,7 +47,7 @@ export interface LiveState<Body = unknown> {
 const unread: StateValue<never> = { state: undefined, refused: [] };
 
 /**
- * The newest message of each key of a topic, live, with this client's waiting writes. Without a topic, it reads
+ * The newest message of each key of a topic, live, with this client's waiting writes. Without a topic, the hook reads
  * nothing.
  *
  * @example

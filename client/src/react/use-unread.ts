@@ -5,8 +5,8 @@ import { followUnread, type UnreadCount, type UnreadOptions } from './unread-cou
 import { useStore } from './use-store.ts';
 
 /**
- * How many new messages others have written in a topic, without edits and deleted messages. Live, and 0 until it is
- * known or without a topic.
+ * How many new messages others have written in a topic, without edits and deleted messages. The count is live. It is 0
+ * until it is known, and without a topic.
  *
  * @example
  * const { count, exact } = useUnread('rooms/lobby', { since: lastReadPosition, reader: 'ada' });

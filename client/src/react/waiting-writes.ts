@@ -5,8 +5,8 @@ import { pause, retryForMs } from '../transport/retry.ts';
 import { type WaitingMessage, writeHeader } from './message-list.ts';
 
 /**
- * Keeps calls with the same name in order, although a request can be retried or overtaken. While one is under way,
- * later ones wait. They then start in the same turn, so that the client sends them in one batch.
+ * Keeps calls with the same name in order, although a request can be retried or overtaken. While a call is under way,
+ * later calls wait. They then start in the same turn, so that the client sends them in one batch.
  */
 class InOrder {
   /** By name, the calls that wait. A name is here while one of its calls is under way. */
@@ -28,11 +28,12 @@ class InOrder {
   }
 }
 
-/** A user does not look through more, and each can be as large as a picture. */
-const maxRefused = 100;
 /**
- * Time between two looks into an outbox that has messages, in milliseconds. It does not report what other tabs send.
+ * The most refused writes that are kept. A user does not look through more, and each write can be as large as a
+ * picture.
  */
+const maxRefused = 100;
+/** How often an outbox with messages is polled, in milliseconds. The outbox does not report what other tabs send. */
 const recheckMs = 5_000;
 /** Time between two checks whether the earlier writes of a key have ended, in milliseconds: less than a request. */
 const pollMs = 20;
@@ -46,7 +47,7 @@ export interface WriteChange {
 }
 
 /**
- * The writes of all hooks of a provider that are not stored yet, and those that the outbox has found refused. They
+ * The writes of all hooks of a provider that are not stored yet, and the writes that the outbox has found refused. They
  * outlast the stores, because the user may leave a topic and come back.
  */
 export class WaitingWrites {
@@ -82,7 +83,10 @@ export class WaitingWrites {
     return this.#refused.filter((write) => write.topic === topic);
   }
 
-  /** Whether a write waits that will replace a stored message. Its own write can still wait for the response. */
+  /**
+   * Whether a waiting write will replace a stored message. The write that created the message does not count: it can
+   * still be waiting for its response.
+   */
   willReplace({ topic, key, headers }: Message): boolean {
     if (key === undefined) return false;
     const writes = this.waitingIn(topic).filter((write) => write.key === key);
@@ -114,7 +118,7 @@ export class WaitingWrites {
     };
   }
 
-  /** Forgets all writes, because their author has left. Those in the outbox stay there. */
+  /** Forgets all writes, because their author has left. Writes in the outbox stay there. */
   hide(): void {
     this.#isHidden = true;
     this.#waiting.clear();
@@ -127,14 +131,18 @@ export class WaitingWrites {
     void this.#readOutbox();
   }
 
-  /** Resolves when the write is in the outbox, or without one, when it is stored. It is shown until this rejects. */
+  /**
+   * Resolves when the write is in the outbox, or, without an outbox, when the write is stored. If this rejects, the
+   * write is no longer shown.
+   */
   async publish(topic: string, key: string, body: unknown, given: WriteOptions): Promise<void> {
     const outbox = this.#outbox;
     const idempotencyKey = randomKey();
     const options = { ...given, key, idempotencyKey, headers: { ...given.headers, [writeHeader]: idempotencyKey } };
     const name = `${topic} ${key}`;
     const isLate = isBlob(body) || this.#reading.has(name);
-    // The outbox keeps a `Blob` in its place while it is read, and then reports it and the later writes in their order.
+    // The outbox reserves a position for a `Blob` while reading it, and then reports the `Blob` and the later writes in
+    // order.
     if (outbox !== undefined && isLate) return this.#inTurn(name, outbox.publish(topic, body, options));
     const draft = isLate ? await this.#inTurn(name, readDraft(topic, body, options)) : draftOf(topic, body, options);
     const message = unsentFrom(draft);
@@ -142,7 +150,8 @@ export class WaitingWrites {
     this.#apply({ state: 'waiting', message });
     try {
       if (outbox !== undefined) return await outbox.publish(topic, body, options);
-      // Not `body`: the application can change it meanwhile, and a `Blob` would be read again and overtaken.
+      // Sends the draft's text instead of `body`: the application can change `body` meanwhile, and a `Blob` would be
+      // read again and overtaken.
       const { topic: _topic, body: text, ...sent } = draft;
       await this.#order.run(name, () => this.#client.publish(topic, text, sent));
       this.#apply({ state: 'sent', message });
@@ -165,7 +174,7 @@ export class WaitingWrites {
     }
   }
 
-  /** Returns the result of `work`, but not before that of earlier calls with the same name. */
+  /** Returns the result of `work`, but not before the results of earlier calls with the same name. */
   #inTurn<Result>(name: string, work: Promise<Result>): Promise<Result> {
     const turn = Promise.allSettled([work, this.#reading.get(name)]);
     const result = turn.then(() => work);
@@ -217,7 +226,10 @@ export class WaitingWrites {
     this.#recheckLater();
   }
 
-  /** A write that was found in the outbox can be older than known ones, so all are then reported in their order. */
+  /**
+   * A write that was found in the outbox can be older than the known writes, so all writes are then reported in their
+   * order.
+   */
   #takeInOrder(stored: readonly UnsentMessage[]): void {
     const known = new Map(this.#waiting);
     if (stored.every(({ idempotencyKey }) => known.has(idempotencyKey))) return;

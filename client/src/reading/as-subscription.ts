@@ -4,8 +4,8 @@ import type { StreamEnd } from '../transport/cut-offs.ts';
  * Gives a generator its `ready`, and lets `return` abort `ended` at once: a generator would wait for its next item
  * first.
  *
- * A loop counts as one use of the subscription, when it begins. If each item counted, a loop over a busy topic
- * would seem to belong to every job that runs meanwhile.
+ * Only the start of a loop is recorded as a use of the subscription (see `cut-offs.ts`). If each item were a use, a
+ * loop over a busy topic would seem to belong to every job that runs meanwhile.
  */
 export function asSubscription<Item>(items: AsyncGenerator<Item, void>, ready: Promise<void>, ended: StreamEnd) {
   const read = items.next.bind(items);

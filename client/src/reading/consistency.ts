@@ -8,7 +8,10 @@ const headerBytes = 3;
 const originBytes = 16;
 const recordBytes = originBytes + 6;
 
-/** Subscriptions whose latest tokens are kept apart: more would take memory after they have ended. */
+/**
+ * The most subscriptions whose latest tokens are kept separately. Without a limit, ended subscriptions would keep using
+ * memory.
+ */
 const maxApart = 100;
 
 /** The length of a token with 68 origins. Twice as much is well below what servers accept. */
@@ -17,17 +20,24 @@ const writtenLength = 2_000;
 /** Everything that a client has written and read. */
 export class Coverage {
   #token: string | undefined;
-  /** The tokens of the latest writes, and of those before. Nodes come and go, so still earlier ones are dropped. */
+  /**
+   * The tokens of the latest writes, and of the writes before them. Nodes come and go, so still earlier tokens are
+   * dropped.
+   */
   #written: string | undefined;
   #writtenBefore: string | undefined;
   /**
-   * By subscription. Combining the token of every message would take longer than everything else that is done with it.
+   * The latest token per subscription, not yet combined. Combining the token of every message would take longer than
+   * everything else that is done with the message.
    */
   readonly #latest = new Map<object, string>();
-  /** What reads do not wait for. It is kept, because the tokens of open subscriptions still include it. */
+  /**
+   * The entries that reads no longer wait for. This token is kept, because the tokens of open subscriptions still
+   * include these entries.
+   */
   #abandoned: string | undefined;
 
-  /** Reads with this token include all of it. Undefined at the beginning. */
+  /** A read with this token includes everything that the client has written and read. Undefined at the beginning. */
   get token(): string | undefined {
     for (const token of this.#latest.values()) this.add(token);
     this.#latest.clear();
@@ -36,8 +46,8 @@ export class Coverage {
   }
 
   /**
-   * Covers only the client's own writes. What else it has seen includes the latest entries of all nodes, so conditions
-   * would often have to wait for a node that has just failed.
+   * Covers only the client's own writes. The full token includes the latest entries of all nodes, so with that token a
+   * conditional publish would often have to wait for a node that has just failed.
    */
   get written(): string | undefined {
     const token = this.#written && combineTokens(this.#writtenBefore, this.#written);
@@ -60,21 +70,24 @@ export class Coverage {
   }
 
   /**
-   * `required`: the token that the request contained, if the response covers it. Otherwise both are combined, which
-   * makes the token longer.
+   * Adds the token of a response. Pass the request's token as `required` if the response covers it: the new token can
+   * then replace the client's token. Otherwise the two are combined, which makes the token longer.
    */
   add(token: string, required?: string): void {
     this.#token = required === this.#token ? token : combineTokens(this.#token, token);
   }
 
-  /** Adds a token of a subscription, which covers the earlier ones of the same subscription. */
+  /** Adds a token of a subscription, which covers the earlier tokens of the same subscription. */
   advance(subscription: object, token: string): void {
     if (this.#latest.size === maxApart && !this.#latest.has(subscription)) void this.token;
     this.#latest.set(subscription, token);
   }
 }
 
-/** A token that covers what `a` and `b` cover. An unknown format is not combined: then the newer token, `b`, counts. */
+/**
+ * A token that covers what `a` and `b` cover. An unknown format is not combined: then the newer token, `b`, is
+ * returned.
+ */
 export function combineTokens(a: string | undefined, b: string): string {
   if (a === undefined || a === b) return b;
   const merged = sizesOf(a);
@@ -84,12 +97,15 @@ export function combineTokens(a: string | undefined, b: string): string {
   return encode(merged);
 }
 
-/** Whether a text of the application is a whole token. Another one in `Coverage` would make all reads fail. */
+/**
+ * Whether a string from the application is a complete, valid token. An invalid token in `Coverage` would make all reads
+ * fail.
+ */
 export function isToken(text: string): boolean {
   return encode(sizesOf(text) ?? new Map()) === text;
 }
 
-/** A token that covers entry `seq` of a log, and those before it. `origin` is in hex. */
+/** A token that covers entry `seq` of a log, and all earlier entries. `origin` is in hex. */
 export function tokenOfPlace(origin: string, seq: number): string {
   const bytesOfHex = (hex: string): string =>
     hex.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)));
@@ -130,7 +146,7 @@ function encode(sizes: ReadonlyMap<string, string>): string {
     .replaceAll('=', '');
 }
 
-/** The header of a request's token, and of a response's. */
+/** The header that carries the consistency token, in requests and in responses. */
 export const consistencyHeader = 'grapevine-consistency';
 
 /** Returns the headers of a call for which a node must have everything that `token` covers. */

@@ -17,12 +17,15 @@ interface Oldest {
   readonly createdAt: string | null;
 }
 
-/** Checks for one report. Nodes erase a message within two seconds of each other, so a check can come too early. */
+/**
+ * The most reads per reported oldest message. Nodes erase a message within two seconds of each other, so a read can
+ * come too early.
+ */
 const maxChecks = 3;
 
 /**
- * Yields the ids of those `copies` that have left the beginning of a topic. The server only reports the oldest message.
- * A copy from before that can also be a message that has reached the server's node late, so a read decides.
+ * Yields the ids of the `copies` that retention has removed from a topic. The server reports only the topic's oldest
+ * message. An older copy may have expired, or may just not have reached the server's node yet, so a read decides.
  */
 export async function* followExpirations(
   transports: Transports,

@@ -1,7 +1,7 @@
 import type { GrapevineError } from '../client-error.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
 
-/** Pauses grow up to this attempt, to 2 s. The calls have longer ones of their own, which `reconnect` can end. */
+/** Pauses grow up to this attempt, to 2 s. Inside each call, retries have longer pauses, which `reconnect` can end. */
 const lastAttempt = 3;
 
 /**

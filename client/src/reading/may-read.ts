@@ -1,6 +1,6 @@
 import { documents } from '../documents/documents.ts';
 
-/** What servers of 0.7.0 respond, because they know neither the field nor its document. */
+/** The error codes of 0.7.0 servers, because they know neither the field nor its document. */
 const unknownDocumentCodes: readonly unknown[] = ['GRAPHQL_VALIDATION_FAILED', 'OPERATION_NOT_ALLOWED'];
 
 /**

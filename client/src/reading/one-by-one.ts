@@ -1,6 +1,6 @@
 /**
  * Returns the items of lists until `signal` is aborted. Unlike a plain generator, it does nothing asynchronous for
- * items that are there: that would take as long as reading a message.
+ * items that are already buffered: that would take as long as reading a message.
  */
 export function oneByOne<Item>(
   lists: AsyncIterable<readonly Item[]>,
@@ -18,7 +18,9 @@ export function oneByOne<Item>(
   };
   const items = flatten();
   const wait = items.next.bind(items);
-  /** Calls that wait. Later ones get later items. */
+  /**
+   * The number of pending `next` calls. While any call is pending, later calls wait too, so that items stay in order.
+   */
   let waiting = 0;
   items.next = () => {
     if (waiting === 0 && hasNext()) return Promise.resolve({ done: false, value: list[at++] as Item });

@@ -5,12 +5,15 @@ import type { Coverage } from './consistency.ts';
 
 type Read<Data> = (consistencyToken: string | undefined, options: CallOptions) => Promise<Data>;
 
-/** Reads that include everything that the client has written and read, unless no node has it any more. */
+/**
+ * Read-your-writes: each read includes everything that the client has written and read, unless no node has those
+ * messages any more.
+ */
 export class OwnReads {
   readonly #coverage: Coverage;
   /**
-   * How long reads have waited because of `NOT_YET`. It spans calls, because the application may abort each before its
-   * last retry. The time between calls does not count: the nodes may have caught up in it.
+   * How long reads have waited because of `NOT_YET`. The time adds up across calls, because the application may abort
+   * each call before its last retry. The time between calls does not count: the nodes may have caught up meanwhile.
    */
   #waitedMs = 0;
 
@@ -19,8 +22,9 @@ export class OwnReads {
   }
 
   /**
-   * Calls `read` with the client's token. If no node has what it covers for `retryForMs`, one call throws `NOT_YET`
-   * with the reason, and all others continue without these messages. A condition needs only the `part` `written`.
+   * Calls `read` with the client's token. If no node has the token's entries after `retryForMs`, one call throws
+   * `NOT_YET` with the reason, and all other calls continue without these entries. A conditional publish passes
+   * `written` as `part`, and then waits only for the client's writes.
    */
   async read<Data>(
     read: Read<Data>,

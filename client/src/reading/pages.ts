@@ -6,8 +6,8 @@ import type { Api, CallOptions } from '../transport/api.ts';
 import { requireValidDates } from '../valid-dates.ts';
 
 /**
- * A node finds `key` and times by an index. For `author` and `headers` it examines about 500 messages for each page,
- * which can then have fewer messages than requested, or none, although more follow.
+ * A node finds `key` and times by an index. For `author` and `headers` it examines about 500 messages per page, which
+ * can then have fewer messages than requested, or none, although more follow.
  */
 export interface PageFilter extends MessageFilter {
   /** The earliest `createdAt`, inclusive. */
@@ -17,20 +17,23 @@ export interface PageFilter extends MessageFilter {
 }
 
 export interface PageOptions {
-  /** The oldest messages, or the first ones after `after`. At most 100. */
+  /** The oldest messages, or the first messages after `after`. At most 100. */
   readonly first?: number | undefined;
   readonly after?: string | undefined;
-  /** The newest messages, or the last ones before `before`. At most 100. */
+  /** The newest messages, or the last messages before `before`. At most 100. */
   readonly last?: number | undefined;
   readonly before?: string | undefined;
-  /** Only the newest message of each key, without keys that ended. */
+  /** Only the newest message of each key, without deleted keys. */
   readonly newestPerKey?: boolean | undefined;
   readonly filter?: PageFilter | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 // The first branch only lets TypeScript infer `Options`.
-/** `PageOptions`, but `{ first: 10, last: 10 }` does not compile. Options that may have either one do. */
+/**
+ * `PageOptions`, except that `{ first: 10, last: 10 }` does not compile. A type in which both are optional still
+ * compiles.
+ */
 export type FromOneEnd<Options> = [Options] extends [never]
   ? Options
   : [Options] extends [{ readonly first: number; readonly last: number }]

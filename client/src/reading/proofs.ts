@@ -5,8 +5,8 @@ export interface ProofData {
 }
 
 /**
- * Reads the proof of a message, unverified, with that of its erasure if there is one. `ask` sends a document with the
- * message's id. The erasure has a request of its own, because most messages have none.
+ * Reads the proof of a message, unverified, with the proof of its erasure if it was erased. `ask` sends a document with
+ * the message's id. The erasure's proof takes a second request, because most messages are not erased.
  */
 export async function readProof(ask: (document: string) => Promise<ProofData>): Promise<unknown> {
   const { inclusionProof } = await ask(documents.proof);

@@ -1,4 +1,4 @@
-/** More erasures than this do not overtake a message, or the request for a page. */
+/** How many ids are remembered. In practice, fewer erasures than this overtake a message or a page. */
 const maxIds = 10_000;
 
 /** The ids that were added last, such as those of erased messages. */

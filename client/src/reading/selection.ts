@@ -2,8 +2,8 @@
 export type Topics = string | readonly string[];
 
 /**
- * Returns a topic name for reading the present position. The token of any page covers all topics, even if its own has
- * no messages.
+ * Returns a topic name for reading the present position. The token of any page covers all topics, even if the page's
+ * topic has no messages.
  */
 export function anyTopicOf([first = '*']: readonly string[]): string {
   return String(first).replace(/\*$/, '-');

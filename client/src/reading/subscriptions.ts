@@ -15,11 +15,11 @@ import { oneByOne } from './one-by-one.ts';
 import { anyTopicOf, isSelected, type Topics } from './selection.ts';
 
 export interface SubscribeOptions {
-  /** Start after this place, for example the `consistencyToken` of a page. The present when absent. */
+  /** Start after this position, for example the `consistencyToken` of a page. Default: the current position. */
   readonly since?: string | undefined;
   /** Ends the subscription and its loop, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Skips messages that lack any of its values. */
+  /** Only messages that have all values of this filter. */
   readonly filter?: MessageFilter | undefined;
   /** Only messages that are the newest of their key, to follow the state of the topic. */
   readonly newestPerKey?: boolean | undefined;
@@ -77,8 +77,8 @@ interface FeedVariables extends SubscribeOptions {
 }
 
 /**
- * Calls `ask` until it returns the position of the present, and makes later publishes to `topics` wait for that. Throws
- * errors that a retry cannot solve, and when `signal` is aborted.
+ * Calls `ask` until it returns the current position, and makes later publishes to `topics` wait for that position.
+ * Throws errors that a retry cannot solve, and when `signal` is aborted.
  */
 async function findStart(
   api: Api,
@@ -147,7 +147,7 @@ export class Subscriptions {
     this.#open.add(ended);
     whenAborted(ended.signal, () => {
       this.#open.delete(ended);
-      // Other subscriptions show whether the connection works.
+      // If other subscriptions are open, they show whether the connection works.
       if (this.#open.size > 0) this.#api.connection.works(ended.signal);
       else this.#api.connection.remove(ended.signal);
     });
@@ -199,8 +199,8 @@ export class Subscriptions {
     let wasRefused = false;
     for (let attempt = 0; ; ) {
       try {
-        // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count
-        // as the end of the outage.
+        // Servers confirm a subscription before they ask a node, and may not ask at all. Without this read, each retry
+        // would be reported as the end of the outage.
         if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, { signal, isBrief: isBriefAttempt(attempt) });
         wasRefused = false;
         const stream = this.#streams.read<{ event: Event }>(

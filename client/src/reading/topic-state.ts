@@ -11,13 +11,16 @@ import type { Erasure, LiveMessage, SubscribeOptions } from './subscriptions.ts'
 
 /** Erased keys that are read one by one. After more of them, the whole state is read, which takes fewer requests. */
 const maxKeyReads = 10;
-/** Milliseconds for each key by which a read of the whole state is put off: at most five requests a second. */
+/**
+ * A read of the whole state is delayed by this many milliseconds per key. At 100 keys per page, that is at most five
+ * requests per second.
+ */
 const pausePerKeyMs = 2;
 
 /** A state as plain data, for example to pass it from a server to a page. */
 export interface StateSnapshot<Body = unknown> {
   readonly messages: readonly Message<Body>[];
-  /** The messages lack nothing that this token covers. */
+  /** The snapshot includes every change that this token covers. */
   readonly consistencyToken: string;
 }
 
@@ -37,7 +40,7 @@ export interface StateSource<Body> {
   readonly closing: AbortSignal;
 }
 
-/** The state of a topic: the newest message of each key, without keys that ended. */
+/** The state of a topic: the newest message of each key, without deleted keys. */
 export class TopicState<Body = unknown> {
   readonly #source: StateSource<Body>;
   readonly #messages: Map<string, Message<Body>>;
@@ -73,11 +76,11 @@ export class TopicState<Body = unknown> {
   }
 
   /**
-   * The changes since the state was read, or since the last call ended. Each is already in `messages`. A message with
-   * `endsKey` has removed its key. Reconnects by itself, and ends with the loop or with `signal`.
+   * The changes since the state was read, or since the last call ended. Each change is already in `messages`. A message
+   * with `endsKey` has removed its key. Reconnects by itself, and ends with the loop or with `signal`.
    *
-   * If the newest message of a key is erased, the previous one comes again. A key of which no message is left, after an
-   * erasure or by retention, comes as its last message with `endsKey` and an empty body.
+   * If the newest message of a key is erased, the previous message is yielded again. If no message of a key is left,
+   * after an erasure or by retention, its last message is yielded with `endsKey` and an empty body.
    *
    * @example
    * const stock = await grapevine.state<number>('stock');
@@ -106,7 +109,9 @@ export class TopicState<Body = unknown> {
     }
   }
 
-  /** Ends with `run`, which it aborts some time after the state has become stale. */
+  /**
+   * Yields changes until `run` is aborted. This method aborts `run` itself some time after the state has become stale.
+   */
   async *#follow(run: AbortController): AsyncGenerator<LiveMessage<Body>, void> {
     const { signal } = run;
     const { messages, erasures, expirations } = this.#source;
@@ -139,7 +144,7 @@ export class TopicState<Body = unknown> {
     }
   }
 
-  /** Returns what takes the place of an erased message, if the state has it. */
+  /** Returns the message that replaces an erased message, if the state contains the erased message. */
   async #afterErasure(id: string, mayRead: boolean, run: AbortController): Promise<Message<Body> | undefined> {
     const { signal } = run;
     const last = [...this.#messages.values()].find((message) => message.id === id);
@@ -147,7 +152,8 @@ export class TopicState<Body = unknown> {
       const selection = { last: 1, newestPerKey: true, filter: { key: last.key }, signal };
       return (await keepTrying(() => this.#source.page(selection), signal)).messages[0] ?? endOf(last);
     }
-    // An erasure has no key. An unknown message may have ended one, or replaced a message that was therefore skipped.
+    // An erasure names no key. If the erased message is unknown, it may have deleted a key, or have replaced a message
+    // that the subscription therefore skipped. Only a read of the whole state can tell.
     if (!this.#mustReadAll) {
       const waitMs = pauseMs(1, undefined) + this.#messages.size * pausePerKeyMs;
       pause(waitMs, signal).then(
@@ -159,7 +165,9 @@ export class TopicState<Body = unknown> {
     return last && endOf(last);
   }
 
-  /** Yields the differences. The tokens move after the last one, so that a loop which ends before it loses nothing. */
+  /**
+   * Yields the differences. The tokens move after the last difference, so that a loop which ends early loses nothing.
+   */
   async *#readAgain(signal: AbortSignal): AsyncGenerator<LiveMessage<Body>, void> {
     const { messages, consistencyToken } = await keepTrying(() => readState(this.#source.page, signal), signal);
     const stored = byKey(messages);
@@ -182,7 +190,7 @@ export async function readState<Body>(
 ): Promise<StateSnapshot<Body>> {
   const selection = { first: 100, newestPerKey: true, signal };
   let page = await readPage(selection);
-  // What changes while the other pages are read can end keys of earlier ones.
+  // Uses the token of the first page, because a change during the later pages can delete a key of an earlier page.
   const { consistencyToken } = page;
   const messages = [...page.messages];
   while (page.hasNextPage && page.endCursor !== undefined) {

@@ -21,8 +21,8 @@ import { checkMs } from './waking.ts';
 export const graphqlPath = '/web/graphql';
 
 /**
- * An attempt is brief only if this many milliseconds are left for retries: for itself, a short upload, and the pause
- * after it.
+ * An attempt is brief only if this many milliseconds are left for retries: for the attempt itself, a short upload, and
+ * the pause after it.
  */
 const briefIfLeftMs = briefMs + 4_000;
 
@@ -50,16 +50,18 @@ export interface ApiOptions {
   /** Without this option, the client uses the session of the user who has signed in at the gateway. */
   readonly token?: TokenSource;
   /**
-   * The claim `sub` that the tokens must have. Without it, the client belongs to the user of its first token. Set it if
-   * the application starts offline, so that what the outbox stores before the first token is sent as no other user.
+   * The claim `sub` that the tokens must have. Without this option, the client belongs to the user of its first token.
+   * Set it if the application starts offline, so that what the outbox stores before the first token is sent only as
+   * this user.
    */
   readonly subject?: string | undefined;
-  /** The same for the claim `iss`. Set it beside `subject` if users of several issuers share a device. */
+  /** The claim `iss` that the tokens must have. Set it beside `subject` if users of several issuers share a device. */
   readonly issuer?: string | undefined;
   /**
-   * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for
-   * example to show that the application is offline. An error that is not `retryable` needs other credentials:
-   * `SIGNED_OUT` when the user's session has ended, or why the outbox cannot send.
+   * Is called with the error when calls fail and are retried, and with `undefined` as soon as calls succeed again. Use
+   * it, for example, to show that the application is offline. An error that is not `retryable` means that the client
+   * needs other credentials: it is `SIGNED_OUT` when the user's session has ended, or else the reason why the outbox
+   * cannot send.
    */
   readonly onConnection?: (error: GrapevineError | undefined) => void;
   /** Replaces the platform's `fetch`. */
@@ -70,7 +72,7 @@ export interface ApiOptions {
 
 export interface Call {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
-  /** With its query. */
+  /** Includes the query string. */
   readonly path: string;
   /** Is sent as JSON. A function returns the body for each attempt. */
   readonly body?: unknown;
@@ -78,8 +80,8 @@ export interface Call {
   readonly headers?: JsonRequest['headers'] | (() => JsonRequest['headers']);
   /**
    * Returns the error that a response contains although its status says success. With `mayRenew`, the error `FORBIDDEN`
-   * is not final: the call is sent again with a new token, or if there is none, this function gets the same response
-   * without `mayRenew`.
+   * is not final: the call is sent again with a new token, or if there is no new token, this function gets the same
+   * response without `mayRenew`.
    */
   readonly errorIn?: (response: unknown, mayRenew: boolean) => GrapevineError | undefined;
   /** For a publish: the members of `Api.starting` that select one of its topics. Each attempt waits for them. */
@@ -110,19 +112,19 @@ export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
   /**
-   * A publish must not overtake those that select its topic: the subscription would start after the message. If one of
-   * them rejects, so does the attempt to publish.
+   * The subscriptions that have no start position yet. A publish waits for the subscriptions that select its topic,
+   * which would otherwise start after the message. If such a wait rejects, so does the attempt to publish.
    */
   readonly starting = new Set<Start>();
   readonly connection: ConnectionState;
-  /** Undefined for a client with a token. Otherwise the user's tag takes the place of the token. */
+  /** Undefined for a client with a token. With a session, the user's tag is sent instead of a token. */
   readonly session: CookieSession | undefined;
   /** The gateway's address, without a slash at the end. */
   readonly url: string;
   /** Undefined for a client without encryption. */
   readonly sealing: Sealing | undefined;
   readonly #fetch: Fetch;
-  /** Makes the requests time out that have no response yet and will be sent again. */
+  /** One function per retryable request that has no response yet. Calling the function makes the request time out. */
   readonly #unanswered = new Set<() => void>();
   /** Ends the pauses of calls, subscriptions and outboxes that wait for their next attempt. */
   readonly #pauses = new Set<() => void>();
@@ -160,9 +162,9 @@ export class Api {
   }
 
   /**
-   * Retries now, and finds out whether the connections that `fetch` keeps open still work. If not, the waiting
-   * requests are sent again. `fetch` closes a connection only when a request on it is aborted, so this sends one on
-   * each.
+   * Retries now, and finds out whether the connections that `fetch` keeps open still work. If not, the waiting requests
+   * are sent again. `fetch` closes a connection only when a request on it is aborted, so this sends one ping per
+   * connection.
    */
   async reconnect(): Promise<void> {
     for (const end of this.#pauses) end();
@@ -233,7 +235,10 @@ export class Api {
     }
   }
 
-  /** The options of one attempt. It may end early only if another one can follow; `leftMs` is the time for that. */
+  /**
+   * The options of one attempt. An attempt gets a short timeout only if a retry can follow; `leftMs` is the time left
+   * for retries.
+   */
   #optionsOf(attempt: number, leftMs: number, options: CallOptions): CallOptions {
     const isRepeated = options.retryForMs > 0 || 'isBrief' in options || options.isLongPoll;
     return {
@@ -253,14 +258,14 @@ export class Api {
     }
   }
 
-  /** Takes over a change of the session. */
+  /** Updates the credentials after the session's user has changed. */
   #enter(user: User | undefined): void {
     const { credentials } = this;
     if (user === undefined) credentials.discard(credentials.ready);
     credentials.setGrant(user ? user.tag + user.scopes : '');
   }
 
-  /** Makes one attempt. With `mayRenew`, a request that is refused for its token is sent once more with a new one. */
+  /** Makes one attempt. With `mayRenew`, a request that is refused for its token is sent once more with a new token. */
   async #sendAuthorized(call: Call, options: CallOptions, mayRenew: boolean): Promise<unknown> {
     const { credentials } = this;
     const token = credentials.ready ?? (await this.token(options.signal));
@@ -276,7 +281,8 @@ export class Api {
         try {
           if (error.code === 'REVOKED') await pause(afterRevocationMs, options.signal);
         } finally {
-          // Also if the call is aborted. Otherwise, calls with short deadlines would keep this token for ever.
+          // Discard the token even if the call is aborted. Otherwise, calls with short deadlines would keep this token
+          // for ever.
           credentials.discard(token);
         }
         return this.#sendAuthorized(call, options, false);
@@ -296,8 +302,8 @@ export class Api {
   }
 
   /**
-   * Asks the application for a token instead of one that got `FORBIDDEN`. Returns whether another one has arrived in
-   * time.
+   * Asks the application for a token to replace the token that got `FORBIDDEN`. Returns whether a new token has arrived
+   * in time.
    */
   replaceToken(forbidden: string, signal: AbortSignal | undefined): Promise<boolean> {
     return unlessAborted(
@@ -332,7 +338,10 @@ export class Api {
   }
 }
 
-/** Other calls work while a read waits for its messages (`NOT_YET`), or a signal is over its limit. */
+/**
+ * Whether an error shows that the connection is down. `NOT_YET` does not, and neither does the rate limit of a call
+ * without retries, such as a signal: other calls still work then.
+ */
 function isOutage({ code, retryable }: GrapevineError, options: CallOptions): boolean {
   return retryable && code !== 'NOT_YET' && (code !== 'RATE_LIMITED' || options.retryForMs > 0);
 }
@@ -343,8 +352,8 @@ function graphqlErrorIn(response: unknown): GrapevineError | undefined {
 }
 
 /**
- * Limits the wait for the application's function for tokens. A retry waits for the same call of it, because it may ask
- * a person to sign in.
+ * Limits the wait for the application's token function. A retry waits for the same call of that function, because the
+ * function may ask a person to sign in.
  */
 function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   let timer: ReturnType<typeof setTimeout> | undefined;

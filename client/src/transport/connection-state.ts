@@ -18,15 +18,15 @@ export class ConnectionState {
   #isProbing = false;
 
   /**
-   * `probe` makes a call. It is used during an outage while anybody listens, because nothing else may be left that
-   * retries: a page that shows "offline" in the place of its room has no subscription.
+   * `probe` makes a call. The probe runs during an outage while anybody listens, because nothing else may be left that
+   * retries. For example, a page that shows "offline" instead of its chat room has no subscription.
    */
   constructor(onChange: ConnectionListener | undefined, probe: () => Promise<unknown>) {
     if (onChange) this.#listeners.add(onChange);
     this.#probe = probe;
   }
 
-  /** Calls `listener` with the current state, and with each change. Returns a function that ends this. */
+  /** Calls `listener` with the current state, and with each change. Returns a function that removes the listener. */
   watch(listener: ConnectionListener): () => void {
     this.#listeners.add(listener);
     this.#probeSoon();
@@ -60,8 +60,8 @@ export class ConnectionState {
   }
 
   /**
-   * An outage is reported once, with its first error. One that retries cannot solve takes its place, because the user
-   * has to act.
+   * An outage is reported once, with its first error. An error that retries cannot solve replaces the first error,
+   * because the user has to act.
    */
   #update(): void {
     const errors = [...this.#failing.values()];
@@ -84,7 +84,8 @@ export class ConnectionState {
       this.#isProbing = false;
       this.#probeSoon();
     };
-    // A program for Node that has nothing else to do ends. Other platforms have numbers as timers.
+    // `unref` lets a Node program exit if it has nothing else to do. On other platforms, a timer is a number without
+    // `unref`.
     (setTimeout(probe, probeMs * (1 + Math.random())) as { unref?(): void }).unref?.();
   }
 }

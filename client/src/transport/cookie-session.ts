@@ -13,7 +13,7 @@ export const sessionHeader = 'grapevine-session';
 const timeoutMs = 10_000;
 
 export interface SignInOptions {
-  /** The page to come back to; the current one when absent. */
+  /** The page to come back to; the current page when absent. */
   readonly returnTo?: string;
   /**
    * Makes the provider ask for the password or the account, although it knows the user. `create` opens its
@@ -21,24 +21,25 @@ export interface SignInOptions {
    */
   readonly prompt?: 'login' | 'select_account' | 'consent' | 'create' | 'none';
   /**
-   * Parameters for the provider, such as `login_hint`. The gateway passes on those in
+   * Parameters for the provider, such as `login_hint`. The gateway passes on only the parameters that are listed in
    * `gateway.auth.signIn.pageParameters`.
    */
   readonly parameters?: Readonly<Record<string, string>>;
 }
 
 export interface SignOutOptions {
-  /** Then leaves the page, to end the session at the provider too. */
+  /** After signing out, navigates to the identity provider, to end the session there too. */
   readonly atProvider?: boolean;
 }
 
 /**
- * The session in the gateway's cookie. A client belongs to the first user that it sees: if another one signs in in
- * another tab, it is signed out, so that nothing of the first is sent or shown as the second's.
+ * The session in the gateway's cookie. A client belongs to the first user that it sees: if another user signs in in
+ * another tab, the client is signed out, so that no data of the first user is sent or shown as the second user's.
  */
 export interface Session {
   /**
-   * Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user.
+   * Who is signed in; undefined if there is no session. While the gateway is unreachable, the result is the last known
+   * user.
    *
    * @example
    * const user = await grapevine.session.user();
@@ -46,15 +47,15 @@ export interface Session {
    */
   user(): Promise<User | undefined>;
   /**
-   * Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends
-   * this.
+   * Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that
+   * removes the listener.
    *
    * @example
    * const stop = grapevine.session.watch((user) => show(user?.claims.name ?? 'Guest'));
    */
   watch(listener: (user: User | undefined) => void): () => void;
   /**
-   * Leaves the page for the provider's.
+   * Navigates to the identity provider's sign-in page.
    *
    * @example
    * if ((await grapevine.session.user()) === undefined) grapevine.session.signIn({ returnTo: '/rooms/lobby' });
@@ -120,7 +121,7 @@ export class CookieSession implements Session {
       returnTo: new URL(returnTo, location.href).href,
       ...(prompt && { prompt }),
     });
-    // Another user may come back.
+    // Forget the stored user, because a different user may return from the sign-in page.
     remember(this.#url, undefined);
     location.assign(`${this.#url}/auth/login?${query}`);
   }
@@ -147,8 +148,8 @@ export class CookieSession implements Session {
   }
 
   /**
-   * The tag of the user to whom this client belongs, also after the session has ended; undefined if there never was
-   * one.
+   * The tag of the user to whom this client belongs, also after the session has ended; undefined if no user has signed
+   * in.
    */
   async owner(): Promise<string | undefined> {
     if (this.#owner === undefined) await this.user();
@@ -190,7 +191,7 @@ export class CookieSession implements Session {
     }
   }
 
-  /** Takes over what was found, reports a change, and returns the new state. */
+  /** Stores the user or the error that was found, reports a change, and returns the new state. */
   #enter(found: User | GrapevineError): User | GrapevineError {
     const before = this.#state;
     this.#owner ??= userIn(found)?.tag;

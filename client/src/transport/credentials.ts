@@ -3,9 +3,9 @@ import { notify } from './notify.ts';
 import { claimsOf, type TokenClaims } from './token-claims.ts';
 
 /**
- * A token, or a function that returns a new one. The function is called when the first token is needed, whenever the
- * server no longer accepts the last one, and once for a call that the last one does not permit. All its
- * tokens must be for the same user.
+ * A token, or a function that returns a new token. The function is called when the first token is needed, whenever the
+ * server no longer accepts the last token, and once for a call that the last token does not permit. All its tokens must
+ * be for the same user.
  */
 export type TokenSource = string | (() => string | Promise<string>);
 
@@ -27,7 +27,7 @@ export class Credentials {
   #isRefused = false;
   /** A session's tag says nothing about its permissions, so its owner calls `setGrant`. */
   readonly #isSession: boolean;
-  /** The call of the application's function that has not returned. There is never a second one. */
+  /** The call of the application's function that has not returned. At most one such call is pending. */
   #loading: Promise<string> | undefined;
   /** Whether `forget` was called after that call began. */
   #isOutdated = false;
@@ -49,7 +49,7 @@ export class Credentials {
     return this.#issuer;
   }
 
-  /** Calls `listener` when the client may do other things than before. Returns a function that ends this. */
+  /** Calls `listener` when the client's permissions change. Returns a function that removes the listener. */
   watch(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -64,7 +64,7 @@ export class Credentials {
 
   /**
    * Records that a call has failed for its credentials. Until `accepted`, new tokens are not reported: a listener's
-   * read would be refused too, and fetch the next one.
+   * read would be refused too, and fetch yet another token.
    */
   refused(): void {
     this.#isRefused = true;
@@ -77,7 +77,7 @@ export class Credentials {
     notify(this.#listeners, undefined);
   }
 
-  /** Whether there can be another token than the current one. */
+  /** Whether the client can get a new token. */
   get isRenewable(): boolean {
     return typeof this.#source === 'function';
   }
@@ -106,8 +106,8 @@ export class Credentials {
   }
 
   /**
-   * Gets a token that is issued after this call. The current one stays in use until then, and if this throws, as
-   * `token` does.
+   * Gets a token that is issued after this call. The current token stays in use until then, and also if this method
+   * throws. Throws like `token`.
    */
   async renew(): Promise<string> {
     await this.#loading?.catch(() => undefined);
@@ -117,8 +117,8 @@ export class Credentials {
   }
 
   /**
-   * Tries to replace a token that lacks a permission, and returns whether there is another one. If not, it is still
-   * good for other calls.
+   * Tries to replace a token that is missing a permission, and returns whether there is a new token. If not, the old
+   * token is still good for other calls.
    */
   async replace(forbidden: string): Promise<boolean> {
     if (this.#token === forbidden) await this.#next().catch(() => undefined);
@@ -158,7 +158,7 @@ export class Credentials {
     return token;
   }
 
-  /** The first token with a subject decides who the owner is. Tokens without one cannot be told apart. */
+  /** The first token with a subject decides who the owner is. Tokens without a subject cannot be told apart. */
   #isOwners({ subject, issuer }: TokenClaims): boolean {
     if (subject === undefined) return true;
     this.#subject ??= subject;
@@ -173,8 +173,8 @@ export class Credentials {
     try {
       token = typeof this.#source === 'function' ? await this.#source() : this.#source;
     } catch (error) {
-      // Usually it could not reach its own server. An error of ours is thrown as it is, so that the application can end
-      // retries.
+      // Usually the function could not reach the application's server. A `GrapevineError` is thrown as it is, so that
+      // the application can end retries.
       if (error instanceof GrapevineError) throw error;
       throw new GrapevineError('CONNECTION_FAILED', `The function for new tokens failed: ${String(error)}`);
     }
@@ -187,7 +187,7 @@ export class Credentials {
   }
 }
 
-/** Says what came in the place of a token. It quotes nothing, because the value may contain a secret. */
+/** Says what came instead of a token. It quotes nothing, because the value may contain a secret. */
 function kindOf(value: unknown): string {
   if (typeof value !== 'string') return `a value of type ${typeof value}`;
   if (/^\s*bearer /i.test(value)) return '"Bearer" before it';

@@ -1,6 +1,7 @@
 /**
- * Notes what `close()` has cut off, for all clients together, because a job can use any of them. Nothing says which job
- * reads a stream, so a stream counts for all jobs that were running when it was opened or last used.
+ * Records which streams `close()` has cut off, so that a worker can tell that a job may have missed input. The record
+ * covers all clients, because a job can use any client. Nothing says which job reads a stream, so a stream is
+ * attributed to all jobs that were running when the stream was opened or last used.
  */
 import { endedBy, whenAborted } from './when-aborted.ts';
 
@@ -20,7 +21,8 @@ export function untilClosed(closing: AbortSignal, signal?: AbortSignal): StreamE
   let isCutOff = false;
   const ended = endedBy(closing, signal);
   whenAborted(ended.signal, () => {
-    // A state ends its inner streams by `signal`. It opens them again by itself, which is no use by a job.
+    // A `TopicState` ends its inner streams by `signal`, and reopens them by itself. That is not a use by a job, so
+    // such an end is no cut-off.
     isCutOff = closing.aborted && !signal?.aborted;
     if (isCutOff) lastCutOff = Math.max(lastCutOff, use);
   });

@@ -2,7 +2,7 @@ import { pingMs, type SilenceLimit } from './silence-limit.ts';
 import { checkMs } from './waking.ts';
 
 export interface Heartbeat {
-  /** Notes that a message has arrived. */
+  /** Records that a message has arrived. */
   heard(): void;
   /** Pings the server. Unless it responds within `checkMs`, calls `onDead` and closes the connection. */
   check(onDead?: () => void): void;

@@ -14,7 +14,10 @@ const uploadCharactersPerMs = 16;
 
 /** What web servers respond to a path that they do not pass on: an error, or the page of a single-page application. */
 const unroutedStatuses = [200, 403, 404, 405];
-/** What the gateway says then. Its code, `NOT_FOUND`, is also that of a missing message. */
+/**
+ * The gateway's message for such a path. The error code alone is ambiguous, because a missing message is `NOT_FOUND`
+ * too.
+ */
 const noRoute = 'No route has this path.';
 const routeHint = 'Check that the gateway and each proxy in front of it have a route for this path.';
 
@@ -176,7 +179,8 @@ function withCorsHint(message: string, url: string): string {
 }
 
 /**
- * The code for a response without one: not from the gateway, but from something in front of it or at a wrong address.
+ * The error code for a response that has none. Such a response comes not from the gateway, but from something in front
+ * of the gateway, or from a wrong address.
  */
 function codeOf(status: number): ErrorCode {
   if (status === 404) return 'NOT_FOUND';

@@ -10,7 +10,7 @@ export interface Listener {
   end(error?: GrapevineError): void;
 }
 
-/** The part of a WebSocket that is used, so that any implementation fits. */
+/** The part of a WebSocket that is used, so that any implementation works. */
 export interface Socket {
   readonly readyState: number;
   onopen: unknown;
@@ -31,9 +31,9 @@ const maxSubscriptions = 100;
 const messageBurst = 180;
 const messagesPerSecond = 18;
 /**
- * A connection without subscriptions stays open for this many milliseconds, because the next one often follows: a
- * program adds a job, waits for its result, and adds another. Standard WebSockets keep Node running, so a program that
- * does not call `close` exits this much later.
+ * A connection without subscriptions stays open for this many milliseconds, because the next subscription often
+ * follows: a program adds a job, waits for its result, and adds another. Standard WebSockets keep Node running, so a
+ * program that does not call `close` exits this much later.
  */
 const lingerMs = 1_000;
 
@@ -85,7 +85,10 @@ export class LiveConnection {
     return this.#isLost;
   }
 
-  /** Whether it can begin another subscription, and still end all of them at once. */
+  /**
+   * Whether the connection can take another subscription, and still has the message allowance to end all its
+   * subscriptions at once.
+   */
   get hasRoom(): boolean {
     const { size } = this.#listeners;
     return size < maxSubscriptions && this.#spend(0) >= size + 2;

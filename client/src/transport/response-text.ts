@@ -7,7 +7,8 @@ export interface TextSource {
 
 /** Returns the text of a response, and calls `onProgress` for each part of it if the response can tell. */
 export async function responseText(response: TextSource, onProgress: () => void): Promise<string> {
-  // The stream is known to have the same content only if `text` is the platform's.
+  // The stream is safe to read only if `text` is the platform's method. An application's wrapper may return other
+  // content from `text`.
   const isPlatforms = response.text === globalThis.Response?.prototype.text;
   // An application may have added streams to a platform without `TextDecoder`, such as React Native or jsdom.
   const reader = isPlatforms && globalThis.TextDecoder && response.body?.getReader?.();

@@ -23,7 +23,7 @@ export interface Received<Event> {
 /**
  * Yields the results of a subscription whose first result comes at once, and whose only field has the alias `event`.
  * Subscribes again when its stream has ended. Ends when `signal` is aborted. Throws errors that a retry cannot solve,
- * and those of the server that last from the start for `retryForMs`.
+ * and retryable server errors that persist for `retryForMs` before the first result.
  */
 export async function* resubscribe<Event>(
   { api, streams }: Transports,

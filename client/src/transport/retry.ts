@@ -26,7 +26,7 @@ export function isBriefAttempt(attempt: number): boolean {
 /** The pause before retry number `attempt`, counted from 0. At least as long as the server asked for. */
 export function pauseMs(attempt: number, error: unknown): number {
   const longest = Math.min(longestPauseMs, firstPauseMs * 2 ** attempt);
-  // No `instanceof`: the bundle of the hooks has this function too, and would get a class of its own.
+  // No `instanceof`: the bundle of the hooks has this function too, and would get a second copy of the error class.
   const asked = ((error as Partial<GrapevineError> | undefined)?.retryAfterSeconds ?? 0) * 1_000;
   return asked + longest * (0.5 + Math.random() / 2);
 }
@@ -68,7 +68,7 @@ export function reasonOf(signal: AbortSignal): unknown {
   return signal.reason ?? Object.assign(new Error('The call was aborted.'), { name: 'AbortError' });
 }
 
-/** React Native's signals lack the method with this name. */
+/** React Native's signals have no method `throwIfAborted`. */
 export function throwIfAborted(signal: AbortSignal | undefined): void {
   if (signal?.aborted) throw reasonOf(signal);
 }

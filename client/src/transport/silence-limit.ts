@@ -3,7 +3,7 @@
  * latest.
  */
 export const pingMs = 4_500;
-/** Intervals that a ping may stay without a response on a slow network: about half a minute. */
+/** How many ping intervals a ping may stay without a response on a slow network: about half a minute. */
 const patientIntervals = 6;
 /** How long losses are remembered, in milliseconds. */
 const memoryMs = 300_000;
@@ -16,12 +16,12 @@ export class SilenceLimit {
   #lostAtMs = Number.NEGATIVE_INFINITY;
   #patientUntilMs = 0;
 
-  /** Intervals after a ping without any message, after which a connection is lost. */
+  /** How many ping intervals may pass without any message before a connection is treated as lost. */
   get intervals(): number {
     return Date.now() < this.#patientUntilMs ? patientIntervals : 1;
   }
 
-  /** Records that a connection was lost in this way. Those that are lost together count once. */
+  /** Records that a connection was lost through silence. Connections that are lost together count once. */
   exceeded(): void {
     const nowMs = Date.now();
     const sinceMs = nowMs - this.#lostAtMs;

@@ -9,14 +9,18 @@ const maxWaiting = 1_000;
 const maxWaitingCharacters = 4 * 1024 * 1024;
 
 /**
- * After this long, a connection counts as stable: when it is lost, the first retry comes soon again. In milliseconds.
+ * After this long, a connection is treated as stable: when it is lost, the first retry comes soon again. In
+ * milliseconds.
  */
 const stableMs = 30_000;
 
-/** Reconnections in short succession that are no outage yet. Each makes the pause before the next one longer. */
+/**
+ * This many reconnections in short succession are not yet reported as an outage. Each reconnection makes the next pause
+ * longer.
+ */
 const quietReconnects = 2;
 
-/** A WebSocket class, or one that is still being loaded. */
+/** A WebSocket class, or a promise of a class that is still being loaded. */
 export type SocketSource = SocketConstructor | Promise<SocketConstructor>;
 
 /** What a new connection needs. */
@@ -26,7 +30,7 @@ type Access = readonly [Socket: SocketConstructor, token: string];
 interface Reconnection {
   readonly done: Promise<void>;
   readonly stop: AbortController;
-  /** Subscriptions that wait for it. */
+  /** The number of subscriptions that wait for this reconnection. */
   waiting: number;
 }
 
@@ -35,13 +39,13 @@ function completionError(): GrapevineError {
   return Object.assign(new GrapevineError('UNAVAILABLE', 'The server ended the subscription.'), { isCompletion: true });
 }
 
-/** The transport of all streams: GraphQL subscriptions that share a WebSocket, or more than one if it has no room. */
+/** The transport of all streams: GraphQL subscriptions that share a WebSocket, or several WebSockets if one is full. */
 export class Streams {
   readonly #api: Api;
   readonly #socket: SocketSource | undefined;
   readonly #silence = new SilenceLimit();
   #connections: LiveConnection[] = [];
-  /** The token with which they were opened. */
+  /** The token with which the connections were opened. */
   #token: string | undefined;
   /** For each open stream, a function that makes it return. */
   readonly #interrupts = new Set<() => void>();
@@ -74,8 +78,8 @@ export class Streams {
   }
 
   /**
-   * A connection keeps the permissions of its token. So if `token` is another one, all streams return, and their
-   * readers open them again.
+   * A connection keeps the permissions of its token. So if `token` differs from that token, all streams return, and
+   * their readers open them again.
    */
   switchToken(token: string | undefined): void {
     if (token === this.#token) return;
@@ -84,16 +88,16 @@ export class Streams {
     for (const interrupt of this.#interrupts) interrupt();
   }
 
-  /** Closes each connection as soon as its streams have ended. Later streams get new ones. */
+  /** Closes each connection as soon as its streams have ended. Later streams get new connections. */
   retire(): void {
     for (const connection of this.#connections.splice(0)) connection.retire();
   }
 
   /**
-   * Yields the data of a subscription's results, those that wait together in one list. If too many wait or the token
-   * changes, it ends the subscription, and returns once they are read. Throws `GrapevineError` when the subscription
-   * ends for another reason, and the reason of `signal` when that is aborted. With `mayRenew`, a subscription that is
-   * forbidden from the start is tried once more with a new token.
+   * Yields the data of a subscription's results; results that are buffered together come in one list. If too many
+   * results are buffered or the token changes, ends the subscription, and returns once the buffered results are read.
+   * Throws `GrapevineError` when the subscription ends for another reason, and the reason of `signal` when that is
+   * aborted. With `mayRenew`, a subscription that is forbidden from the start is tried once more with a new token.
    */
   async *read<Data>(
     query: string,
@@ -107,7 +111,8 @@ export class Streams {
     let ending: { readonly error?: GrapevineError } | undefined;
     let wake = (): void => undefined;
     const [Socket, token] = await this.#access(signal);
-    // Nothing waits between finding room on a connection and taking it, or others would take the same room.
+    // No `await` comes between finding a connection with free capacity and subscribing, or other streams could take the
+    // same capacity.
     const connection = this.#connection([Socket, token]);
     const stop = connection.subscribe(query, variables, {
       next: (data, size) => {
@@ -158,7 +163,10 @@ export class Streams {
     yield* this.read(query, variables, signal, onConnected, false);
   }
 
-  /** Sends a mutation on a connection that streams have opened. Returns undefined if there is none with room. */
+  /**
+   * Sends a mutation on a connection that streams have opened. Returns undefined if no open connection has free
+   * capacity.
+   */
   mutate(query: string, variables: object): Promise<void> | undefined {
     const connection = this.#connections.find(({ isLost, hasRoom }) => hasRoom && !isLost);
     if (connection === undefined) return undefined;
@@ -169,8 +177,8 @@ export class Streams {
   }
 
   /**
-   * Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of
-   * them.
+   * Resolves when there is a connection again. All subscriptions wait for the same attempts, which stop when no
+   * subscription waits any more.
    */
   async reconnected(signal: AbortSignal): Promise<void> {
     if (this.#reconnecting === undefined) {
@@ -192,7 +200,7 @@ export class Streams {
 
   /**
    * Throws what a retry cannot solve, and when `signal` is aborted. A connection that is replaced at the first attempt
-   * is not reported as an outage, because the gateway closes one whenever its token expires.
+   * is not reported as an outage, because the gateway closes a connection whenever its token expires.
    */
   async #reconnect(signal: AbortSignal): Promise<void> {
     if (Date.now() - this.#connectedMs > stableMs) this.#reconnects = 0;
@@ -200,7 +208,7 @@ export class Streams {
     for (let attempt = 0; ; attempt++) {
       try {
         if (attempt > 0 || this.#reconnects > quietReconnects) this.#api.connection.fails(this, last ?? lostError());
-        // Before any request: a page that is being left would otherwise not get into the back/forward cache.
+        // Pause before any request: a page that is being left would otherwise not get into the back/forward cache.
         await this.#api.pause(pauseMs(this.#reconnects++, last), signal);
         // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has
         // expired.
@@ -221,7 +229,7 @@ export class Streams {
     return unlessAborted(Promise.all([this.requireSocket(), this.#api.credentials.token()]), signal);
   }
 
-  /** Returns a connection with room for a subscription, if necessary a new one. */
+  /** Returns a connection with capacity for a subscription, and opens one if necessary. */
   #connection([Socket, token]: Access): LiveConnection {
     this.switchToken(token);
     this.#connections = this.#connections.filter(({ isLost }) => !isLost);

@@ -10,7 +10,7 @@ export interface TokenClaims {
 export function claimsOf(token: string): TokenClaims {
   try {
     const bytes = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
-    // Decodes UTF-8 without `TextDecoder`, which React Native lacks.
+    // Decodes UTF-8 without `TextDecoder`, which React Native does not have.
     const json = decodeURIComponent(escape(bytes));
     const { iat: _iat, exp: _exp, nbf: _nbf, jti: _jti, ...lasting } = JSON.parse(json);
     return { issuer: lasting.iss, subject: lasting.sub, grant: JSON.stringify(lasting) };

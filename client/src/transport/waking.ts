@@ -1,5 +1,5 @@
 /**
- * After waking, a connection counts as dead if it is silent for this many milliseconds. A phone that has slept or
+ * After waking, a connection is treated as dead if it is silent for this many milliseconds. A phone that has slept or
  * changed its network is not told that its connections are gone. On a slower network, they are replaced needlessly.
  */
 export const checkMs = 2_000;
@@ -13,7 +13,7 @@ export function whenAwake(listener: () => void, signal: AbortSignal): void {
   const onEvent = (): void => void (document.hidden || listener());
   document.addEventListener('visibilitychange', onEvent);
   globalThis.addEventListener?.('online', onEvent);
-  // Not by the option `signal`: jsdom refuses the signals of Node there.
+  // Removes the listeners by hand instead of by the option `signal`: jsdom refuses the signals of Node there.
   signal.addEventListener('abort', () => {
     document.removeEventListener('visibilitychange', onEvent);
     globalThis.removeEventListener?.('online', onEvent);

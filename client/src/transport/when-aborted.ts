@@ -3,9 +3,9 @@ const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 const passedOn = new WeakSet<object>();
 
 /**
- * Calls `callback` when `signal` is aborted, or at once if it is. Returns a function that cancels this. Any number of
- * calls can share a signal: it gets one listener, because Node warns of more than ten. `AbortSignal.any` is missing in
- * Node 20.0 and React Native.
+ * Calls `callback` when `signal` is aborted, or at once if it is aborted already. Returns a function that cancels this.
+ * Any number of calls can share a signal: the signal gets one listener, because Node warns of more than ten.
+ * `AbortSignal.any` is missing in Node 20.0 and React Native.
  */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
   if (signal.aborted) callback();
