@@ -1,6 +1,6 @@
 /**
- * Generated clients mishandle slashes in a path, and most names have one. So every endpoint with a topic, group or
- * pattern in its path has a second form, `/topics/~/messages?topic=rooms/lobby`. No name contains `~`. The paths of
+ * Generated clients mishandle slashes in a path, and most names contain a slash. So every endpoint with a topic, group
+ * or pattern in its path has a second form, `/topics/~/messages?topic=rooms/lobby`. No name contains `~`. The paths of
  * both forms have the same segments, so they match the same routes of a gateway, unless a route names a topic.
  */
 import { z } from 'zod';

@@ -81,7 +81,7 @@ export async function startWebServer(options: WebServerOptions, name: string): P
     portFlag: 'bffWeb.port or GRAPEVINE_BFF_WEB__PORT',
     drainMs,
     idleGraceMs,
-    // After a completed subscription, clients expect no further events; after a lost connection, they resume elsewhere.
+    // After a completed subscription, clients expect no more events; after a lost connection, they resume elsewhere.
     endStreams() {
       for (const response of streams) response.destroy();
     },

@@ -673,7 +673,7 @@ export class Grapevine {
     for (const outbox of this.#outboxes) outbox.close();
   }
 
-  /** This is private only for the compiler, because `grapevine/apollo` reads it from a bundle of its own. */
+  /** This is private only for the compiler, because `grapevine/apollo` reads it from a separate bundle. */
   private get transports(): ClientTransports {
     return { api: this.#api, streams: this.#streams, closing: this.#closing, reads: this.#reads };
   }

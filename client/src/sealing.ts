@@ -10,8 +10,8 @@ export const sealedType = 'application/vnd.grapevine.sealed';
 /** What `encryption` of `grapevine/encryption` returns. Several clients can share it. */
 export interface Encryption {
   /**
-   * Decrypts a body that did not come through a client, such as that of a webhook. `topic` is where it was published.
-   * Throws `DecryptionFailed`.
+   * Decrypts a body that did not come through a client, such as the body of a webhook. `topic` is where the message was
+   * published. Throws `DecryptionFailed`.
    *
    * @example
    * const { body } = await sealed.open<{ name: string }>('patients/eu', await request.text());

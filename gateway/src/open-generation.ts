@@ -35,7 +35,9 @@ export async function openGeneration(
   const { development, clock, openPoints, notifyWorkers } = dependencies;
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
-  /** Returns the part that an earlier generation has made with the same `options`, with its state, or a new one. */
+  /**
+   * Returns the part that an earlier generation has made with the same `options`, with its state, or else a new part.
+   */
   const kept = <Part>(parts: RefCountedMap<Part>, options: unknown, make: () => Part): Part =>
     resources.use(parts.acquire(JSON.stringify(options), make)).value;
   const cells = cellsOf(config);

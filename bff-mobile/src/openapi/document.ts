@@ -20,7 +20,7 @@ const tags = [
   { name: 'cluster', description: 'For operators.' },
 ];
 
-/** Version of the API. The first number is part of the path; the second one increases with every addition. */
+/** Version of the API. The first number is part of the path; the second number increases with every addition. */
 const apiVersion = '1.4';
 
 /**

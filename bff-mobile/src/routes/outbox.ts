@@ -27,7 +27,9 @@ export const maxOutboxItems = 100;
  */
 const maxQuotaWaits = 4;
 
-/** The body of an outbox. Each item is validated separately, so that an invalid item does not affect the others. */
+/**
+ * The body of an outbox. Each item is validated separately, so that an invalid item does not affect the other items.
+ */
 const outboxBodySchema = z.strictObject({
   items: z.custom<readonly unknown[]>(
     (value) => Array.isArray(value) && value.length >= 1 && value.length <= maxOutboxItems,

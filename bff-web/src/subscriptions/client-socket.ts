@@ -21,7 +21,7 @@ export interface ClientSocket {
    * the caller has to wait for `onDrain` before the next message.
    */
   send(prefix: string, shared: string, suffix: string): boolean;
-  /** Sends a close frame after the earlier messages. No further message arrives. */
+  /** Sends a close frame after the earlier messages. No more messages arrive. */
   close(code: number, reason: string): void;
   /** Closes the connection without waiting for the client. */
   terminate(): void;

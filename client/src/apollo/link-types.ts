@@ -40,7 +40,7 @@ export type Ending = 'completed' | 'interrupted';
 
 /** Carries subscriptions, and decides when a lost connection is tried again. */
 export interface Transport {
-  /** Aborting this signal ends all subscriptions, including disconnected ones. */
+  /** Aborting this signal ends all subscriptions, including subscriptions that are disconnected. */
   readonly closing?: AbortSignal;
   /** Runs a subscription on one connection. Throws `Failure` for errors of the server, and when `signal` is aborted. */
   subscribe(payload: Payload, onEvent: (result: Result) => void, signal: AbortSignal): Promise<Ending>;

@@ -21,7 +21,7 @@ interface Parts extends Pick<FeedHost, 'resumable' | 'stream' | 'questions'> {
   readonly observer: Observer;
   readonly pages: ReadPages;
   readonly lists: CachedLists | undefined;
-  /** Erasures have a subscription of their own, so an erasure can arrive before its message. */
+  /** Erasures have a separate subscription, so an erasure can arrive before its message. */
   readonly erased: RecentIds;
 }
 
@@ -207,7 +207,7 @@ export class ResumedSubscription {
     return positions[missed.indexOf(Math.max(...missed))];
   }
 
-  /** Without a query, the application keeps the events. An equal subscription continues after the last one. */
+  /** Without a query, the application keeps the events. An equal subscription continues after the last event. */
   #passEvents(start: string, placing: AbortSignal): void {
     throwIfAborted(placing);
     const { pages, operation, resumable } = this.#parts;

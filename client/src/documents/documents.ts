@@ -1,7 +1,7 @@
 /**
  * Every GraphQL document that the library sends. bff-web executes them even if it allows only persisted operations, so
  * none may do more than the caller's scopes allow by the other APIs. Servers of the previous release reject a document
- * with a field or argument that they do not know, even an unused one: a new feature gets a document of its own.
+ * with a field or argument that they do not know, even if it is unused. So a new feature gets a separate document.
  */
 import { messageAddedOf, pageArguments, pageOf, pageVariables, placedFields, selectedMessageAddedOf } from './parts.ts';
 import * as documents from './texts.ts';

@@ -136,8 +136,8 @@ export class Outbox {
   }
 
   /**
-   * The messages that wait to be sent, oldest first, including those of other tabs. A message that the storage cannot
-   * read has an empty `topic` and `body`.
+   * The messages that wait to be sent, oldest first, including the messages of other tabs. A message that the storage
+   * cannot read has an empty `topic` and `body`.
    *
    * @example
    * for (const { topic, body } of await outbox.waiting()) show({ topic, body });
@@ -167,7 +167,7 @@ export class Outbox {
   }
 
   /**
-   * How many messages wait to be sent, including those of other tabs.
+   * How many messages wait to be sent, including the messages of other tabs.
    *
    * @example
    * show(`${await outbox.size()} messages are not sent yet.`);
@@ -281,7 +281,7 @@ export class Outbox {
     const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0, isBrief, timeoutMs }).catch(
       (error: unknown) => {
         if (!isTooLarge(error)) throw error;
-        // A message that does not fit into a request even alone must not hold up the others for ever.
+        // A message that does not fit into a request even alone must not hold up the other messages for ever.
         return items.length === 1 && [{ id: undefined, error }];
       },
     );
@@ -304,7 +304,7 @@ export class Outbox {
     return this.#api.sealing?.unseal(draft) ?? draft;
   }
 
-  /** Listeners run in microtasks of their own, so that their errors do not stop the outbox. */
+  /** Listeners run in separate microtasks, so that their errors do not stop the outbox. */
   #report(state: OutboxChange['state'], draft: Draft, error?: GrapevineError): void {
     for (const listener of this.#listeners)
       queueMicrotask(() => listener({ state, message: unsentFrom(draft), error }));

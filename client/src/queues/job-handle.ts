@@ -50,8 +50,8 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /**
-   * Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly.
-   * Throws like `status`.
+   * Yields the status and its changes, and ends after the final status. A status that lasts only briefly may be left
+   * out. Throws like `status`.
    *
    * @example
    * for await (const { state, progress } of job.updates()) show({ state, progress });

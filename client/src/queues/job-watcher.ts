@@ -46,7 +46,7 @@ export class JobWatcher {
   }
 
   /**
-   * Yields the status of a job and its changes, up to a final one. Throws the reason of `signal`, and errors that a
+   * Yields the status of a job and its changes, up to a final status. Throws the reason of `signal`, and errors that a
    * retry cannot solve.
    */
   async *watch(group: string, id: string, signal: AbortSignal | undefined): AsyncGenerator<JobStatusData, void> {

@@ -14,7 +14,7 @@ export function isCausedByClose(error: unknown): boolean {
 
 /** The two steps in which a client closes. Without running jobs, both happen at once. */
 export class Shutdown {
-  /** Is aborted first: workers take no further jobs. */
+  /** Is aborted first: workers take no new jobs. */
   readonly workers = new AbortController();
   /** Is aborted when the last job has ended, or after `graceMs`: streams end, and waits throw its reason. */
   readonly closing = new AbortController();

@@ -24,7 +24,7 @@ type PageBounds = Pick<PageOptions, 'before' | 'filter'>;
 /** The newest part of a topic, with the versions of its messages. Live messages extend one end, pages the other. */
 export class History<Body> {
   #versions: Message<Body>[] = [];
-  /** Erasures have a subscription of their own, so an erasure can arrive before its message. */
+  /** Erasures have a separate subscription, so an erasure can arrive before its message. */
   readonly #erased = new RecentIds();
   /** The names of the messages of which versions were dropped. */
   #thinned = new Set<string>();

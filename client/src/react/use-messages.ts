@@ -63,9 +63,9 @@ const unread: WindowValue<never> = {
 };
 
 /**
- * The newest messages of a topic, live, and older ones on request. A message replaces the earlier message with the same
- * key, and keeps its position in the list. After every 500 live messages, only the newest 500 stay, and `loadOlder`
- * reads the older messages again. Without a topic, the hook reads nothing.
+ * The newest messages of a topic, live, and older messages on request. A message replaces the earlier message with the
+ * same key, and keeps its position in the list. After every 500 live messages, only the newest 500 stay, and
+ * `loadOlder` reads the older messages again. Without a topic, the hook reads nothing.
  *
  * @example
  * const { messages, send } = useMessages<string>('rooms/lobby');

@@ -1,7 +1,7 @@
 /** How many ids are remembered. In practice, fewer erasures than this overtake a message or a page. */
 const maxIds = 10_000;
 
-/** The ids that were added last, such as those of erased messages. */
+/** The ids that were added last, such as the ids of erased messages. */
 export class RecentIds {
   readonly #ids = new Set<string>();
 

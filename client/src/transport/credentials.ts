@@ -99,7 +99,7 @@ export class Credentials {
     if (this.#token === refused) this.#token = undefined;
   }
 
-  /** Forgets the token and the one that is being fetched, because another user may have signed in. */
+  /** Forgets the current token and any token that is being fetched, because another user may have signed in. */
   forget(): void {
     this.#token = undefined;
     this.#isOutdated = true;

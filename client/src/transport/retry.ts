@@ -18,7 +18,7 @@ export const briefMs = 8_000;
 /** After so many brief attempts, the call or the network may just be slow. */
 const briefAttempts = 3;
 
-/** Whether attempt number `attempt`, counted from 0, ends early, so that the next one can reach another gateway. */
+/** Whether attempt number `attempt`, counted from 0, ends early, so that the next attempt can reach another gateway. */
 export function isBriefAttempt(attempt: number): boolean {
   return attempt < briefAttempts;
 }

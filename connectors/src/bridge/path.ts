@@ -1,6 +1,7 @@
 /**
  * Lists the locations (topics and streams) that a message has passed before it was copied here, separated by spaces. A
- * message is never copied back to one of these locations.
+ * message is never copied back to one of these locations. The code calls a location a `place`, like the field in saved
+ * positions.
  */
 export const pathHeader = 'grapevine-path';
 

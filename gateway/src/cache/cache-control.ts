@@ -6,7 +6,7 @@ const directivePattern = /\s*([!#$%&'*+.^`|~\w-]+)(?:=(?:"((?:[^"\\]|\\.)*)"|([^
 /** Longer times mean "infinite" (RFC 9111 section 1.2.2). This number is exact in every arithmetic. */
 export const longestSeconds = 2 ** 31;
 
-/** Directives by name in lower case. If a name is repeated, the first one is used. */
+/** Directives by name in lower case. If a name is repeated, the first directive is used. */
 export class CacheDirectives {
   readonly #arguments = new Map<string, string>();
 
@@ -15,7 +15,7 @@ export class CacheDirectives {
       directivePattern.lastIndex = at;
       const [whole, name, quoted, token] = directivePattern.exec(text) ?? [];
       if (whole === undefined || name === undefined) {
-        // Skips an invalid directive up to the next comma; the others are still used.
+        // Skips an invalid directive up to the next comma; the other directives are still used.
         const comma = text.indexOf(',', at);
         at = comma === -1 ? text.length : comma + 1;
         continue;

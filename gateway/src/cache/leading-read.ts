@@ -150,7 +150,7 @@ export class LeadingRead {
     store.put(stored);
   }
 
-  /** Removes the outdated stored response, and remembers that the new one cannot be stored. */
+  /** Removes the outdated stored response, and remembers that the new response cannot be stored. */
   #markUncacheable(status: number, headers: IncomingHttpHeaders, policy: StoragePolicy): void {
     const { store } = this.#parts;
     this.#flight.settle('unshared');

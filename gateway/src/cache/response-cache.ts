@@ -185,7 +185,7 @@ export class ResponseCache {
     return { verdict: 'bypass', status: forwardedStatus('bypass'), response: await response };
   }
 
-  /** Fetches a new response while the client gets the stale one. */
+  /** Fetches a new response while the client gets the stale response. */
   #refresh(read: CacheableRead, stored: StoredResponse): void {
     if (this.#flights.find(read.uri, read.route, read.read) !== undefined) return;
     this.#lead({ ...read, client: noClient }, stored).then(

@@ -71,7 +71,7 @@ export class ResponseStore {
     return known?.key.selection.map(([name]) => name);
   }
 
-  /** Stores a response, replacing the one with the same key. */
+  /** Stores a response, replacing any response with the same key. */
   put(stored: StoredResponse): void {
     const { uri } = stored.key;
     const before = this.#byUri.get(uri)?.find(({ key }) => isSameKey(key, stored.key));

@@ -90,7 +90,7 @@ function expiresAfter({ expires }: IncomingHttpHeaders, dateMs: number, nowMs: n
   return ms === undefined ? 0 : Math.max(0, (ms - dateMs) / 1_000);
 }
 
-/** RFC 9111 section 4.2.3. The first of several ages is used; an invalid one is ignored (section 5.1). */
+/** RFC 9111 section 4.2.3. The first of several ages is used; an invalid age is ignored (section 5.1). */
 function initialAge({ age }: IncomingHttpHeaders, dateMs: number, receivedMs: number, delayMs: number): number {
   const [, statedAge = '0'] = /^\s*(\d+)\s*(?:,|$)/.exec(age ?? '') ?? [];
   const apparent = Math.max(0, (receivedMs - dateMs) / 1_000);

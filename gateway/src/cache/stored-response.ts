@@ -19,7 +19,7 @@ export interface StoragePolicy {
   /** Whether a client can accept it stale for longer than the upstream allows. */
   readonly clientMayExtend: boolean;
   /**
-   * How many seconds after it became stale it may still be sent: while a new one is fetched, and when the upstream
+   * For how many seconds a stale response may still be sent: while a new response is fetched, and when the upstream
    * fails.
    */
   readonly staleWhileRevalidateSeconds: number;

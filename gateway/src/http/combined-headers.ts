@@ -3,8 +3,8 @@ import { consistencyHeader, costHeader } from '@grapevine/shared/contracts/heade
 import type { ReceivedHeaders } from '@grapevine/shared/http-client/exchange.ts';
 
 /**
- * Headers that have a single value. If they are repeated, the first one is used. Joined by commas they would have
- * another value, or an invalid one: browsers ignore security headers that they cannot parse.
+ * Headers that have a single value. If such a header is repeated, the first value is used. Joining the values by commas
+ * would give another value, or an invalid value: browsers ignore security headers that they cannot parse.
  */
 const firstCounts = new Set([
   'age',

@@ -4,7 +4,10 @@ type FrameFormat = (header: readonly number[]) => number | undefined;
 /** A byte of flags, and four with the length. gRPC, gRPC-Web and Connect use the same format. */
 export const rpcMessages: FrameFormat = (header) => (header.length < 5 ? undefined : bigEndian(header, 1, 5));
 
-/** The second byte has the length or announces an extended one, and a masking key (RFC 6455 section 5.2). */
+/**
+ * The second byte has the length or announces an extended length, and says whether a masking key follows (RFC 6455
+ * section 5.2).
+ */
 export const webSocketFrames: FrameFormat = (header) => {
   const [, second = 0] = header;
   const length = second & 0x7f;

@@ -15,7 +15,7 @@ export function offeredBearer(headers: IncomingHttpHeaders): string | undefined 
   return offeredAfter(prefix, headers);
 }
 
-/** Returns the tag in the subprotocol `session.<tag>`, which takes the place of the header `Grapevine-Session`. */
+/** Returns the tag in the subprotocol `session.<tag>`, which replaces the header `Grapevine-Session`. */
 export function offeredSession(headers: IncomingHttpHeaders): string | undefined {
   return offeredAfter('session.', headers);
 }

@@ -42,7 +42,7 @@ export class CellAssignment {
     return value === undefined ? undefined : normalClaim(String(value));
   }
 
-  /** Returns the cell of verified claims. `issuer` is undefined for the main one. Throws `UNKNOWN_CELL`. */
+  /** Returns the cell of verified claims. `issuer` is undefined for the main issuer. Throws `UNKNOWN_CELL`. */
   ofClaims(claims: Claims, issuer: string | undefined): string {
     return (
       this.#byIssuer.get(issuer) ?? this.#cellFor(claimAt(claims, this.#claim), `The token's claim ${this.#claim}`)

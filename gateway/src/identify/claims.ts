@@ -28,7 +28,10 @@ export function callerOf(claims: Claims, issuer: Issuer, cell?: string): Caller 
   return { subject, scopes, ownScopes: ownScopesIn(claims, issuer.claims), claims, ...(cell && { cell }) };
 }
 
-/** Returns the id under which a token can be revoked, if it has one. Throws `UNAUTHENTICATED` for an invalid one. */
+/**
+ * Returns the id under which a token can be revoked, if the token has an id. Throws `UNAUTHENTICATED` for an invalid
+ * id.
+ */
 export function tokenIdOf({ jti }: Claims, issuer: Issuer): string | undefined {
   if (jti === undefined) return undefined;
   if (typeof jti !== 'string') throw invalidToken('its jti must be a string');

@@ -29,8 +29,8 @@ interface Admission {
   /** Names the caller in the error. */
   readonly whose: string;
   /**
-   * Whether this limit is wider than an earlier one. It then replaces the headers of the narrower limit only if it
-   * refuses the request.
+   * Whether this limit is wider than an earlier limit. A wider limit replaces the headers of the narrower limit only if
+   * it refuses the request.
    */
   readonly isWider?: boolean;
   readonly onRefused?: (context: RequestContext) => void;

@@ -3,7 +3,9 @@ import { LinkedList, ListEntry } from '../collections/linked-list.ts';
 import type { EdgeResponse, Places, RequestContext } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
 
-/** A response has stalled if its client has taken nothing between two checks. Most end before the first. */
+/**
+ * A response has stalled if its client has taken nothing between two checks. Most responses end before the first check.
+ */
 const checkMs = 1_000;
 /**
  * The share of a limit's slots that the slow transfers of one address may keep, even when other addresses need slots.
@@ -22,7 +24,9 @@ class Transfer extends ListEntry {
     this.response = response;
   }
 
-  /** Whether it is a stalled download, or an upload that has outlasted the timeout, with or without progress. */
+  /**
+   * Whether the transfer is a stalled download, or an upload that has outlasted the timeout, with or without progress.
+   */
   get isSlow(): boolean {
     const isStalledDownload = this.response.writableLength > 0 && this.response.bytesWritten === this.waitedAt;
     const isLongUpload = this.context.longUpload?.complete === false;
@@ -31,9 +35,10 @@ class Transfer extends ListEntry {
 }
 
 /**
- * Keeps one address from taking all slots of a limit with responses that it does not read. Refusing its requests would
- * not do, because it can send all of them before the first response stalls. So its downloads are broken off, but only
- * when another address needs their slots. The same holds for uploads that have outlasted the timeout of a request.
+ * Keeps one address from taking all slots of a limit with responses that it does not read. Refusing the address's
+ * requests would not do, because a client can send all its requests before the first response stalls. So the stalled
+ * downloads are broken off, but only when another address needs their slots. The same holds for uploads that have
+ * outlasted the timeout of a request.
  */
 export class SlowTransfers {
   readonly #clock: Clock;

@@ -66,8 +66,8 @@ function cellReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolea
 }
 
 /**
- * If one instance distrusts the gateway, requests go to the others. If all instances of a BFF do, the fault may be
- * this gateway's, and other gateways can serve the clients.
+ * If one instance distrusts the gateway, requests go to the other instances. If all instances of a BFF do, the fault
+ * may be this gateway's, and other gateways can serve the clients.
  */
 function clusterReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
   for (const { name, instances, mayBeOwnService } of bffs) {

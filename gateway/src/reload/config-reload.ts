@@ -62,7 +62,7 @@ export class ConfigReload {
   #unapplied: string | undefined;
   /** Every issuer since the start, by `iss`. Only the operator's reloads add issuers. */
   #issuers: ReadonlyMap<string, Issuer>;
-  /** Reloads run one after the other; this is the last one that was started. */
+  /** Reloads run one after the other; this is the last reload that was started. */
   #lastCheck: Promise<unknown> = Promise.resolve();
 
   constructor(options: ConfigReloadOptions) {

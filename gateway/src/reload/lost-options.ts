@@ -27,7 +27,8 @@ const guarded = [
 /** Entries may be removed from these options. */
 const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
 /**
- * Changes in these sections are rejected when the new file is the beginning of the old one: it was probably cut off.
+ * Changes in these sections are rejected when the new file is a prefix of the old file, because the new file was then
+ * probably truncated.
  */
 const guardedSections = [...collections, 'gateway.auth', 'gateway.ipAccess', 'gateway.rateLimit', 'gateway.upstreams'];
 

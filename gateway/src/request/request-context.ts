@@ -143,7 +143,7 @@ export class RequestContext {
     this.onFinished.push(streams.watch({ credential, identity, endStream }));
   }
 
-  /** Sets a header for the response, replacing an earlier one with this name. `name` is in lower case. */
+  /** Sets a header for the response, replacing an earlier header with this name. `name` is in lower case. */
   setResponseHeader(name: string, value: string): void {
     const at = headerIndex(this.responseHeaders, name);
     if (at === -1) this.responseHeaders.push(name, value);

@@ -20,7 +20,8 @@ export function isCumulative({ type }: MetricsAsJson[number]): boolean {
 
 /**
  * Adds up the counters of all workers, so that they never decrease: Prometheus would treat that as a restart and count
- * everything twice. Each report adds the increase since the worker's last one. Counts of workers that have ended stay.
+ * everything twice. Each report adds the increase since the worker's last report. Counts of workers that have ended
+ * stay.
  */
 export class CounterTotals<Worker> {
   /** By name. */

@@ -35,7 +35,7 @@ const readySchema = z.object({ type: z.literal('ready') });
 const restartBackoff = { firstMs: 100, maxMs: 5_000 };
 /** After this time a worker is treated as stable, and its failure does not add to earlier failures. */
 const stableAfterMs = 30_000;
-/** Workers that take longer are left out of reports, so that operators still see the others. */
+/** Workers that take longer are left out of reports, so that operators still see the other workers. */
 const reportMs = 2_000;
 /** Longest time for a worker to prepare a configuration. Then the change is rejected. */
 const prepareMs = 10_000;
@@ -160,7 +160,7 @@ export class Workers {
       await tell(dialogues, { kind: 'abort' });
       throw new GrapevineError('CONFIG_INVALID', String((failed.reason as Error).message), { cause: failed.reason });
     }
-    // Workers that are starting get this configuration, at the latest before they count as ready.
+    // Workers that are starting get this configuration, at the latest before they are treated as ready.
     this.#config = config;
     await tell(dialogues, { kind: 'commit' });
   }

@@ -2,7 +2,8 @@
 
 /**
  * Consistency token for reading one's own writes. In a request, it covers what the response must include; in a
- * response, it covers what the response contains. Clients see this header and the next two; the others are internal.
+ * response, it covers what the response contains. Clients see this header and the next two; the other headers are
+ * internal.
  */
 export const consistencyHeader = 'grapevine-consistency';
 

@@ -78,7 +78,7 @@ type QueryValues<Texts, Values> = {
 
 /** A request as a caller gives it: the parameters of path and query, and the members of the body. */
 export type SentRequest<Of> = Params<Of> & QueryValues<Input<Of, 'query'>, Output<Of, 'query'>> & Input<Of, 'body'>;
-/** The same as a handler gets it, with defaults. */
+/** A request as its handler gets it: decoded, and with defaults. */
 export type DecodedRequest<Of> = Params<Of> & Output<Of, 'query'> & Output<Of, 'body'>;
 export type SentResponse<Of> = Of extends { readonly response: z.ZodType } ? Input<Of, 'response'> : never;
 export type DecodedResponse<Of> = Output<Of, 'response'>;

@@ -577,8 +577,8 @@ const clusterOperations = {
     waits: repairResponseMs,
   },
   /**
-   * Makes the node forget a member that is gone for good, and tell the others. Throws `NODE_ALIVE` if the member is not
-   * gone.
+   * Makes the node forget a member that is gone for good, and tell the other nodes. Throws `NODE_ALIVE` if the member
+   * is not gone.
    */
   forget: {
     ...adminCommand,
@@ -684,7 +684,7 @@ export function scopesOf(name: OperationName): readonly Scope[] {
 
 /**
  * Returns what the speed of an operation at a node depends on: only its `cpu`, also its `disk`, or also a `majority` of
- * the voters. BFFs keep the three kinds apart, so that trouble with one kind does not hold up the others.
+ * the voters. BFFs keep the three kinds apart, so that trouble with one kind does not hold up the other kinds.
  */
 export function bottleneckOf(name: OperationName): 'cpu' | 'disk' | 'majority' {
   const operation: Operation = operations[name];

@@ -5,7 +5,8 @@ const maxShare = 0.9;
 
 /**
  * Limits how much of something each principal, and all together, may hold in this process. However high its own limit
- * is, a principal gets only nine tenths of what the others leave. So the principal who takes the most is refused first.
+ * is, a principal gets only nine tenths of what the other principals leave. So the principal who takes the most is
+ * refused first.
  */
 export class Quota {
   readonly #what: string;

@@ -2,9 +2,9 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Keeps the secrets in `folder` out of git, by its `.gitignore`. The directory ignores itself completely, unless it is
- * the top of a repository or has rules of its own: then it has the user's files too, and only the patterns in `secrets`
- * are added. Throws the error of the system.
+ * Keeps the secrets in `directory` out of git, by its `.gitignore`. The directory ignores itself completely, unless it
+ * is the top of a repository or has rules of its own: then it has the user's files too, and only the patterns in
+ * `secrets` are added. Throws the error of the system.
  */
 export function ignoreInGit(directory: string, secrets: readonly string[]): void {
   const path = join(directory, '.gitignore');

@@ -12,7 +12,7 @@ export interface GossipFacts {
 
 /**
  * Returns the nodes that run, but whose gossip is blocked. Every node's own view counts, because a node that can send
- * but not receive stays alive for the others.
+ * but not receive stays alive for the other nodes.
  */
 export function cutOffNodes<Node extends GossipFacts>(nodes: readonly Node[]): Node[] {
   const running = nodes.filter(({ reachable }) => reachable);

@@ -26,7 +26,7 @@ export interface Problem {
   readonly observers?: readonly string[];
   /** Whether the node that it is `about` may be gone for good. */
   readonly mayBeLost?: boolean;
-  /** Where it stands among the others. Default: `fault`. */
+  /** Decides where the problem is listed among the other problems. Default: `fault`. */
   readonly rank?: (typeof ranks)[number];
   /** For a `warning`: the milliseconds until it does harm, if that is known. */
   readonly dueInMs?: number;

@@ -67,8 +67,8 @@ export function readingsOf(target: string, reader: PathReader): readonly Reading
 }
 
 /**
- * The same for the path of a request, which may end in parameters. Tomcat takes `/login;jsessionid=1` for `/login`, and
- * other servers for a name with a semicolon. Neither reading leads below that name.
+ * Like `readingsOf`, for the path of a request, which may end in parameters. Tomcat takes `/login;jsessionid=1` for
+ * `/login`, and other servers for a name with a semicolon. Neither reading leads below that name.
  */
 export function targetReadingsOf(target: string, reader: PathReader): readonly Reading[] {
   const start = reader === 'raw' ? target.indexOf(';') : -1;
@@ -109,7 +109,7 @@ export function withoutPrefixes(path: PathPattern, prefixes: readonly PathPatter
 
 /**
  * Servers differ too much in how they read a raw path. But a raw path has no dot segment, so it stays below the
- * segments before its first unusual one: `/a/b%2Fc` is read as `/a/**`.
+ * segments before its first unusual segment: `/a/b%2Fc` is read as `/a/**`.
  */
 function rawReading(target: string): Reading {
   const segments = rawSegments(target);

@@ -58,7 +58,7 @@ export function exposeEventLoopLag(registry: Registry): void {
     const seconds = (): number => (delays.count === 0 ? 0 : of(delays) / 1e9);
     exposeGauge(registry, { name, help, aggregator, samples: () => [[{}, seconds()]] });
   }
-  // Registered last, so that the others are read before the measurement starts again.
+  // Registered last, so that the other metrics are read before the measurement starts again.
   const name = 'nodejs_eventloop_lag_seconds';
   registry.removeSingleMetric(name);
   new Gauge({

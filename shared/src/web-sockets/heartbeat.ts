@@ -12,7 +12,7 @@ const groups = 10;
  */
 const maxUnanswered = 2;
 
-/** Detects vanished clients and keeps the connections of the others open. */
+/** Detects vanished clients and keeps the connections of the other clients open. */
 export class Heartbeat {
   readonly #sockets = new Map<WebSocket, { readonly group: number; unanswered: number }>();
   readonly #timer = setInterval(() => this.#ping(), pingMs / groups);

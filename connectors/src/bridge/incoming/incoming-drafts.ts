@@ -24,7 +24,7 @@ export interface Draft {
 /** The topics in which routes keep their positions. */
 const ownTopics = 'bridge/';
 
-/** Turns the messages of a source into those that are published. */
+/** Turns the messages of a source into drafts to publish. */
 export class IncomingDrafts {
   readonly #place: string;
   readonly #topic: string;

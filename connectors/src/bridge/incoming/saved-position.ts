@@ -15,8 +15,8 @@ const progressSchema = z
     keyPlace: z.string().optional(),
     /**
      * Whether idempotency keys contain marks, so that two messages with one position have different keys. A route that
-     * release 0.2.0 began keeps its keys without them until its stream loses messages: it may have copied messages
-     * after its saved position, which only those keys recognize.
+     * release 0.2.0 began keeps using keys without marks until its stream loses messages: the route may have copied
+     * messages after its saved position, which only the old keys recognize.
      */
     hasMarkedKeys: z.boolean().default(false),
     /**

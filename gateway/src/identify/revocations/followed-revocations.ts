@@ -19,7 +19,7 @@ import type { Revocations } from './revocations.ts';
  * - `off`: no upstream is a BFF.
  * - `loading`: no BFF has sent the whole list since the start, or since the state was `off`.
  * - `unsupported`: the upstreams that are treated as BFFs do not know the call for revocations.
- * - `cut-off`: the list may lack the newest revocations.
+ * - `cut-off`: the list may be missing the newest revocations.
  */
 export const followStates = ['off', 'loading', 'following', 'unsupported', 'cut-off'] as const;
 export type FollowState = (typeof followStates)[number];

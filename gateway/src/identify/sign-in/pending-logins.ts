@@ -33,8 +33,8 @@ const maxReturned = 100_000;
 const namePattern = /^login-[\w-]+$/;
 
 /**
- * Sign-ins whose browser is at the provider. Each is a cookie of its own, so that several tabs can sign in at once, and
- * return to any gateway.
+ * Sign-ins whose browser is at the provider. Each sign-in has a separate cookie, so that several tabs can sign in at
+ * once, and return to any gateway.
  */
 export class PendingLogins {
   readonly #cookies: Cookies;

@@ -88,8 +88,8 @@ function isNavigation({ context, method, headers }: EdgeRequest): boolean {
 }
 
 /**
- * Links, forms and images cannot send a tag. On routes with `pages`, the browser's `Sec-Fetch-*` headers take the place
- * of the tag.
+ * Links, forms and images cannot send a tag. On routes with `pages`, the browser's `Sec-Fetch-*` headers replace the
+ * tag.
  */
 function tagOfPage(request: EdgeRequest): string | undefined {
   const isOwnPage = request.context.verdict?.pages === true && request.headers['sec-fetch-site'] === 'same-origin';

@@ -114,8 +114,9 @@ function ownApiKey({ context, headers }: EdgeRequest): SentCredential | undefine
 }
 
 /**
- * Returns the credential in the headers, or the error. Two credentials could name two callers, so they are rejected.
- * Generated clients often send the same one in every way that the description of an API allows.
+ * Returns the credential in the headers, or the error. Two credentials could name two callers, so two different
+ * credentials are rejected. Generated clients often send the same credential in every way that the description of an
+ * API allows.
  */
 function credentialIn(headers: IncomingHttpHeaders): SentCredential | GrapevineError {
   const { authorization, [apiKeyHeader]: apiKey } = headers;

@@ -28,7 +28,7 @@ export interface JwksUrlOptions {
 
 /**
  * Shortest time between two fetches caused by a token with an unknown key. That may be the issuer's new key, or an
- * invented one.
+ * invented key.
  */
 const cooldownMs = 10_000;
 /**

@@ -13,14 +13,16 @@ export interface TokenKeys {
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
   /** Returns the known keys, any of which may have signed a token without `kid`. */
   all(): readonly PinnedKey[];
-  /** Looks for new keys, as `find` does for an unknown one. Rejects with `UNAVAILABLE` while they cannot be fetched. */
+  /**
+   * Looks for new keys, as `find` does for an unknown key. Rejects with `UNAVAILABLE` while the keys cannot be fetched.
+   */
   lookForNew?(): Promise<void>;
 }
 
 /** The keys of a gateway that accepts no tokens of its main issuer. */
 export const noTokenKeys: TokenKeys = { version: 0, find: () => undefined, all: () => [] };
 
-/** Combines two sources. If both have a key with the same id, the one in `first` is used. */
+/** Combines two sources. If both have a key with the same id, the key in `first` is used. */
 export function allTokenKeys(first: TokenKeys, second: TokenKeys): TokenKeys {
   return {
     get version() {

@@ -19,7 +19,7 @@ const explanations: Readonly<Record<ShedReason, string>> = {
  * and operators are admitted longer. Checking a cached token costs only a lookup.
  */
 export function shedLoad(limits: LoadLimits, random: Random): Step {
-  // The errors are reused, because the stack trace of a new one would be much of the cost of a refusal.
+  // The errors are reused, because the stack trace of a new error would be much of the cost of a refusal.
   const refusals = new Map<string, GrapevineError>();
   const refusalFor = (reason: ShedReason): GrapevineError => {
     const retryAfterSeconds = 1 + random.below(longestRetryAfterSeconds);

@@ -24,7 +24,7 @@ const limits = {
     /** Headers of one request. More than the gateway accepts, so that clients get an error that says why. */
     maxHeaderListSize: 48 * 1024,
   },
-  /** Header lines of one request. Browsers send each cookie as a line of its own. */
+  /** Header lines of one request. Browsers send each cookie as a separate line. */
   maxHeaderListPairs: 512,
   /** Memory in MB for headers and for data that waits to be sent: 16 KB per request. */
   maxSessionMemory: 16,
@@ -167,7 +167,7 @@ export class Http2Connections {
     this.#timers = [setTimeout(ask, Math.min(portClosedMs, graceMs / 2)), setTimeout(close, graceMs)];
   }
 
-  /** Closes all connections, including those in use. */
+  /** Closes all connections, including connections in use. */
   close(): void {
     clearInterval(this.#checks);
     for (const timer of this.#timers) clearTimeout(timer);

@@ -34,8 +34,8 @@ export class Http2Request implements EdgeRequest {
   }
 
   /**
-   * The lines that the request would have in HTTP/1.1. Clients may send each cookie as a line of its own, and the host
-   * twice; if it differs, it stays repeated (RFC 9113 sections 8.2.3 and 8.3.1).
+   * The lines that the request would have in HTTP/1.1. Clients may send each cookie as a separate line, and the host
+   * twice; if the two hosts differ, both lines stay (RFC 9113 sections 8.2.3 and 8.3.1).
    */
   get rawHeaders(): readonly string[] {
     const received = this.#receivedLines;

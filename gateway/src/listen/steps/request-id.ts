@@ -11,7 +11,7 @@ const idsPerBatch = 256;
 
 /**
  * Gives every request the id under which all processes log it: a valid id from the client, else its trace id, else a
- * random one.
+ * random id.
  */
 export function requestId(random: Random): Step {
   let randomHex = '';

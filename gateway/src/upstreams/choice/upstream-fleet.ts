@@ -76,7 +76,7 @@ export class UpstreamFleet {
     return this.#retries.getOrInsertComputed(upstream, noRetries);
   }
 
-  /** Closes all connections, including those in use. */
+  /** Closes all connections, including connections in use. */
   close(): void {
     for (const { instance, check } of this.#members.values()) {
       check?.stop();

@@ -57,7 +57,7 @@ export interface AttemptedRequest {
   readonly isLongPoll: boolean;
   /** When the response must have started, by the monotonic clock. */
   readonly deadlineMs: number;
-  /** Whether the client has set a deadline, and the route has no shorter one. */
+  /** Whether the client has set a deadline, and the route has no shorter timeout. */
   readonly hasClientDeadline: boolean;
   /** Called for interim responses. */
   readonly onInterim: (status: number, headers: IncomingHttpHeaders) => void;

@@ -96,12 +96,12 @@ export class Exchange {
     return attempt;
   }
 
-  /** Returns the instance that has sent a response. It need not be the last one that was tried. */
+  /** Returns the instance that has sent a response. That need not be the last instance that was tried. */
   senderOf(response: UpstreamResponse): TriedInstance | undefined {
     return this.tried[this.#attempts.findIndex(({ settledResponse }) => settledResponse === response)];
   }
 
-  /** Cancels all attempts except the one with this response. */
+  /** Cancels all attempts except the attempt with this response. */
   cancelOthers(response: UpstreamResponse): void {
     for (const attempt of this.#attempts) if (attempt.settledResponse !== response) attempt.cancel();
   }

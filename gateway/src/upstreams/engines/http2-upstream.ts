@@ -75,7 +75,7 @@ export class Http2Upstream implements Upstream {
     return this.#connections.values().reduce((sum, connection) => sum + connection.bytesRead, 0);
   }
 
-  /** Closes all connections. The next request opens a new one. */
+  /** Closes all connections. The next request opens a new connection. */
   destroy(): void {
     // Without an error, Node ends open responses as if they were complete.
     for (const { session } of this.#connections) session.destroy(new Error('The gateway closed the connection.'));

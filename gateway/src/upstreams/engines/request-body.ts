@@ -11,13 +11,14 @@ import { ClientDisconnected } from './failures.ts';
  */
 const maxBufferedBodyBytes = 64 * 1024;
 
-/** The body of a client's request: none, a complete one, or a stream that can be read once. */
+/** The body of a client's request: none, a complete buffer, or a stream that can be read once. */
 export type RequestBody = Buffer | StreamedBody | undefined;
 
 /**
- * Returns the body of a request, after buffering a short one completely. Rejects with `ClientDisconnected` if the
- * client disconnects before, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with it. The
- * messages of a call are streamed unless all have arrived, because the client may wait for a response to the first one.
+ * Returns the body of a request, after buffering a short body completely. Rejects with `ClientDisconnected` if the
+ * client disconnects before, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with that
+ * error. The messages of a call are streamed unless all have arrived, because the client may wait for a response to the
+ * first message.
  */
 export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | Promise<RequestBody> {
   const announced = announcedBytes(request);

@@ -16,6 +16,6 @@ export interface Upstream {
    * request.
    */
   send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest;
-  /** Closes all connections, including those in use. */
+  /** Closes all connections, including connections in use. */
   destroy(): void;
 }

@@ -14,8 +14,8 @@ const closeMs = 30_000;
 const noBytes = Buffer.alloc(0);
 
 /**
- * Completes the handshake of a client whose socket a BFF has accepted, or throws `BAD_REQUEST` for an invalid one.
- * `headers` are added to the response, as alternating names and values.
+ * Completes the handshake of a client whose socket a BFF has accepted, or throws `BAD_REQUEST` for an invalid
+ * handshake. `headers` are added to the response, as alternating names and values.
  */
 export function acceptClient(
   socket: LinkedSocket,

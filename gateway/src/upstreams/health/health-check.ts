@@ -207,7 +207,7 @@ export class HealthCheck {
     return this.#timer !== undefined && showsBroken(await this.#sharedProbe());
   }
 
-  /** Starts a probe, or returns the one in progress, so that only one runs at a time. */
+  /** Starts a probe, or returns the probe in progress, so that only one probe runs at a time. */
   #sharedProbe(): Promise<ProbeResult> {
     this.#probing ??= this.#probe().finally(() => {
       this.#probing = undefined;

@@ -294,7 +294,7 @@ export class InstanceHealth implements Disposable {
   #isOverdue(call: Call, nowMs: number): boolean {
     const waitedMs = nowMs - call.startedMs;
     if (waitedMs < late.ms || !call.request.isTimed) return false;
-    // An instance that sheds load is slow because it is busy, and its ejection would overload the others.
+    // An instance that sheds load is slow because it is busy, and its ejection would overload the other instances.
     if (nowMs - this.#shedMs < late.ms) return false;
     const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
     const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));

@@ -312,7 +312,7 @@ export class UpstreamInstance implements AttemptOwner {
     this.#closeWhenUnused();
   }
 
-  /** Closes all connections, including those in use. */
+  /** Closes all connections, including connections in use. */
   close(): void {
     this.host.stop();
     this.health[Symbol.dispose]();

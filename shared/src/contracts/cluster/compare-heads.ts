@@ -75,7 +75,7 @@ async function compareOrigin(
 }
 
 /**
- * Combines the states of all origins into the worst one. A node that is behind in one log and ahead in another is
+ * Combines the states of all origins into the worst state. A node that is behind in one log and ahead in another is
  * `diverged`, which is lag and not corruption.
  */
 function summarise(origins: readonly OriginComparison[]): Pick<Comparison, 'verdict' | 'behindBy' | 'aheadBy'> {

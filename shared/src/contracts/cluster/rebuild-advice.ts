@@ -1,4 +1,4 @@
-/** What to do about a database that a node cannot read. Messages that clients can see leave `folder` out. */
+/** What to do about a database that a node cannot read. Messages that clients can see leave `directory` out. */
 export function rebuildAdvice(directory?: string): string {
   const command = ['grapevine fsck --rebuild', directory ?? []].flat().join(' ');
   return `Stop the node, and run \`${command}\`. If that fails, move its directory away: it then copies everything from the other nodes.`;

@@ -13,8 +13,8 @@ export const revocationLimits = {
   /** So that one user cannot use up `ofSessions`. */
   sessionsPerPrincipal: 1_000,
   /**
-   * Longest wait of a gateway for new revocations. A node that hangs or is cut off from the others delays them by this
-   * time.
+   * Longest wait of a gateway for new revocations. A node that hangs or is cut off from the other nodes delays
+   * revocations by this time.
    */
   waitMs: 10_000,
   /** Longest wait until the other live nodes have a new revocation. */

@@ -48,7 +48,7 @@ export function issueMessage(issue: RawIssue): string | undefined {
 
 /**
  * Leaves out the other issues of a value that has the wrong type. zod checks the length of any value that has a
- * `length`, so a text in the place of a list would also be measured against the list's limits.
+ * `length`, so a string given instead of a list would also be measured against the list's limits.
  */
 export function relevantIssues(issues: readonly z.core.$ZodIssue[]): z.core.$ZodIssue[] {
   const placeOf = ({ path }: z.core.$ZodIssue): string => JSON.stringify(path);

@@ -8,7 +8,7 @@ import { nextRunMs, type Repetition } from './repetition.ts';
 
 /** When a message is delivered for the first time: ISO 8601 with a zone. */
 const deliverAtHeader = 'grapevine-deliver-at';
-/** The same as a number of milliseconds after the publication. */
+/** The time of delivery as a delay, in milliseconds after the publication. */
 const delayHeader = 'grapevine-delay-ms';
 /** `high`, `normal` or `low`. */
 export const priorityHeader = 'grapevine-priority';
@@ -17,7 +17,7 @@ export const priorityHeader = 'grapevine-priority';
 const cronHeader = 'grapevine-cron';
 /** The time zone of that expression, such as `Europe/Berlin`. Default: UTC. */
 const timezoneHeader = 'grapevine-timezone';
-/** Only this group delivers the message. Others that read its topic skip it. */
+/** Only this group delivers the message. Other groups that read the topic skip the message. */
 export const groupHeader = 'grapevine-group';
 /** Headers that say when a message is delivered. They do not apply to its copies. */
 export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cronHeader, timezoneHeader];
@@ -198,7 +198,7 @@ export const deadLetterHeaders = {
   attempts: 'grapevine-dead-attempts',
 } as const;
 /**
- * Only in dead letters of the bridge's incoming routes: the place and the position at which the other system has the
+ * Only in dead letters of the bridge's incoming routes: the stream and the position at which the other system has the
  * message.
  */
 export const deadOriginHeader = 'grapevine-dead-origin';

@@ -22,7 +22,7 @@ export function traceRequests(
     const span = tracing.begin(method, 'server', above, { 'http.request.method': method });
     response.once('close', () => {
       const { statusCode: status } = response;
-      // The pattern that Express matched; with the path, every message would get a span name of its own.
+      // The pattern that Express matched; with the path, every message would get a different span name.
       const route = (request as { readonly route?: { readonly path?: unknown } }).route?.path;
       span.end({
         ...(typeof route === 'string' ? { name: `${method} ${route}` } : {}),

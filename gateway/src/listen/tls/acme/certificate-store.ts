@@ -50,7 +50,10 @@ export function storedCertificate(pem: string): StoredCertificate {
   return { pem, certificate: new X509Certificate(pem) };
 }
 
-/** Returns the first of `stored` for each domain that has one. A certificate can serve several domains. */
+/**
+ * Maps each domain to the first certificate in `stored` that covers the domain. A certificate can serve several
+ * domains.
+ */
 export function byDomain<Stored extends StoredCertificate>(
   stored: readonly Stored[],
   domains: readonly string[],

@@ -131,8 +131,8 @@ export class Order {
 }
 
 /**
- * Returns the certificate that the authority has issued. Throws unless it is for `domain`, and the chain has nothing
- * but certificates: a private key in it would take the place of ours (RFC 8555 section 11.4).
+ * Returns the certificate that the authority has issued. Throws unless the certificate is for `domain`, and the chain
+ * has nothing but certificates: a private key in the chain would replace the gateway's key (RFC 8555 section 11.4).
  */
 function firstOfChain(chain: string, domain: string): X509Certificate {
   if (/-----BEGIN(?! CERTIFICATE-----)/.test(chain))

@@ -6,8 +6,8 @@ import type { WebSocket } from 'ws';
 import { LinkedSocket, type SocketCarrier, type SocketRequest } from './linked-socket.ts';
 
 /**
- * Characters from which a shared text is a fragment of its own (RFC 6455 section 5.4), and is not copied behind each
- * prefix. A message of 1 MiB to 1,000 sockets would otherwise take 1 GiB.
+ * From this many characters on, a shared text is sent as a separate fragment (RFC 6455 section 5.4), and is not copied
+ * behind each prefix. A message of 1 MiB to 1,000 sockets would otherwise take 1 GiB.
  */
 const fragmentCharacters = 64 * 1024;
 

@@ -51,8 +51,9 @@ export function coverOf(path: PathPattern, { reach, all, rivals }: Entry): Cover
 }
 
 /**
- * The same for a request that also touches everything below its path, as the COPY of a directory does. The WebDAV route
- * `/dav/{file}` opens the directory `/dav/a`, but not `/dav/a/b`. So a protected `/**` still guards a COPY of `/dav/a`.
+ * Like `coverOf`, for a request that also touches everything below its path, as the COPY of a directory does. The
+ * WebDAV route `/dav/{file}` opens the directory `/dav/a`, but not `/dav/a/b`. So a protected `/**` still guards a COPY
+ * of `/dav/a`.
  */
 export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPath {
   const opensOnlyNames = reach.isWebDav && !reach.path.isPrefix;
