@@ -92,12 +92,12 @@ export function isRetryable(code: ErrorCode): boolean {
  * has no code or no text.
  */
 export function errorFrom(
-  said: unknown,
+  report: unknown,
   fallback: string,
   fallbackCode: ErrorCode = 'UPSTREAM_FAILED',
   fallbackSeconds?: number,
 ): GrapevineError {
-  const { code, message, detail, retryAfter, key, consistencyToken } = fieldsOf(said);
+  const { code, message, detail, retryAfter, key, consistencyToken } = fieldsOf(report);
   const seconds = typeof retryAfter === 'number' ? retryAfter : fallbackSeconds;
   const text = [message, detail].find((one) => typeof one === 'string');
   const error = new GrapevineError(typeof code === 'string' ? code : fallbackCode, text ?? fallback, seconds);
@@ -113,7 +113,7 @@ export function itemError(error: unknown): GrapevineError {
  * The members of an error report that hold nested fields. Any value can be read as this type: an unrelated value simply
  * yields no error code.
  */
-interface Said {
+interface ErrorReport {
   readonly extensions?: object;
   readonly details?: readonly { readonly debug?: Readonly<Record<string, unknown>> }[];
 }
@@ -122,7 +122,7 @@ interface Said {
  * GraphQL errors carry the code in `extensions`, problem documents (RFC 9457) at the top, and errors of Connect in
  * their details.
  */
-function fieldsOf(said: unknown): Readonly<Record<string, unknown>> {
-  const { extensions, details, ...fields } = (said ?? {}) as Said;
+function fieldsOf(report: unknown): Readonly<Record<string, unknown>> {
+  const { extensions, details, ...fields } = (report ?? {}) as ErrorReport;
   return details?.[0]?.debug ?? { ...fields, ...extensions };
 }

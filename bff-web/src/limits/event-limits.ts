@@ -36,7 +36,7 @@ export class EventLimits {
   /** Throws or rejects with `QUERY_TOO_COMPLEX` or `RATE_LIMITED` if the result of `event` must not be sent. */
   admit(event: unknown, result: MeasuredEvent): Promise<void> | undefined {
     const { characters } = result.size;
-    if (this.#sent === undefined || characters > this.#limit.bytes) return void this.#requireFit(result);
+    if (this.#sent === undefined || characters > this.#limit.bytes) return void this.#requireWithinLimit(result);
     const ofFeed = countedBytes(event, this.#sent);
     const counted = Math.max(ofFeed, characters);
     this.#uncounted += counted - ofFeed;
@@ -54,11 +54,11 @@ export class EventLimits {
 
   /** Quotes and escapes show only in the serialized result, so they are added to the next charge. */
   #finish(result: MeasuredEvent, counted: number): void {
-    this.#requireFit(result);
+    this.#requireWithinLimit(result);
     this.#uncounted += Math.max(0, (result.stringify?.().length ?? result.size.bytes) - counted);
   }
 
-  #requireFit({ size }: MeasuredEvent): void {
+  #requireWithinLimit({ size }: MeasuredEvent): void {
     if (size.exceeds(this.#limit.bytes)) throw this.#limit.refusal('an event');
   }
 

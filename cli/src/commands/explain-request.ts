@@ -116,7 +116,7 @@ function explain(request: RoutedRequest, handler: Route, checks: readonly Check[
     upstream: upstream === undefined ? undefined : { name: upstream, path: entry.targetFor(request.url) },
     guards: [...byGuard].map(([guard, own]) => ({
       route: guard.name,
-      needs: [...needsOf(own), ...furtherRules(guard, entry)],
+      needs: [...needsOf(own), ...additionalRules(guard, entry)],
       responds: guard === handler ? guard.config.respond?.status : undefined,
       reason: [...new Set(own.map((check) => reasonOf(check, request)))].join('; '),
     })),
@@ -137,7 +137,7 @@ function needsOf(checks: readonly Check[]): readonly string[] {
   return [...new Set(needs)];
 }
 
-function furtherRules(guard: Route, entry: Route): readonly string[] {
+function additionalRules(guard: Route, entry: Route): readonly string[] {
   const options = addedRules(guard.config, entry.config).filter((option) => !describedRules.includes(option));
   return options.map((option) => `its rule for ${option}`);
 }

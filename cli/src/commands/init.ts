@@ -64,9 +64,9 @@ Examples:
   grapevine init --cell us --nodes c.example,d.example        adds a cell`,
     )
     .action(async (options: InitOptions) => {
-      const folder = resolve(context.host.cwd(), options.out);
-      const report = await write(folder, options);
-      for (const cell of clustersIn(report)) await writeOperatorFile(folder, report, cell);
+      const directory = resolve(context.host.cwd(), options.out);
+      const report = await write(directory, options);
+      for (const cell of clustersIn(report)) await writeOperatorFile(directory, report, cell);
       const { warnings, ...printed } = report;
       const output = options.json === true ? printableJson(printed) : describe(report, options.out, context);
       context.stdout.write(`${output}\n`);
@@ -74,11 +74,11 @@ Examples:
     });
 }
 
-async function write(folder: string, hosts: Hosts): Promise<DeploymentReport> {
+async function write(directory: string, hosts: Hosts): Promise<DeploymentReport> {
   // Loaded here, because the library for certificates would delay all other commands.
   const { writeDeployment } = await import('../deployment/write-deployment.ts');
   try {
-    return await writeDeployment({ folder, hosts, clock: systemClock, random: systemRandom });
+    return await writeDeployment({ directory, hosts, clock: systemClock, random: systemRandom });
   } catch (error) {
     const { syscall, message } = error as NodeJS.ErrnoException;
     if (syscall === undefined) throw error;
@@ -96,25 +96,25 @@ function clustersIn({ hosts }: DeploymentReport): readonly (string | undefined)[
  * the first line that sets each variable, so that the operator's own lines stay.
  */
 async function writeOperatorFile(
-  folder: string,
+  directory: string,
   { hosts, gateway, gateways }: DeploymentReport,
   cell?: string,
 ): Promise<void> {
   const host = hosts.find(({ roles }) => roles.includes('gateway'))?.host;
   if (gateway === undefined) return;
-  const { cellClaim, auth } = loadConfig({ file: `${folder}/${host}/grapevine.yaml`, environment: {} }).gateway;
+  const { cellClaim, auth } = loadConfig({ file: `${directory}/${host}/grapevine.yaml`, environment: {} }).gateway;
   const others = cell === undefined ? {} : { [cellClaim]: cell };
   const { issuer, audience } = auth;
   const claims = { subject: 'operator', scopes, ttlSeconds: tokenSeconds, issuer, audience, others };
-  const key = await readTokenKey(`${folder}/secrets`, 'EdDSA');
+  const key = await readTokenKey(`${directory}/secrets`, 'EdDSA');
   const token = await signToken(claims, 'EdDSA', key, systemClock, systemRandom);
   const variables = {
     GRAPEVINE_URL: gateway,
     GRAPEVINE_TOKEN: token,
-    NODE_EXTRA_CA_CERTS: `${folder}/secrets/ca.pem`,
+    NODE_EXTRA_CA_CERTS: `${directory}/secrets/ca.pem`,
     GRAPEVINE_GATEWAYS: gateways.join(' '),
   };
-  const path = `${folder}/${operatorFileOf(cell)}`;
+  const path = `${directory}/${operatorFileOf(cell)}`;
   let text = (await readIfExists(path)) ?? '# `grapevine init` updates the next four lines. Add your own below them.\n';
   for (const [name, value] of Object.entries(variables)) {
     const line = `export ${name}='${value.replaceAll("'", "'\\''")}'`;

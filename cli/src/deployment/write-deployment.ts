@@ -43,7 +43,7 @@ const weekSeconds = 604_800;
 
 export interface DeploymentOptions {
   /** Absolute path. */
-  readonly folder: string;
+  readonly directory: string;
   readonly hosts: Hosts;
   readonly clock: Clock;
   readonly random: Random;
@@ -73,11 +73,11 @@ export interface DeploymentReport {
  * nothing to a host's directory unless all files are valid, and no change of the operator would be lost.
  */
 export async function writeDeployment(options: DeploymentOptions): Promise<DeploymentReport> {
-  const { folder, clock, random } = options;
-  const secrets = `${folder}/secrets`;
+  const { directory, clock, random } = options;
+  const secrets = `${directory}/secrets`;
   const lastRun = await readLastRun(`${secrets}/${lastRunFile}`);
-  const configs = await readConfigs(folder, lastRun);
-  requireSecrets(folder, configs);
+  const configs = await readConfigs(directory, lastRun);
+  requireSecrets(directory, configs);
   const isAdopted = checkCell(configs, options.hosts);
   addHosts(configs, options.hosts, isAdopted);
   requireSeparateCells(configs);
@@ -91,10 +91,11 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
     const domains = options.hosts.domains ?? (gateway.hadGateway ? undefined : known);
     if (domains !== undefined) gateway.setDomains(domains);
   }
-  for (const { host, text } of configs) loadConfig({ file: `${folder}/${host}/${configFile}`, text, environment: {} });
-  makeDirectory(folder);
+  for (const { host, text } of configs)
+    loadConfig({ file: `${directory}/${host}/${configFile}`, text, environment: {} });
+  makeDirectory(directory);
   const operatorFiles = [undefined, ...cells].map((cell) => `/${operatorFileOf(cell)}`);
-  ignoreInGit(folder, ['/secrets/', ...operatorFiles, ...configs.map(({ host }) => `/${host}/`)]);
+  ignoreInGit(directory, ['/secrets/', ...operatorFiles, ...configs.map(({ host }) => `/${host}/`)]);
   await makeMissingSecrets(secrets, random);
   const acmeKey = `${secrets}/${acmeKeyFile}`;
   if (gateways.some(({ domains }) => domains) && !existsSync(acmeKey)) await writePrivateFile(acmeKey, newPrivateKey());
@@ -106,10 +107,10 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   for (const config of configs) {
     const { host, addresses } = config;
     const copies: Record<string, string> = {};
-    await authority.requireOwnCertificate(`${folder}/${host}`);
+    await authority.requireOwnCertificate(`${directory}/${host}`);
     for (const [name, path] of secretsFor(config, cells)) {
       const text = texts.get(path) ?? (await readKeyFile(`${secrets}/${path}`));
-      await requireUnedited(`${folder}/${host}/${name}`, `${secrets}/${path}`, text, lastRun[host]?.copies[name]);
+      await requireUnedited(`${directory}/${host}/${name}`, `${secrets}/${path}`, text, lastRun[host]?.copies[name]);
       texts.set(path, text);
       copies[name] = hash('sha256', text);
     }
@@ -117,7 +118,7 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   }
   const hosts: HostReport[] = [];
   for (const config of configs) {
-    const dir = `${folder}/${config.host}`;
+    const dir = `${directory}/${config.host}`;
     makeDirectory(dir);
     const names = [config.host, ...Object.values(config.config.gateway.cells).flatMap((cell) => cell.hosts)];
     if (config.roles.includes('gateway')) names.push(...balancer);
@@ -135,10 +136,11 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
 }
 
 /** New secrets would replace the hosts' copies, which may be the only remaining copies, and lock out every client. */
-function requireSecrets(folder: string, configs: readonly HostConfig[]): void {
-  if (existsSync(`${folder}/secrets`) || !configs.some(({ host }) => existsSync(`${folder}/${host}/ca.pem`))) return;
+function requireSecrets(directory: string, configs: readonly HostConfig[]): void {
+  if (existsSync(`${directory}/secrets`) || !configs.some(({ host }) => existsSync(`${directory}/${host}/ca.pem`)))
+    return;
   throw new CommandError(
-    `${folder}/secrets is missing. Restore it. To replace all keys, API keys and certificates instead, create it empty.`,
+    `${directory}/secrets is missing. Restore it. To replace all keys, API keys and certificates instead, create it empty.`,
   );
 }
 
@@ -208,11 +210,11 @@ function connectHosts(configs: readonly HostConfig[], gateways: readonly HostCon
 /**
  * Returns the configurations of the hosts that have a directory. Throws `CONFIG_INVALID` for an invalid configuration.
  */
-async function readConfigs(folder: string, lastRun: LastRun): Promise<HostConfig[]> {
+async function readConfigs(directory: string, lastRun: LastRun): Promise<HostConfig[]> {
   const configs: HostConfig[] = [];
-  const entries = existsSync(folder) ? await readdir(folder, { withFileTypes: true }) : [];
+  const entries = existsSync(directory) ? await readdir(directory, { withFileTypes: true }) : [];
   for (const host of entries.flatMap((entry) => (entry.isDirectory() ? [entry.name] : [])).sort()) {
-    const file = `${folder}/${host}/${configFile}`;
+    const file = `${directory}/${host}/${configFile}`;
     if (!existsSync(file)) continue;
     loadConfig({ file, environment: {} });
     configs.push(new HostConfig(host, decodeText(await readFile(file)), lastRun[host]?.addresses));

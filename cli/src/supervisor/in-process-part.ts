@@ -76,11 +76,11 @@ export class InProcessPart implements Part {
   async #reportWhenReady(): Promise<void> {
     const { plan, fetch, onEvent, ownPid } = this.#options;
     const signal = this.#service.stopping;
-    const noteReason = (reason: string): void => {
+    const recordReason = (reason: string): void => {
       this.#unready = reason;
     };
     // Rejects only when this part is stopped.
-    await waitUntilReady(plan.readiness, signal, fetch, noteReason).catch(() => {});
+    await waitUntilReady(plan.readiness, signal, fetch, recordReason).catch(() => {});
     if (signal.aborted) return;
     onEvent({ type: 'ready', name: plan.name, pid: ownPid, restarted: this.#wasReady });
     this.#wasReady = true;

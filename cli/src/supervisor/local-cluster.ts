@@ -23,7 +23,7 @@ import { readProcessStat } from './process-stat.ts';
 import { recordProcesses, remainingProcesses, removeProcessRecord } from './run-record.ts';
 import { makeMissingSecrets } from './secrets.ts';
 import { type SlowStart, Supervisor, type SupervisorOptions } from './supervisor.ts';
-import { noteVoters } from './voter-change.ts';
+import { recordVoters } from './voter-change.ts';
 
 export interface LocalClusterOptions
   extends PlanOptions,
@@ -73,7 +73,7 @@ export async function runLocalCluster(
     await waitForPredecessor(dataDir, host, observer);
     await requireFreePorts(plan.stages.flat().flatMap(({ ports }) => ports));
     await makeMissingSecrets(secretsDir(dataDir), systemRandom);
-    noteVoters(dataDir, plan.voters);
+    recordVoters(dataDir, plan.voters);
     await supervise(plan, options, observer, stop);
   } finally {
     await unlock();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
-import { noteVoters } from './voter-change.ts';
+import { recordVoters } from './voter-change.ts';
 
 test('voters abstain after a change of their list, and only then', async () => {
   await using directory = await temporaryFolder();
@@ -10,7 +10,7 @@ test('voters abstain after a change of their list, and only then', async () => {
   for (const name of used) mkdirSync(`${directory.path}/${name}`);
   const votesAfter = (voters) => {
     for (const name of used) writeFileSync(`${directory.path}/${name}/queue-votes`, 'voted');
-    noteVoters(directory.path, voters);
+    recordVoters(directory.path, voters);
     return used.map((name) => readFileSync(`${directory.path}/${name}/queue-votes`, 'utf8').trim());
   };
   assert.deepEqual(votesAfter(['node-1']), ['voted', 'voted']);

@@ -6,7 +6,7 @@ import { CommandError } from '../command-error.ts';
  * then form a majority that is missing settlements. So after a change, each voter abstains until it has the data of the
  * other voters, like a voter that was restored from a backup.
  */
-export function noteVoters(dataDir: string, voters: readonly string[]): void {
+export function recordVoters(dataDir: string, voters: readonly string[]): void {
   const path = `${dataDir}/voters`;
   const list = `${voters.toSorted().join(' ')}\n`;
   try {

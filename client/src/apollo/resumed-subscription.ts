@@ -94,7 +94,7 @@ export class ResumedSubscription {
   }
 
   /** Whether the subscription's query has matching lists, and each of them is loading, was evicted or has failed. */
-  #lacksResponse(): boolean {
+  #isResponseMissing(): boolean {
     const lists = this.#matchingLists(this.#ownQueries());
     return lists.length > 0 && !lists.some(({ isLoaded }) => isLoaded);
   }
@@ -123,7 +123,7 @@ export class ResumedSubscription {
     const list = this.#ownList();
     if (list?.position !== undefined) return this.#feed(list.position, list.name);
     // If the running feed continues no list, it need not be restarted.
-    if (isSame && this.#feeding && this.#feeding.name === undefined && !this.#lacksResponse()) return;
+    if (isSame && this.#feeding && this.#feeding.name === undefined && !this.#isResponseMissing()) return;
     this.#endEvents();
     await Promise.all(pages.underWay(resumable));
     throwIfAborted(signal);
@@ -138,7 +138,7 @@ export class ResumedSubscription {
     const present = this.#parts.questions.presentPosition(signal);
     await present.catch(() => undefined);
     // A query that is refused shows its error. Its next response calls `#place` again.
-    if (this.#lacksResponse() && !(await refetch(() => this.#ownQueries(), signal))) return;
+    if (this.#isResponseMissing() && !(await refetch(() => this.#ownQueries(), signal))) return;
     const position = await present;
     throwIfAborted(signal);
     this.#feed(position, undefined);
@@ -176,7 +176,7 @@ export class ResumedSubscription {
   /** The list accepts an event only if its token equals `before`, so the link never has to decode a token. */
   #deliverToQuery(result: Result, name: string | undefined, before: string, after: string): void {
     // `updateQuery` expects a response. An evicted list gets the event with its next page.
-    if (this.#lacksResponse()) return void this.#placeSoon();
+    if (this.#isResponseMissing()) return void this.#placeSoon();
     const isWritten = this.#deliver(result, (list) => {
       if (list.name !== name) return null;
       if (list.position === before) return after;

@@ -4,7 +4,7 @@ import { maxReasonLength, maxStackLength } from '../queues/job-limits.ts';
 import type { JobStatusData } from '../queues/job-status.ts';
 import type { JobSealer } from '../sealing.ts';
 import type { Key, Keyring } from './keyring.ts';
-import { type Binding, fromUtf8, keyIdOf, open, roomIn, seal, utf8 } from './sealed-text.ts';
+import { type Binding, capacityIn, fromUtf8, keyIdOf, open, seal, utf8 } from './sealed-text.ts';
 
 export function jobSealer(key: Key, group: string): JobSealer {
   return {
@@ -25,7 +25,7 @@ export function jobSealer(key: Key, group: string): JobSealer {
 /** Seals as much of a text as fits into this many characters. */
 function sealStart(key: Key, binding: Binding, text: string, characters: number): Promise<string> {
   // `encodeInto` writes only whole characters.
-  const start = new Uint8Array(roomIn(characters, key));
+  const start = new Uint8Array(capacityIn(characters, key));
   const { written } = new TextEncoder().encodeInto(text, start);
   return seal(key, binding, start.subarray(0, written));
 }

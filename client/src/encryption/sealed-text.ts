@@ -22,7 +22,7 @@ export function keyIdOf(text: unknown): string | undefined {
 }
 
 /** How many bytes fit into a sealed text of this many characters. */
-export function roomIn(characters: number, { id }: Key): number {
+export function capacityIn(characters: number, { id }: Key): number {
   return Math.floor((characters - `"gv1:${id}:"`.length) / 4) * 3 - nonceBytes - tagBytes;
 }
 

@@ -75,7 +75,7 @@ export class Batch {
       while (this.#open.size > 0) {
         let next = this.#next(this.#after);
         if (next.length === 0) next = this.#next([]);
-        await (next.length > 0 ? this.#request(next) : this.#awaitRoom());
+        await (next.length > 0 ? this.#request(next) : this.#awaitFreeSpace());
       }
     } catch (error) {
       // The error is not about a single message, so more requests would fail in the same way.
@@ -105,7 +105,7 @@ export class Batch {
     return next;
   }
 
-  async #awaitRoom(): Promise<void> {
+  async #awaitFreeSpace(): Promise<void> {
     const stop = new AbortController();
     this.#current = { publishes: [], stop };
     await pause(this.#full.waitMs ?? 0, stop.signal).catch(() => undefined);

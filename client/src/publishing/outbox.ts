@@ -45,9 +45,9 @@ export interface OutboxOptions {
 }
 
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
-const placeDigits = 16;
+const sequenceDigits = 16;
 /** The sequence number follows the prefix of a key, and comes before the mark of the author, if there is one. */
-const placePattern = /^\d{16}[@/]/;
+const sequencePattern = /^\d{16}[@/]/;
 
 /**
  * How long the outbox waits for the first token to learn who its user is, in milliseconds. Writing must work offline.
@@ -95,7 +95,7 @@ export class Outbox {
   readonly #passed = new Map<string, string>();
   /** Ends the wait for free space after `QUEUE_FULL`. */
   #waiting: AbortController | undefined;
-  #lastPlace = 0;
+  #lastSequence = 0;
   /** The size limit of a request. After a failure, the limit stays low until the outbox is empty. */
   #maxCharacters = charactersPerRequest;
   /** The item that could not be read last, and how often in a row. */
@@ -208,13 +208,13 @@ export class Outbox {
     const prefix = await this.#prefix();
     if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
     // The clock may have been set back since an earlier page stored its messages.
-    this.#lastPlace ||= Number.parseInt((await this.#keys()).at(-1)?.slice(prefix.length) ?? '0', 10);
-    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
-    const place = String(this.#lastPlace).padStart(placeDigits, '0');
+    this.#lastSequence ||= Number.parseInt((await this.#keys()).at(-1)?.slice(prefix.length) ?? '0', 10);
+    this.#lastSequence = Math.max(this.#lastSequence + 1, Date.now() * 1_000);
+    const sequence = String(this.#lastSequence).padStart(sequenceDigits, '0');
     await this.#learnUser();
     const plain = await this.#plain(draft);
     // The key at the end tells apart what two tabs store in the same moment.
-    const key = `${prefix}${place}${this.#author}/${draft.idempotencyKey}`;
+    const key = `${prefix}${sequence}${this.#author}/${draft.idempotencyKey}`;
     if (draft.body.length > maxBodyLength) {
       // `onRefused` may publish, which waits for this call. Nothing was stored, so a failed removal does no harm.
       const tooLarge = new GrapevineError('PAYLOAD_TOO_LARGE', 'The message is too large.');
@@ -243,7 +243,7 @@ export class Outbox {
           mayHaveMore = await inOneTab(this.#name, () => this.#sendNext(isBriefAttempt(attempt)));
           if (attempt > 0 && !signal.aborted) connection.works(this);
         }
-        if (!this.#mustLookAgain && !signal.aborted) await this.#awaitRoom();
+        if (!this.#mustLookAgain && !signal.aborted) await this.#awaitFreeSpace();
       } catch (error) {
         this.#mustLookAgain = true;
         this.#maxCharacters = charactersAfterFailure;
@@ -263,7 +263,7 @@ export class Outbox {
    * If messages wait for free space after `QUEUE_FULL`, resolves when they can be sent again, or when new messages have
    * been stored.
    */
-  async #awaitRoom(): Promise<void> {
+  async #awaitFreeSpace(): Promise<void> {
     const { waitMs } = this.#full;
     if (waitMs === undefined) return this.#passed.clear();
     this.#waiting = new AbortController();
@@ -366,9 +366,9 @@ export class Outbox {
     if (prefix === undefined) return [];
     // The storage may also have the application's own keys, and the keys of outboxes with longer names.
     const keys = (await this.#storage.getAllKeys())
-      .filter((key) => key.startsWith(prefix) && placePattern.test(key.slice(prefix.length)))
+      .filter((key) => key.startsWith(prefix) && sequencePattern.test(key.slice(prefix.length)))
       .sort();
-    const authorIn = (key: string): string => key.slice(prefix.length + placeDigits).split('/')[0] ?? '';
+    const authorIn = (key: string): string => key.slice(prefix.length + sequenceDigits).split('/')[0] ?? '';
     if (keys.some(authorIn)) await learnUser();
     const author = this.#author;
     // Until a token arrives, the user may be known only in part. With the mark `@ada`, the keys marked `@ada@ISSUER`

@@ -10,7 +10,7 @@ export type PublishResult =
   | { readonly id?: undefined; readonly error: GrapevineError };
 
 /** A message, and the index of its result. */
-type Placed = readonly [index: number, draft: Draft];
+type IndexedDraft = readonly [index: number, draft: Draft];
 
 /**
  * Publishes messages in one request after another, or all in one if they are `atomic`. Returns one result per message.
@@ -27,8 +27,8 @@ export async function publishAll(
   const blocked = new Map<string, GrapevineError>();
   const laneOf = ({ topic }: Draft): string => (mode.inOrder ? '' : topic);
 
-  const send = async (part: readonly Placed[]): Promise<void> => {
-    const sent: Placed[] = [];
+  const send = async (part: readonly IndexedDraft[]): Promise<void> => {
+    const sent: IndexedDraft[] = [];
     for (const [index, draft] of part) {
       const error = blocked.get(laneOf(draft));
       if (error) results[index] = { error };

@@ -74,9 +74,9 @@ export class History<Body> {
    */
   add(message: Message<Body>): void {
     if (this.#erased.has(message.id)) return;
-    const place = this.#placeOf(+message.createdAt + 1);
-    if (this.#versions.slice(this.#placeOf(+message.createdAt), place).some(({ id }) => id === message.id)) return;
-    this.#versions.splice(place, 0, message);
+    const index = this.#indexAt(+message.createdAt + 1);
+    if (this.#versions.slice(this.#indexAt(+message.createdAt), index).some(({ id }) => id === message.id)) return;
+    this.#versions.splice(index, 0, message);
     if (++this.#arrivals < keptMessages) return;
     this.#dropOldest();
     this.#thin();
@@ -127,7 +127,7 @@ export class History<Body> {
     const times = [this.listed.at(-keptMessages)?.writtenAt, this.#versions.at(-maxVersions)?.createdAt];
     const [until] = times.flatMap((time) => time ?? []).sort((a, b) => +b - +a);
     if (until === undefined) return;
-    const dropped = this.#versions.splice(0, this.#placeOf(+until));
+    const dropped = this.#versions.splice(0, this.#indexAt(+until));
     // What lies before `fromMs` is in the older pages anyway.
     if (dropped.length === 0 || +until <= this.#fromMs) return;
     this.#older = { filter: { until } };
@@ -135,9 +135,9 @@ export class History<Body> {
   }
 
   /** The number of versions that were created before `ms`. Searches from the end. */
-  #placeOf(ms: number): number {
-    let place = this.#versions.length;
-    while (place > 0 && Number(this.#versions[place - 1]?.createdAt) >= ms) place--;
-    return place;
+  #indexAt(ms: number): number {
+    let index = this.#versions.length;
+    while (index > 0 && Number(this.#versions[index - 1]?.createdAt) >= ms) index--;
+    return index;
   }
 }

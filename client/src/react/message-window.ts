@@ -133,7 +133,7 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
   #use(history: History<Body>, position: string): void {
     this.#history = history;
     this.#position = position;
-    for (const version of history.versions) this.#writes.noteArrival(version);
+    for (const version of history.versions) this.#writes.recordArrival(version);
     this.#host.changed();
   }
 
@@ -145,7 +145,7 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
       if (++recent.count > maxBacklog) return 'incomplete';
       this.#position = message.consistencyToken;
       this.#history.add(message);
-      this.#writes.noteArrival(message);
+      this.#writes.recordArrival(message);
       if (message.endsKey) this.#refill();
       else this.#host.changed();
     }

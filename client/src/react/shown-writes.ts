@@ -55,7 +55,7 @@ export class ShownWrites<Body> {
    * Records that a stored message has arrived. Stops showing its write, and the earlier writes with the same key, which
    * the subscription of a state may skip. Returns the message's write, if that write was shown.
    */
-  noteArrival({ headers }: Pick<Message, 'headers'>): UnsentMessage<Body> | undefined {
+  recordArrival({ headers }: Pick<Message, 'headers'>): UnsentMessage<Body> | undefined {
     const arrived = this.#shown.get(headers[writeHeader] ?? '');
     if (arrived === undefined) return undefined;
     for (const [id, write] of this.#shown) {

@@ -52,10 +52,10 @@ export class StateView<Body> implements Model<StateValue<Body>> {
     const state = await keepTrying(() => this.#client.state<Body>(this.#topic, { snapshot, signal }), signal);
     if (signal.aborted) return;
     this.#stored = state.messages;
-    for (const message of state.messages.values()) this.#noteArrival(message);
+    for (const message of state.messages.values()) this.#recordArrival(message);
     if (snapshot === undefined) this.#host.changed();
     for await (const message of state.changes({ signal })) {
-      this.#noteArrival(message);
+      this.#recordArrival(message);
       this.#host.changed();
     }
   }
@@ -74,8 +74,8 @@ export class StateView<Body> implements Model<StateValue<Body>> {
     return { state, refused };
   }
 
-  #noteArrival(message: Message<Body>): void {
-    const written = this.#writes.noteArrival(message)?.key;
+  #recordArrival(message: Message<Body>): void {
+    const written = this.#writes.recordArrival(message)?.key;
     if (written === undefined) return;
     this.#author = message.author;
     if (!isUserKey(written)) this.#keyPrefix = message.key?.slice(0, -written.length) ?? '';

@@ -10,11 +10,11 @@ import type { StreamEnd } from '../transport/cut-offs.ts';
 export function asSubscription<Item>(items: AsyncGenerator<Item, void>, ready: Promise<void>, ended: StreamEnd) {
   const read = items.next.bind(items);
   items.next = () => {
-    ended.noteUse();
+    ended.recordUse();
     return read();
   };
   items[Symbol.asyncIterator] = () => {
-    ended.noteUse();
+    ended.recordUse();
     items.next = read;
     return items;
   };

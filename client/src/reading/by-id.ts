@@ -1,7 +1,7 @@
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import { opened } from '../sealing.ts';
 import type { Api } from '../transport/api.ts';
-import { tokenOfPlace } from './consistency.ts';
+import { tokenOfEntry } from './consistency.ts';
 
 interface PlacedMessageData extends MessageData {
   readonly origin: string;
@@ -16,6 +16,6 @@ export interface FoundMessage {
 /** Returns the message of a response, and makes later reads of this client include it. */
 export async function messageIn<Body>(api: Api, { message }: FoundMessage): Promise<Message<Body> | undefined> {
   if (message === null) return undefined;
-  api.coverage.add(tokenOfPlace(message.origin, message.seq));
+  api.coverage.add(tokenOfEntry(message.origin, message.seq));
   return (await opened(api, [messageFrom<Body>(message)]))[0];
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { Coverage, combineTokens, tokenOfPlace } from './consistency.ts';
+import { Coverage, combineTokens, tokenOfEntry } from './consistency.ts';
 
 const a = '0'.repeat(32);
 const b = '7'.repeat(32);
@@ -31,7 +31,7 @@ test('the combined token covers what both cover', () => {
 });
 
 test('the token of a place covers its entry', () => {
-  assert.deepEqual(decodeToken(tokenOfPlace(c, 2 ** 40 - 1)), new Map([[c, 2 ** 40]]));
+  assert.deepEqual(decodeToken(tokenOfEntry(c, 2 ** 40 - 1)), new Map([[c, 2 ** 40]]));
 });
 
 test('a token of another format replaces the one before', () => {
@@ -73,7 +73,7 @@ test('a client covers what it has written, and the last token of each subscripti
 
 test('conditions wait for the latest writes, but neither for reads nor for what was abandoned', () => {
   const coverage = new Coverage();
-  const tokenOf = (node) => tokenOfPlace(node.toString(16).padStart(32, '0'), 7);
+  const tokenOf = (node) => tokenOfEntry(node.toString(16).padStart(32, '0'), 7);
   coverage.add(tokenOf(0));
   for (const node of [1, 2]) coverage.wrote(tokenOf(node));
   coverage.abandon(tokenOf(1));

@@ -106,7 +106,7 @@ export function isToken(text: string): boolean {
 }
 
 /** A token that covers entry `seq` of a log, and all earlier entries. `origin` is in hex. */
-export function tokenOfPlace(origin: string, seq: number): string {
+export function tokenOfEntry(origin: string, seq: number): string {
   const bytesOfHex = (hex: string): string =>
     hex.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)));
   return encode(new Map([[bytesOfHex(origin), bytesOfHex((seq + 1).toString(16).padStart(12, '0'))]]));

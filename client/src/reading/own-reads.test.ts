@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../connect.ts';
-import { tokenOfPlace } from './consistency.ts';
+import { tokenOfEntry } from './consistency.ts';
 
-const token = tokenOfPlace('a'.repeat(32), 0);
+const token = tokenOfEntry('a'.repeat(32), 0);
 const page = { edges: [], pageInfo: {}, consistencyToken: token };
 const data = { messages: page, topics: page, messageCount: {}, message: null, inclusionProof: null };
 

@@ -12,7 +12,7 @@ let lastCutOff = 0;
 
 export interface StreamEnd extends AbortController {
   /** Call this when the application begins a loop over the stream, or asks for an item outside a loop. */
-  noteUse(): void;
+  recordUse(): void;
 }
 
 /** Like `endedBy`, for a stream that ends without an error when `closing` is aborted. */
@@ -26,11 +26,11 @@ export function untilClosed(closing: AbortSignal, signal?: AbortSignal): StreamE
     isCutOff = closing.aborted && !signal?.aborted;
     if (isCutOff) lastCutOff = Math.max(lastCutOff, use);
   });
-  const noteUse = (): void => {
+  const recordUse = (): void => {
     use = ++lastUse;
     if (isCutOff) lastCutOff = use;
   };
-  return Object.assign(ended, { noteUse });
+  return Object.assign(ended, { recordUse });
 }
 
 /** Returns a function that tells whether `close()` has cut off a stream that was used after this call. */

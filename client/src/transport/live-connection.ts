@@ -89,7 +89,7 @@ export class LiveConnection {
    * Whether the connection can take another subscription, and still has the message allowance to end all its
    * subscriptions at once.
    */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const { size } = this.#listeners;
     return size < maxSubscriptions && this.#spend(0) >= size + 2;
   }

@@ -168,7 +168,7 @@ export class Streams {
    * capacity.
    */
   mutate(query: string, variables: object): Promise<void> | undefined {
-    const connection = this.#connections.find(({ isLost, hasRoom }) => hasRoom && !isLost);
+    const connection = this.#connections.find(({ isLost, hasCapacity }) => hasCapacity && !isLost);
     if (connection === undefined) return undefined;
     return new Promise((resolve, reject) => {
       const end = (error?: GrapevineError): void => (error === undefined ? resolve() : reject(error));
@@ -233,7 +233,7 @@ export class Streams {
   #connection([Socket, token]: Access): LiveConnection {
     this.switchToken(token);
     this.#connections = this.#connections.filter(({ isLost }) => !isLost);
-    const open = this.#connections.find(({ hasRoom }) => hasRoom);
+    const open = this.#connections.find(({ hasCapacity }) => hasCapacity);
     if (open !== undefined) return open;
     const url = this.#api.url.replace(/^http/, 'ws') + graphqlPath;
     const connection = new LiveConnection(

@@ -7,7 +7,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Route } from '@grapevine/shared/routes/route.ts';
 import { type Cell, keyIn } from '../request/cell.ts';
 import type { RequestContext } from '../request/request-context.ts';
-import { callerOf, ReservedPlaces, tooManyOpen } from './reserved-places.ts';
+import { callerOf, ReservedSlots, tooManyOpen } from './reserved-slots.ts';
 import { SlowTransfers } from './slow-transfers.ts';
 import { StreamQuotas } from './stream-quotas.ts';
 
@@ -38,7 +38,7 @@ const priorityShare = 1.1;
  */
 export class LoadLimits {
   readonly slowTransfers: SlowTransfers;
-  readonly reserved = new ReservedPlaces();
+  readonly reserved = new ReservedSlots();
   readonly pacer = new RequestPacer();
   #options: LoadOptions;
   /**
@@ -137,10 +137,10 @@ export class LoadLimits {
   }
 
   #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
-    if (this.#isFull('in-flight', context) && !this.#makeRoom('in-flight', context)) return 'in-flight';
+    if (this.#isFull('in-flight', context) && !this.#freeSlot('in-flight', context)) return 'in-flight';
     if (asksForStream && this.#streams.open >= this.#options.maxStreams && !isPriority(context)) return 'streams';
-    if (this.#isFull('cell', context) && !this.#makeRoom('cell', context)) return 'cell';
-    if (this.#isFull('route', context) && !this.#makeRoom('route', context)) return 'route';
+    if (this.#isFull('cell', context) && !this.#freeSlot('cell', context)) return 'cell';
+    if (this.#isFull('route', context) && !this.#freeSlot('route', context)) return 'route';
     return undefined;
   }
 
@@ -170,12 +170,12 @@ export class LoadLimits {
     return this.reserved.areKeptFrom(context, this.#takenOf(limit, context), size);
   }
 
-  #makeRoom(limit: RequestLimit, context: RequestContext): boolean {
+  #freeSlot(limit: RequestLimit, context: RequestContext): boolean {
     const isHeldBy = ({ verdict, cell, countsAsStream }: RequestContext): boolean =>
       (limit === 'in-flight' || cell?.name === context.cell?.name) &&
       (limit === 'route' ? verdict?.maxInFlight.name === context.verdict?.maxInFlight.name : !countsAsStream);
-    const hasRoom = (): boolean => !this.#isFull(limit, context);
-    return this.slowTransfers.makeRoom(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasRoom });
+    const hasFreeSlot = (): boolean => !this.#isFull(limit, context);
+    return this.slowTransfers.freeSlot(context.address, { size: this.#sizeOf(limit, context), isHeldBy, hasFreeSlot });
   }
 
   #countInFlight(context: RequestContext, change: number): void {

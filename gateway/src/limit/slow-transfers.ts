@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import { LinkedList, ListEntry } from '../collections/linked-list.ts';
-import type { EdgeResponse, Places, RequestContext } from '../request/request-context.ts';
+import type { EdgeResponse, RequestContext, Slots } from '../request/request-context.ts';
 import { rateKeyOf } from './address-key.ts';
 
 /**
@@ -59,18 +59,18 @@ export class SlowTransfers {
     this.#timer ??= this.#clock.setTimer(() => this.#check(), checkMs).unref();
   }
 
-  /** Frees one of `places`, which are all taken, for a request from `address`. Returns whether that was possible. */
-  makeRoom(address: string, places: Places): boolean {
+  /** Frees one of `slots`, which are all taken, for a request from `address`. Returns whether that was possible. */
+  freeSlot(address: string, slots: Slots): boolean {
     const own = rateKeyOf(address);
-    const kept = Math.max(1, Math.floor(places.size * share));
+    const kept = Math.max(1, Math.floor(slots.size * share));
     for (const [key, all] of this.#slow) {
       if (key === own || all.length <= kept) break;
-      const holding = all.filter((one) => one.isSlow && places.isHeldBy(one.context));
+      const holding = all.filter((one) => one.isSlow && slots.isHeldBy(one.context));
       for (const { context, response } of holding.slice(kept)) {
         response.destroy();
         // The event `close` would release its slot too late for this request.
         context.finish();
-        if (places.hasRoom()) return true;
+        if (slots.hasFreeSlot()) return true;
       }
     }
     return false;

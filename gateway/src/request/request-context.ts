@@ -11,17 +11,17 @@ import type { Cell } from './cell.ts';
 import type { ApiKey, Credential, Proof, WatchedStream } from './credential.ts';
 
 /** The slots of one limit for open requests. */
-export interface Places {
+export interface Slots {
   readonly size: number;
   isHeldBy(context: RequestContext): boolean;
-  hasRoom(): boolean;
+  hasFreeSlot(): boolean;
 }
 
 /** What later steps may ask of the limits that have admitted a request. */
 interface AdmittingLimits {
   countAsStream(context: RequestContext): boolean;
   readonly reserved: { areKeptFrom(context: RequestContext, taken: number, size: number): boolean };
-  readonly slowTransfers: { makeRoom(address: string, places: Places): boolean };
+  readonly slowTransfers: { freeSlot(address: string, slots: Slots): boolean };
 }
 
 /** What the steps find out about one request. Each step adds its part. */

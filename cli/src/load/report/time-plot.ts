@@ -76,7 +76,7 @@ function draw(
     `<circle cx="${x(place.x)}%" cy="${y(place.y)}" r="2.5" style="fill:${colour}"/>`;
   const drawLine = (places: readonly Coordinates[]): string =>
     `<svg viewBox="0 0 100 ${height}" preserveAspectRatio="none"><polyline points="${places.map((place) => `${x(place.x)},${y(place.y)}`).join(' ')}" style="stroke:${colour}"/></svg>`;
-  return ranges(points)
+  return segments(points)
     .map((places) => (drawnAs === 'dots' || places.length === 1 ? places.map(dot).join('') : drawLine(places)))
     .join('');
 }
@@ -87,7 +87,7 @@ interface Coordinates {
 }
 
 /** Splits points into runs without gaps. */
-function ranges(points: TimeSeries['points']): Coordinates[][] {
+function segments(points: TimeSeries['points']): Coordinates[][] {
   const runs: Coordinates[][] = [[]];
   for (const { x, y } of points) {
     if (y === undefined) runs.push([]);

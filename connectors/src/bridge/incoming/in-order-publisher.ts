@@ -114,11 +114,11 @@ export class InOrderPublisher {
     // A queue may never have enough free space for the whole batch, so a batch does not wait for `QUEUE_FULL` to end.
     const refusals = await (drafts.length > 1
       ? this.#refusalsOf(messages, options).catch((error) => (isQueueFull(error) ? [error] : Promise.reject(error)))
-      : this.#refusalsWhenRoom(messages, options));
+      : this.#refusalsAfterWaiting(messages, options));
     const refusal = refusals.find(Boolean);
     if (refusal === undefined) return undefined;
     const isOfReceipt = refusals.indexOf(refusal) === drafts.length;
-    if (isOfReceipt || this.#lacksPermission(refusal)) throw refusal;
+    if (isOfReceipt || this.#isPermissionMissing(refusal)) throw refusal;
     return refusal.message;
   }
 
@@ -132,11 +132,11 @@ export class InOrderPublisher {
     let rejected = 0;
     for (const request of requestsOf(drafts, maxRequestItems)) {
       const publications = request.map(({ publication }) => publication);
-      const refusals = await this.#refusalsWhenRoom(publications, { signal });
+      const refusals = await this.#refusalsAfterWaiting(publications, { signal });
       for (const [i, draft] of request.entries()) {
         const refusal = refusals[i];
         if (refusal === undefined) continue;
-        if (this.#lacksPermission(refusal)) throw refusal;
+        if (this.#isPermissionMissing(refusal)) throw refusal;
         await this.#bury(draft, refusal.message, signal);
         rejected += 1;
       }
@@ -145,7 +145,7 @@ export class InOrderPublisher {
   }
 
   /** Like `#refusalsOf`, but waits while a work queue is full. The other system keeps the later messages meanwhile. */
-  async #refusalsWhenRoom(
+  async #refusalsAfterWaiting(
     messages: readonly Publication[],
     options: RequestOptions,
   ): Promise<(GrapevineError | undefined)[]> {
@@ -164,7 +164,7 @@ export class InOrderPublisher {
   }
 
   /** If subjects choose the topic, one message can name a topic that the bridge is not meant to write. */
-  #lacksPermission({ code }: GrapevineError): boolean {
+  #isPermissionMissing({ code }: GrapevineError): boolean {
     return code === 'FORBIDDEN' && !this.#config.topic.includes('{subject}');
   }
 

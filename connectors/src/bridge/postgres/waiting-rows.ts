@@ -18,14 +18,14 @@ interface ServerState {
   readonly nextId: string | null;
   readonly isHeld: boolean | null;
   readonly seconds: number | null;
-  readonly lacksTurns: boolean;
+  readonly hasRowsWithoutTurn: boolean;
   /** Whether new rows have got lower turns than older rows, or will. */
   readonly isOutOfTurn: boolean | null;
 }
 
 interface TableState {
   readonly hasAnchors: boolean;
-  readonly lacksServers: boolean | null;
+  readonly hasRowsWithoutServer: boolean | null;
   readonly servers: readonly ServerState[] | null;
   /** The oldest transaction in progress, and its server process, which a prepared transaction does not have. */
   readonly transaction: string;
@@ -54,7 +54,8 @@ export async function findWaiting(
     throw new Error(`${table} was restored or replaced, or the row that was read last was deleted`);
   }
   const servers = state.servers ?? [];
-  if (state.lacksServers === true || servers.some(({ lacksTurns }) => lacksTurns)) throw rowsWithoutTurns(table);
+  if (state.hasRowsWithoutServer === true || servers.some(({ hasRowsWithoutTurn }) => hasRowsWithoutTurn))
+    throw rowsWithoutTurns(table);
   if (servers.length > maxServers) {
     throw new Error(
       `${table} has more than ${maxServers} values of server; delete the published rows of former servers`,
@@ -80,7 +81,7 @@ function stateStatement(table: string): string {
     ), states AS (
       SELECT one.server::text, next.id::text AS "nextId", one.server = ${thisServer} AND next.turn >= ${horizon} AS "isHeld",
              CASE WHEN isfinite(next.created_at) THEN extract(epoch FROM now() - next.created_at) END AS seconds,
-             last.turn IS NULL OR (SELECT min(turn) ${ofServer}) < ${firstTurn} AS "lacksTurns",
+             last.turn IS NULL OR (SELECT min(turn) ${ofServer}) < ${firstTurn} AS "hasRowsWithoutTurn",
              one.server = ${thisServer} AND last.turn >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint OR EXISTS (
                SELECT FROM (SELECT server, turn, id FROM ${table} WHERE id > anchor."maxId" ORDER BY id LIMIT ${checkedRows}) added
                WHERE server = one.server AND (turn, id) < (anchor.turn, anchor.id)
@@ -94,7 +95,7 @@ function stateStatement(table: string): string {
       ) next ON true
     )
     SELECT NOT EXISTS (SELECT FROM ${anchorsTable} WHERE NOT (SELECT ${hasAnchor(table)})) AS "hasAnchors",
-           (SELECT server IS NULL FROM ${table} ORDER BY server DESC LIMIT 1) AS "lacksServers",
+           (SELECT server IS NULL FROM ${table} ORDER BY server DESC LIMIT 1) AS "hasRowsWithoutServer",
            (SELECT json_agg(states ORDER BY "nextId"::bigint) FROM states) AS servers,
            ${horizon} AS transaction,
            (SELECT min(pid) FROM pg_stat_activity WHERE backend_xid::text::bigint = ${horizon} % 4294967296) AS pid`;

@@ -20,7 +20,7 @@ function instance(t, name, { healthy = true, isTested = false }) {
     host,
     hasCapacity: true,
     isReservedAgainst: () => false,
-    makeRoomFor: () => false,
+    freeSlotFor: () => false,
     loadFor: () => 0,
     send,
   };

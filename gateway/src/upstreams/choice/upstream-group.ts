@@ -4,7 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
-import { tooManyOpen } from '../../limit/reserved-places.ts';
+import { tooManyOpen } from '../../limit/reserved-slots.ts';
 import type { Exchange } from '../engines/exchange.ts';
 import { ClientDisconnected, RequestNotSent } from '../engines/failures.ts';
 import { StreamedBody } from '../engines/request-body.ts';
@@ -172,14 +172,14 @@ export class UpstreamGroup {
   #pick(exchange: Exchange): UpstreamInstance {
     const own = this.#stickyInstance(exchange);
     const { client } = exchange.options;
-    if (own?.hasCapacity === false && !own.makeRoomFor(client)) throw overloaded();
+    if (own?.hasCapacity === false && !own.freeSlotFor(client)) throw overloaded();
     if (own?.isReservedAgainst(client)) throw tooManyOpen;
     const instances = admitted(this.instances).filter((instance) => !instance.isReservedAgainst(client));
     const chosen =
       own ??
       (exchange.tried.length > 0 ? this.#choose(this.#untried(exchange), exchange) : undefined) ??
       this.#choose(instances.filter(accepts), exchange) ??
-      instances.find((instance) => !instance.health.refuses && instance.makeRoomFor(client));
+      instances.find((instance) => !instance.health.refuses && instance.freeSlotFor(client));
     if (chosen !== undefined) return chosen;
     if (this.instances.some((instance) => instance.isReservedAgainst(client))) throw tooManyOpen;
     if (this.instances.length === 0) throw refusal('UNAVAILABLE', `No instance of the service ${this.name} was found.`);

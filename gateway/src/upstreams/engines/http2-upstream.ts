@@ -60,7 +60,7 @@ export class Http2Upstream implements Upstream {
   }
 
   send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
-    const connection = this.#connections.values().find(({ hasRoom }) => hasRoom) ?? this.#open();
+    const connection = this.#connections.values().find(({ hasCapacity }) => hasCapacity) ?? this.#open();
     try {
       return new Http2Exchange(connection.request(request), request.body, sink);
     } catch (error) {
@@ -133,7 +133,7 @@ class Connection {
     session.on('error', () => {});
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#open < this.#limit && !this.#isUsedUp && !this.session.closed && !this.session.destroyed;
   }
 

@@ -209,11 +209,11 @@ export class UpstreamInstance implements AttemptOwner {
   /**
    * Breaks off a stalled download here, if a download has to yield to this request. Returns whether a slot is free now.
    */
-  makeRoomFor({ address, load }: RequestContext): boolean {
+  freeSlotFor({ address, load }: RequestContext): boolean {
     const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>
       !countsAsStream && tried.some(({ url }) => url === this.url);
-    const places = { size: this.#options.maxInFlight, isHeldBy, hasRoom: () => this.hasCapacity };
-    return load?.slowTransfers.makeRoom(address, places) === true;
+    const slots = { size: this.#options.maxInFlight, isHeldBy, hasFreeSlot: () => this.hasCapacity };
+    return load?.slowTransfers.freeSlot(address, slots) === true;
   }
 
   /**

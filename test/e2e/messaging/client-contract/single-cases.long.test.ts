@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { gql } from '@apollo/client';
 import { GrapevineError } from '@grapevine/client/client-error.ts';
 import { useMessages } from '@grapevine/client/react/hooks.ts';
-import { combineTokens, tokenOfPlace } from '@grapevine/client/reading/consistency.ts';
+import { combineTokens, tokenOfEntry } from '@grapevine/client/reading/consistency.ts';
 import { createElement, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Relay } from '../../../fixtures/relay.ts';
@@ -422,7 +422,7 @@ for (const [name, start] of Object.entries(adapters)) {
       const { data } = await query(newest, topic);
       const sent = mock.calls.at(-1).arguments[1].headers['grapevine-consistency'];
       const { origin, seq } = data.messages.edges[0].node;
-      return sent !== undefined && combineTokens(sent, tokenOfPlace(origin, seq)) === sent;
+      return sent !== undefined && combineTokens(sent, tokenOfEntry(origin, seq)) === sent;
     };
     await mutate(publish, topic);
     assert.ok(await requiresNewest(), 'its mutation');

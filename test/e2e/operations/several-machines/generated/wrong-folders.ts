@@ -29,7 +29,7 @@ export async function writeWrongFolders(site: Site): Promise<Credentials> {
   const token = (directory: string) => output(`grapevine token --data-dir ${directory} --subject reader`);
   const write = (directory: string, hosts: Hosts, atMs: number) =>
     writeDeployment({
-      folder: join(site.desk, directory),
+      directory: join(site.desk, directory),
       hosts,
       clock: new ManualClock(atMs),
       random: systemRandom,

@@ -19,7 +19,7 @@ export const tooManyOpen = new GrapevineError(
  * Keeps one caller from taking all slots of a limit for open requests, for example with requests that wait. It has no
  * effect until slots become scarce, because a single service may be the only caller.
  */
-export class ReservedPlaces {
+export class ReservedSlots {
   /** Open requests without streams, by principal, or by address for anonymous callers. */
   readonly #open = new Counts();
 
