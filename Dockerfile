@@ -1,4 +1,4 @@
-# One image for every command of Grapevine. docs/operate/containers.md describes how to run it.
+# One image for every command of Grapevine. docs/how-to/containers.md describes how to run it.
 FROM node:26-slim AS build
 WORKDIR /build
 COPY . .

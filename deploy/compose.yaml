@@ -1,4 +1,4 @@
-# A cluster on one machine, in containers: docs/operate/containers.md has the commands.
+# A cluster on one machine, in containers: docs/how-to/containers.md has the commands.
 name: grapevine
 
 x-service: &service

@@ -1,5 +1,5 @@
 # Prometheus configuration for a cluster started with `npm start`: prometheus --config.file=prometheus.yml. For other clusters,
-# change the hosts; docs/operate/monitoring.md has the jobs for one with certificates, and for Kubernetes. Keep the names of the
+# change the hosts; docs/operations/monitoring.md has the jobs for one with certificates, and for Kubernetes. Keep the names of the
 # jobs, because the alert rules use them.
 global:
   scrape_interval: 15s

@@ -199,12 +199,18 @@ const rules: readonly {
     name: 'pages of the package link only to its files',
     check: checkPackageLinks,
     broken: {
-      'package.json': '{"files": ["docs", "deploy/a.yml"]}',
+      'package.json': '{"files": ["docs", "!docs/own", "deploy/a.yml"]}',
       'README.md': '[good](docs/a.md#a) [good](docs/) [bad](docs-old/a.md)',
       'docs/a.md': '[good](../deploy/a.yml) [good](../README.md#a) ![bad](../test/a.png)',
+      'docs/b.md': '[bad](own/c.md)',
+      'docs/own/c.md': '[good](../../test/b.md)',
       'test/b.md': '[good](a.png)',
     },
-    found: [/^README\.md: the package lacks docs-old\/a\.md/, /^docs\/a\.md: the package lacks test\/a\.png/],
+    found: [
+      /^README\.md: the package lacks docs-old\/a\.md/,
+      /^docs\/a\.md: the package lacks test\/a\.png/,
+      /^docs\/b\.md: the package lacks docs\/own\/c\.md/,
+    ],
   },
   {
     name: 'versions are exact',

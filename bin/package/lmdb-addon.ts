@@ -18,7 +18,7 @@ export default function loadAddon(): unknown {
     process.stderr.write(
       `grapevine: the database needs the package ${name}, which is not installed. npm leaves it out with ` +
         '--omit=optional, and if it reaches no registry. Install Grapevine again, or see "Hosts without a registry" ' +
-        'in docs/operate/several-machines.md.\n',
+        'in docs/operations/cluster.md.\n',
     );
     return process.exit(1);
   }

@@ -1,4 +1,4 @@
-# Copies messages along the routes in grapevine.yaml. One instance, because each one copies all incoming messages. Optional: docs/operate/connectors.md has the commands.
+# Copies messages along the routes in grapevine.yaml. One instance, because each one copies all incoming messages. Optional: docs/how-to/webhooks.md#run-webhooks-and-the-bridge has the commands.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

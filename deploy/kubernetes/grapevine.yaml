@@ -40,12 +40,12 @@ gateway:
     mobile: {kind: dns, name: bff-mobile, port: 8082, intervalMs: 5000}
     service: {kind: dns, name: bff-service, port: 8083, intervalMs: 5000}
 
-# Add `endpoints`: docs/connect/webhooks.md.
+# Add `endpoints`: docs/how-to/webhooks.md.
 webhooks:
   gateway: http://gateway:8080
   tokenFile: webhooks.key
 
-# Add `routes`: docs/connect/bridge.md.
+# Add `routes`: docs/how-to/bridge.md.
 bridge:
   gateway: http://gateway:8080
   tokenFile: bridge.key

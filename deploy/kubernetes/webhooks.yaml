@@ -1,4 +1,4 @@
-# Sends messages to the endpoints in grapevine.yaml. Instances share the work. Optional: docs/operate/connectors.md has the commands.
+# Sends messages to the endpoints in grapevine.yaml. Instances share the work. Optional: docs/how-to/webhooks.md#run-webhooks-and-the-bridge has the commands.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -40,7 +40,7 @@ export interface Authentication extends Verifiers {
  *
  * Whatever counts open things exists once, and gets new limits when a generation is committed. What is only learned or
  * cached is in a `RefCountedMap`, under the options that it depends on. "What a reload keeps" in
- * docs/reference/details/reloading.md lists the result.
+ * docs/reference/gateway.md lists the result.
  */
 export function createSharedParts(
   { config, clock, random, logger, metrics, rotateAfterMs, environment }: GatewayDependencies,

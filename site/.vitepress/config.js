@@ -45,6 +45,7 @@ export default defineConfig({
     nav: [
       { text: 'Overview', link: '/README' },
       { text: 'Manual', link: '/docs/README' },
+      { text: 'Architecture', link: '/ARCHITECTURE' },
       { text: 'Release notes', link: '/CHANGELOG' },
     ],
     sidebar: sidebar(),

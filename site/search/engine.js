@@ -112,9 +112,9 @@ function pageOf({ id }) {
 /** Guides come first, then the references, and last what is about one release or for contributors. */
 function importanceOf({ id, title, titles }) {
   const namesRelease = [...titles, title].some((heading) => /\d\.\d+\.\d/.test(heading));
-  if (namesRelease || !id.startsWith('/docs/') || id.startsWith('/docs/internals/')) return 0.55;
-  if (/\/reference\/(commands|configuration|errors|library|metrics)\.|\/examples\//.test(id)) return 0.75;
-  if (/\/reference\/(details|runbooks)/.test(id)) return 0.85;
+  if (namesRelease || !id.startsWith('/docs/')) return 0.55;
+  if (/\/reference\/(commands|configuration|errors|library|metrics)\.|\/examples[/.]/.test(id)) return 0.75;
+  if (/\/reference\/(?!guarantees|limits|performance)/.test(id)) return 0.85;
   // An introduction mentions what the sections below it explain.
   return titles.length === 0 ? 0.9 : 1;
 }

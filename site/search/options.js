@@ -36,7 +36,7 @@ function linkTextsOf(address) {
 /** Leaves out decisions, the READMEs of packages, and pages that only lead to others. */
 function renderForSearch(source, page, markdown) {
   const path = page.relativePath;
-  if (!/^(docs\/(?!decisions\/|README)|[A-Z]+\.md$)/.test(path)) return '';
+  if (!/^(docs\/(?!decisions\/|README)|[A-Z-]+\.md$)/.test(path) || source.startsWith('# Moved\n')) return '';
   return markdown.render(source, page);
 }
 

@@ -45,7 +45,7 @@ export function resultsDocument(reports: readonly Report[], machine: Machine, at
 
 Measured by \`npm run bench -- --docs\` on ${at.slice(0, 10)}: ${describeMachine(machine)}. Medians of interleaved rounds, with the lowest and highest in
 brackets; the other products ran in the same minutes. Most benchmarks measure one part of Grapevine;
-[Performance](../../docs/operate/performance.md) has the figures for whole requests. Only the ratios carry over to other machines. With a ratio above 1, Grapevine is better by this factor.
+[Performance](../../docs/reference/performance.md) has the figures for whole requests. Only the ratios carry over to other machines. With a ratio above 1, Grapevine is better by this factor.
 
 | what | Grapevine | compared with | ratio | goal | command |
 | --- | ---: | ---: | ---: | --- | --- |

@@ -27,7 +27,7 @@ const figures: readonly Figure[] = [
   ...stepNames.flatMap((name) => [growth(`CPU time of ${name}`, 13), growth(`memory of ${name}`, 2)]),
 ];
 
-/** Whether all work grows no faster than the store. It also prints the table of `docs/operate/large-stores.md`. */
+/** Whether all work grows no faster than the store. It also prints the table of `docs/how-to/large-stores.md`. */
 export const size = sized(stored.usual);
 
 function sized(messages: number): Benchmark {

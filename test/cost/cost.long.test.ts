@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { excessesOf, readBudget } from './budget.ts';
 import { countPaths } from './count-paths.ts';
 
-test('no main path does a tenth more work than its budget; see docs/internals/cost.md', async () => {
+test('no main path does a tenth more work than its budget; see test/README.md', async () => {
   const budget = readBudget();
   const runs = [await countPaths()];
   if (excessesOf(runs, budget).length > 0) runs.push(await countPaths());

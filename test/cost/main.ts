@@ -1,4 +1,4 @@
-/** `npm run cost`: counts the work of the main paths. docs/internals/cost.md has its options. */
+/** `npm run cost`: counts the work of the main paths. test/README.md has its options. */
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';

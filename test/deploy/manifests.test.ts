@@ -103,11 +103,11 @@ test('the three nodes are the voters, without which work queues, webhooks and th
 
 test('Compose reads the keys from where the documented command writes them', async () => {
   await using directory = await temporaryFolder();
-  const command = /^bin\/grapevine\.js (init .*?) +#/m.exec(read('docs/operate/containers.md'))?.[1] ?? '';
+  const command = /^bin\/grapevine\.js (init .*?) +#/m.exec(read('docs/how-to/containers.md'))?.[1] ?? '';
   const program = join(root, 'bin/grapevine.js');
   const { status, stderr } = spawnSync(program, command.split(' '), { cwd: directory.path, encoding: 'utf8' });
   assert.equal(status, 0, stderr);
-  const documented = read('docs/operate/connectors.md');
+  const documented = read('docs/how-to/webhooks.md');
   for (const { file } of Object.values(compose.secrets)) {
     // The keys of services that not everybody runs have commands of their own.
     const hasCommand = documented.includes(`> ${file.replace('../', '')}`);

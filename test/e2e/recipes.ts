@@ -1,11 +1,10 @@
 /** Runs the programs of the manual with the permissions that their readers would give them. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { root } from '../../tools/runner/test-files.ts';
+import { manualText } from '../fixtures/code-blocks.ts';
 import { tokenOf } from './auth/revocation/credentials.ts';
 import type { Cluster } from './cluster.ts';
 
@@ -15,9 +14,9 @@ export interface Recipe {
   readonly output: string | undefined;
 }
 
-/** Returns the `js` blocks of a page that name their scopes. */
-export async function recipesIn(page: string): Promise<Recipe[]> {
-  const blocks = (await readFile(join(root, page), 'utf8')).matchAll(/```js\n(.*?)```(?:\s+```text\n(.*?)```)?/gs);
+/** Returns the `js` blocks of a page or section that name their scopes. */
+export function recipesIn(address: string): Recipe[] {
+  const blocks = manualText(address).matchAll(/```js\n(.*?)```(?:\s+```text\n(.*?)```)?/gs);
   return [...blocks]
     .map(([, code = '', output]) => ({ code, output }))
     .filter(({ code }) => code.includes('// Scopes: '));

@@ -1,17 +1,19 @@
-/** Runs the configurations of docs/operate/deploys.md, and deploys by DNS. */
+/** Runs the configurations of docs/gateway/upstreams.md, and deploys by DNS. */
 import assert from 'node:assert/strict';
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { codeBlock } from '../fixtures/code-blocks.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { DnsServer } from '../fixtures/servers/dns-server.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
 import { startRunningGateway } from './support/running-gateway.ts';
 
-const guide = await readFile(new URL('../../docs/operate/deploys.md', import.meta.url), 'utf8');
-const [rolling, blueGreen, canary] = Array.from(guide.matchAll(/```yaml\n(.*?)```/gs), ([, text]) => text);
+const rolling = codeBlock('docs/gateway/upstreams.md#rolling', 'yaml', 'upstreams:');
+const blueGreen = codeBlock('docs/gateway/upstreams.md#blue-and-green', 'yaml', 'upstreams:');
+const canary = codeBlock('docs/gateway/upstreams.md#splitting-traffic-for-a-canary', 'yaml', 'upstreams:');
 const extraRoutes = [{ name: 'shop', path: '/shop', upstream: 'shop', scopes: 'public' }];
 
 /** An instance that responds with its name, and fails its checks unless `isReady`. */

@@ -1,4 +1,4 @@
-/** Checks the table "What a reload keeps" in docs/reference/details/reloading.md, for every option of the gateway. */
+/** Checks the table "What a reload keeps" in docs/reference/gateway.md, for every option of the gateway. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, type TestContext, test } from 'node:test';

@@ -131,7 +131,7 @@ function notesOf(command: Command): readonly string[] {
     ?.trimEnd()
     .replace(/^ {2}/gm, '')
     .replace(/(\S {2,})(?=[a-z])/g, '$1# ');
-  const linked = paragraphs.map((text) => prose(text).replace(/\bdocs\/([\w/-]+\.md)/g, '[$&](../$1)'));
+  const linked = paragraphs.map((text) => prose(text).replace(/\bdocs\/([\w/-]+\.md(?:#[\w-]+)?)/g, '[$&](../$1)'));
   return [...linked, codeBlock('sh', lines ?? '')];
 }
 

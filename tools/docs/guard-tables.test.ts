@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 
-const page = readFileSync(new URL('../../docs/operate/routes.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/gateway/routes.md', import.meta.url), 'utf8');
 const examples = [...page.matchAll(/```yaml\n([^`]+)```\n\n\| request \| needs .*\n.*\n((?:\|.*\n)+)/g)];
 
 function needsOf(table, url) {

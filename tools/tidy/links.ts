@@ -8,7 +8,7 @@ const codeBlock = /^ *```.*?^ *```$/gms;
 /** A link in a page that has no scheme. */
 const relativeLink = /\]\((?![a-z]+:)([^)\s]+)\)/g;
 /** A page of the manual as code, messages and alerts name it. */
-const namedPage = /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
+const namedPage = /\b((?:cluster-node\/)?docs\/[\w/-]+\.md(?:#[\w-]+)?)/g;
 
 /** Every link leads to a file below `root`, and every anchor to a heading. Skips this rule's own examples. */
 export function checkLinks(tree: SourceTree, root: string): string[] {
@@ -31,9 +31,11 @@ export function checkLinks(tree: SourceTree, root: string): string[] {
 /** The pages in the package link only to files that it has too. */
 export function checkPackageLinks(tree: SourceTree): string[] {
   const { files }: { readonly files: readonly string[] } = JSON.parse(tree.get('package.json')?.text ?? '');
-  // npm always adds the first two.
+  const isBelow = (path: string, entry: string): boolean => `${path}/`.startsWith(`${entry}/`);
+  // npm always adds the first two. An entry that begins with "!" excludes files.
   const isPacked = (path: string): boolean =>
-    ['README.md', 'LICENSE', ...files].some((entry) => `${path}/`.startsWith(`${entry}/`));
+    ['README.md', 'LICENSE', ...files].some((entry) => isBelow(path, entry)) &&
+    !files.some((entry) => isBelow(`!${path}`, entry));
   const pages = [...tree.values()].filter(({ path }) => path.endsWith('.md') && isPacked(path));
   return pages.flatMap((page) =>
     linksOf(page)
@@ -52,12 +54,20 @@ function linksOf({ path, text }: SourceFile): string[] {
   return links.map(([, link = '']) => (link.startsWith('#') ? path + link : join(dirname(path), link)));
 }
 
-/** Returns the anchors that GitHub makes of a page's headings. It numbers those that occur again. */
+/** Returns the anchor that GitHub makes of a heading. */
+export function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\w -]/g, '')
+    .replaceAll(' ', '-');
+}
+
+/** Returns the anchors of a page's headings. GitHub numbers those that occur again. */
 function anchorsOf({ text }: SourceFile): string[] {
   const headings = [...text.replace(codeBlock, '').matchAll(/^#+ (.*)$/gm)];
-  const names = headings.map(([, heading = '']) => heading.toLowerCase().replace(/[^\w -]/g, ''));
+  const names = headings.map(([, heading = '']) => anchorOf(heading));
   return names.map((name, index) => {
     const earlier = names.slice(0, index).filter((other) => other === name).length;
-    return name.replaceAll(' ', '-') + (earlier === 0 ? '' : `-${earlier}`);
+    return name + (earlier === 0 ? '' : `-${earlier}`);
   });
 }

@@ -62,12 +62,14 @@ test('the first screen of 20 rooms has less than 6 kB, and a long poll from its 
   assert.deepEqual((await polled).sync, { items: [{ body: 'later' }], erased: [], more: false });
 });
 
-test('the requests for the first screen in docs/build/phones.md show the same room', async () => {
-  const page = readFileSync(new URL('../../../docs/build/phones.md', import.meta.url), 'utf8');
+test('the requests for the first screen in docs/messaging/rest.md show the same room', async () => {
+  const page = readFileSync(new URL('../../../docs/messaging/rest.md', import.meta.url), 'utf8');
   const [, path, body] = /v1(\/overview.*?)".*?-d '(.*?)'/s.exec(page);
   await mobile.publish('rooms/lobby', 'See you at eight?');
   const byRest = await (await mobile.call(path, post(body))).json();
-  const { overview } = await data(/```graphql\n(.*?)```/s.exec(page)[1], { positions: JSON.parse(body).positions });
+  const { overview } = await data(/```graphql\n(query FirstScreen.*?)```/s.exec(page)[1], {
+    positions: JSON.parse(body).positions,
+  });
   for (const { items } of [byRest, overview]) {
     assert.equal(items.find(({ topic }) => topic === 'rooms/lobby').last.body, 'See you at eight?');
   }

@@ -27,7 +27,7 @@ export function addMoveArchive(program: Command, context: Context, setExitCode: 
       'after',
       `
 Exit codes: 0 S3 has every object · 1 it does not
-It can be stopped at any time and started again, and changes nothing in NATS. Follow the steps in docs/operate/move-archive.md: their
+It can be stopped at any time and started again, and changes nothing in NATS. Follow the steps in docs/how-to/archive.md#moving-from-nats-to-s3: their
 order ensures that nothing is lost and that erased messages stay erased.
 Examples:
   grapevine move-archive --config moving.yaml

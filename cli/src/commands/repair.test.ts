@@ -131,7 +131,7 @@ ${origin} now has the history of node-2. node-1 had different entries 4 to 6; th
   4  ${fork.own}  news  ann\\u001b[2J
   and 2 more
 node-1 has written the revocations and erasures among them again, so they stay in force (revocations: 1, erasures: 2).
-Repeat any changes of schemas and groups among them. See docs/operate/forks.md.
+Repeat any changes of schemas and groups among them. See docs/operations/corruption-and-forks.md.
 `,
   );
 });

@@ -54,7 +54,7 @@ indexes. Nodes also do that by themselves, about once an hour.
 Except with --adopt, the command waits for the result, and shows the progress. If you interrupt the command, the node
 continues, and the same command waits again.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
-that of the other node, and keeps the old one in a separate directory. Its revocations and erasures stay in force. See docs/operate/forks.md.
+that of the other node, and keeps the old one in a separate directory. Its revocations and erasures stay in force. See docs/operations/corruption-and-forks.md.
 Needs a token with the scope cluster:admin.
 Exit codes: ${exitCodes.ok} no corruption left · ${exitCodes.failed} corrupted, forked, not fully checked, or not confirmed · ${exitCodes.unreachable} node unreachable · ${exitCodes.usage} wrong usage, or no terminal to ask and no --yes
 Examples:
@@ -201,7 +201,7 @@ function describeFork({ origin, state, fork }: OriginRepair, node: string): stri
     `  grapevine repair NODE --adopt ${node}`,
     `To keep the one of ${peer}:`,
     `  grapevine repair ${node} --adopt ${peer}`,
-    `This moves the history of ${node} to a separate directory first. See docs/operate/forks.md.`,
+    `This moves the history of ${node} to a separate directory first. See docs/operations/corruption-and-forks.md.`,
   ];
 }
 
@@ -215,7 +215,7 @@ function describeSetAside({ origin, setAside }: OriginRepair, node: string): str
     ...messages.map(({ seq, id, topic, author }) => `  ${seq}  ${id}  ${topic}  ${printableLine(author)}`),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
     `${node} has written the revocations and erasures among them again, so they stay in force (revocations: ${rewritten.revocations}, erasures: ${rewritten.erasures}).`,
-    'Repeat any changes of schemas and groups among them. See docs/operate/forks.md.',
+    'Repeat any changes of schemas and groups among them. See docs/operations/corruption-and-forks.md.',
   ];
 }
 

@@ -1,5 +1,5 @@
 /**
- * The format of sealed text, which docs/reference/details/encryption.md specifies for other languages: the JSON string
+ * The format of sealed text, which docs/reference/client.md specifies for other languages: the JSON string
  * `"gv1:KEY_ID:BASE64"`, where the bytes are the nonce, the ciphertext and the tag of AES-GCM.
  */
 import { fromBase64, toBase64 } from '../binary-body.ts';

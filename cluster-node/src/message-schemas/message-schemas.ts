@@ -179,7 +179,7 @@ function requireCompatible(compiler: Compiler, current: JsonSchema | undefined, 
   throw new GrapevineError('SCHEMA_INCOMPATIBLE', detail, { extensions: { place, reason } });
 }
 
-/** An encrypted body is a JSON string, and readers recognise it by its content type (docs/build/encryption.md). */
+/** An encrypted body is a JSON string, and readers recognise it by its content type (docs/how-to/encryption.md). */
 function isSealed({ body, contentType }: Draft): boolean {
   return contentType === sealedType && body.startsWith('"');
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { codeBlock } from '@grapevine/test/fixtures/code-blocks.ts';
 import { parse } from 'yaml';
 import { EvaluatorPool } from './evaluator-pool.ts';
 
@@ -45,8 +45,7 @@ test('bytes are a string, even if their base64 looks like JSON', async () => {
 });
 
 test('the example of the guide gives whole cents, and leaves out orders without a total', async () => {
-  const guide = readFileSync(new URL('../../../docs/connect/jsonata.md', import.meta.url), 'utf8');
-  const { jsonata } = parse(/```yaml\n(.*?)```/s.exec(guide)[1]).bridge.routes['large-orders'];
+  const { jsonata } = parse(codeBlock('docs/how-to/bridge.md', 'yaml', 'large-orders:')).bridge.routes['large-orders'];
   assert.equal(JSON.parse((await verdictOf(jsonata, { text: '{"total":139.95}' })).body.text).cents, 13_995);
   assert.deepEqual(await verdictOf(jsonata, { text: '{"total":null}' }), { kind: 'filtered' });
 });

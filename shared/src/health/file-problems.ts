@@ -78,7 +78,10 @@ function unfinishedRotation(difference: Difference): Problem {
   return {
     headline: `The ${words}`,
     sentence: `the ${words}, so the old passphrase is still accepted`,
-    details: [...difference.variants.map(describeVariant), 'take the remaining steps of docs/operate/keys.md'],
+    details: [
+      ...difference.variants.map(describeVariant),
+      'take the remaining steps of docs/operations/cluster.md#change-keys',
+    ],
     suspects,
     place,
     runbook,

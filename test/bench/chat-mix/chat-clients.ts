@@ -43,7 +43,7 @@ export class LibraryClient implements ChatClient, Disposable {
 
 const responseSchema = z.object({ token: z.string(), items: z.array(z.unknown()).default([]) });
 
-/** REST as docs/build/phones.md and phone-sync.md describe it, with the consistency token of the last response. */
+/** REST as docs/messaging/rest.md describes it, with the consistency token of the last response. */
 export class PhoneClient implements ChatClient {
   readonly #url: string;
   readonly #headers: Record<string, string>;

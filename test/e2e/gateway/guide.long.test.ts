@@ -1,4 +1,4 @@
-/** docs/connect/own-services.md, docs/connect/compose.md and their programs, run as printed, but on free ports. */
+/** docs/gateway/your-services.md and its programs, run as printed, but on free ports. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readdir, readFile, symlink, writeFile } from 'node:fs/promises';
@@ -7,6 +7,7 @@ import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { root } from '../../../tools/runner/test-files.ts';
+import { codeBlock, manualText } from '../../fixtures/code-blocks.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -16,8 +17,7 @@ import { masked, snippetsOf } from '../start/readme/snippets.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/connect/own-services.md'), 'utf8');
-const composePage = await readFile(join(root, 'docs/connect/compose.md'), 'utf8');
+const page = manualText('docs/gateway/your-services.md');
 const examples = join(root, 'docs/examples/own-services');
 /** Free ports, by the ports of the page. */
 const ports = { 3000: await lastingPort(), 4001: await lastingPort(), 4002: await lastingPort() };
@@ -78,11 +78,11 @@ async function statusOf(path: string, headers = {}): Promise<number> {
 test('the pages show the configuration of the example', async () => {
   const config = await readFile(join(examples, 'grapevine.yaml'), 'utf8');
   assert.ok(page.includes(config));
-  assert.ok(config.includes(/```yaml\n(.*?)```/s.exec(composePage)[1]));
+  assert.ok(config.includes(codeBlock('docs/gateway/your-services.md#composing-responses', 'yaml', 'compose:')));
 });
 
 test('the commands print what the pages show', { timeout: 240_000 }, async () => {
-  const snippets = snippetsOf((page + composePage).replaceAll('http://127.0.0.1:8080', cluster.gateway));
+  const snippets = snippetsOf(page.replaceAll('http://127.0.0.1:8080', cluster.gateway));
   assert.ok(snippets.length >= 5);
   for (const { commands, output } of snippets) {
     const printed = await shell.run(commands);

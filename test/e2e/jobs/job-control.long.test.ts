@@ -1,4 +1,4 @@
-/** Cancelling, postponing and single dead letters through the gateway, and the recipes of docs/jobs/recipes.md. */
+/** Cancelling, postponing and single dead letters through the gateway, and the manual's recipes for jobs. */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -172,7 +172,7 @@ test('single dead letters are repeated or discarded, each once, and the others s
 });
 
 test('the recipes of the guide print what it shows, with the scopes that it names', async () => {
-  const recipes = await recipesIn('docs/jobs/recipes.md');
+  const recipes = recipesIn('docs/how-to/job-recipes.md#recipes-for-jobs');
   assert.equal(recipes.length, 3);
   for (const recipe of recipes) assert.equal(await runRecipe(cluster, recipe.code), recipe.output);
 });

@@ -15,7 +15,7 @@ import { encryption } from '@grapevine/client/encryption/encryption.ts';
 import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { startGrapevine, type TestServer } from '../../../bin/package/testing.ts';
 import { verifyMessageProof } from '../../../bin/package/verifier.ts';
-import { codeBlocks } from '../../fixtures/code-blocks.ts';
+import { codeBlock } from '../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { grapevine as command } from '../command.ts';
@@ -25,8 +25,8 @@ const secret = 'a-secret-diagnosis';
 const keys = { old: randomBytes(32), new: randomBytes(32) };
 const topics = ['secret/*'];
 const sealing = encryption({ topics, keys, keyId: 'old' });
-const [example] = codeBlocks('docs/build/encryption.md', 'js');
-const [opener] = codeBlocks('docs/reference/details/encryption.md', 'js');
+const example = codeBlock('docs/how-to/encryption.md', 'js', 'grapevine/encryption');
+const opener = codeBlock('docs/reference/client.md#the-format-of-sealed-text', 'js', 'node:crypto');
 const webhooks = [];
 const receiver = createServer(async (request, response) => {
   webhooks.push([request.headers['grapevine-topic'], await readText(request)]);
@@ -280,7 +280,7 @@ test('a webhook carries sealed text, which its receiver opens', async (t) => {
 
 test('the schema of the manual keeps out plain text', async (t) => {
   const schema = /The schema `(.*?)`/.exec(
-    await readFile(new URL('../../../docs/build/encryption.md', import.meta.url), 'utf8'),
+    await readFile(new URL('../../../docs/how-to/encryption.md', import.meta.url), 'utf8'),
   )[1];
   await using directory = await temporaryFolder();
   const file = join(directory.path, 'sealed.json');

@@ -1,5 +1,5 @@
 /**
- * Path patterns and rewrites, as docs/operate/routes.md describes them. These functions only ever get canonical paths:
+ * Path patterns and rewrites, as docs/gateway/routes.md describes them. These functions only ever get canonical paths:
  * what a spelling means is left to the servers.
  */
 import { type Path, segmentsOf } from './site-map.ts';

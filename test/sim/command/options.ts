@@ -40,7 +40,7 @@ Mutation tests:
                                         that a sweep or a test fails
 
 Large clusters:
-  npm run sim -- --nodes 1000 --report  writes rounds and bytes until convergence, for 8 to 1000 nodes, to docs/internals/convergence.md;
+  npm run sim -- --nodes 1000 --report  writes rounds and bytes until convergence, for 8 to 1000 nodes, to cluster-node/docs/convergence.md;
                                         takes 40 minutes of CPU and 5 GB of memory for 1,000
 
 Options for one run and for many:

@@ -15,8 +15,8 @@ export async function runReport({ nodes }: { readonly nodes: number }): Promise<
       `${size} nodes: one message ${oneMessage.rounds.toFixed(2)} rounds, one from each ${oneFromEach.rounds.toFixed(2)} rounds, membership ${members.rounds.toFixed(2)}`,
     );
   }
-  writeFileSync(join(root, 'docs/internals/convergence.md'), reportPage(measured));
-  writeFileSync(join(root, 'docs/internals/convergence.svg'), reportPlot(measured));
-  console.log('Written to docs/internals/convergence.md and docs/internals/convergence.svg.');
+  writeFileSync(join(root, 'cluster-node/docs/convergence.md'), reportPage(measured));
+  writeFileSync(join(root, 'cluster-node/docs/convergence.svg'), reportPlot(measured));
+  console.log('Written to cluster-node/docs/convergence.md and cluster-node/docs/convergence.svg.');
   return true;
 }

@@ -3,7 +3,7 @@ import { plot, type Series } from './plot.ts';
 
 const colours = ['#2a78c2', '#c2542a', '#4a9a3a'] as const;
 
-/** `docs/internals/convergence.md`. */
+/** `cluster-node/docs/convergence.md`. */
 export function reportPage(measured: readonly Convergence[]): string {
   return `# How fast a cluster agrees
 
@@ -32,7 +32,7 @@ ${measured.map(row).join('\n')}
 `;
 }
 
-/** `docs/internals/convergence.svg`. */
+/** `cluster-node/docs/convergence.svg`. */
 export function reportPlot(measured: readonly Convergence[]): string {
   const sizes = measured.map(({ nodes }) => nodes);
   const messages = { name: 'one message', colour: colours[0], of: (row: Convergence) => row.oneMessage };

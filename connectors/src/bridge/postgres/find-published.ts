@@ -69,7 +69,7 @@ function rowWithNewTurn(table: string, { id }: Anchor): Error {
     `the published row ${id} of ${table} has lost its server or turn, so the trigger has run again; ` +
       'if it was restored, repeat that with pg_restore --disable-triggers, or delete all rows that are published ' +
       'already; if an update moved it to another partition, delete those rows, and create the trigger ' +
-      'grapevine_outbox_move as in docs/connect/running-an-outbox.md',
+      'grapevine_outbox_move as in docs/how-to/postgres-outbox.md',
   );
 }
 

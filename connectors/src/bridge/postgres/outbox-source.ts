@@ -217,6 +217,6 @@ async function findOpenAccess(connection: PostgresConnection, table: string): Pr
   return (
     open &&
     `${open.part} is open to ${open.role}, so strangers may be able to read or publish its messages; ` +
-      'enable row-level security as in docs/connect/postgres-outbox.md, or revoke the privileges'
+      'enable row-level security as in docs/how-to/postgres-outbox.md, or revoke the privileges'
   );
 }

@@ -10,7 +10,7 @@ const maxBatchBytes = 4 * 1024 * 1024;
 /** Rows that one statement deletes: few enough to take milliseconds. */
 const maxDeleted = 5_000;
 
-/** Reads and deletes the rows of the table of docs/connect/postgres-outbox.md. */
+/** Reads and deletes the rows of the table of docs/how-to/postgres-outbox.md. */
 export class OutboxTable {
   /** With its schema, and quoted. */
   readonly name: string;

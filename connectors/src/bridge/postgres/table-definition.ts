@@ -64,7 +64,7 @@ export async function checkDefinition(connection: PostgresConnection, table: str
   if (found.withoutTrigger === null) return found.type;
   throw new Error(
     `${found.withoutTrigger} has no enabled trigger that sets server and turn on every insert, and only then, so rows ` +
-      'could be skipped; create the trigger grapevine_outbox as in docs/connect/postgres-outbox.md, or enable it with ' +
+      'could be skipped; create the trigger grapevine_outbox as in docs/how-to/postgres-outbox.md, or enable it with ' +
       `ALTER TABLE ${found.withoutTrigger} ENABLE TRIGGER grapevine_outbox`,
   );
 }

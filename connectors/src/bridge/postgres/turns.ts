@@ -1,5 +1,5 @@
 /**
- * SQL for the columns that the trigger of docs/connect/postgres-outbox.md sets. A row's turn is at least the id of its
+ * SQL for the columns that the trigger of docs/how-to/postgres-outbox.md sets. A row's turn is at least the id of its
  * transaction, so no row of this server can appear any more below the *horizon*, the id of the oldest transaction in
  * progress. Rows of other servers were restored, and are complete.
  */

@@ -1,5 +1,5 @@
 /**
- * The configurations in docs/access/provider-recipes.md, with made-up claims in the shape that each provider sends.
+ * The configurations in docs/how-to/identity-providers.md, with made-up claims in the shape that each provider sends.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { callerOf } from '../claims.ts';
 import { unmetClaim } from '../required-claims.ts';
 import { issuersOf } from './issuers.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../../../docs/access/provider-recipes.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../../docs/how-to/identity-providers.md'), 'utf8');
 
 const tokens = {
   Auth0: {
@@ -95,7 +95,7 @@ for (const [provider, { claims, subject, scopes }] of Object.entries(tokens)) {
   test(`tokens of ${provider} work with the documented configuration`, async () => {
     await using directory = await temporaryFolder();
     const example = page.split(`## ${provider}\n`)[1]?.split('```yaml\n')[1]?.split('```')[0];
-    assert.ok(example !== undefined, `docs/access/provider-recipes.md has an example for ${provider}`);
+    assert.ok(example !== undefined, `docs/how-to/identity-providers.md has an example for ${provider}`);
     const file = join(directory.path, `${provider}.yaml`);
     writeFileSync(file, example);
     const config = loadConfig({ file, environment: {} });

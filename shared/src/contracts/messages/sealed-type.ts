@@ -1,2 +1,2 @@
-/** The content type of an encrypted body (docs/build/encryption.md). The client library has the same constant. */
+/** The content type of an encrypted body (docs/how-to/encryption.md). The client library has the same constant. */
 export const sealedType = 'application/vnd.grapevine.sealed';

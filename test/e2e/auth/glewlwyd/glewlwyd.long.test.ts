@@ -1,4 +1,4 @@
-/** Signing in and out at a provider that others wrote, behind the nginx of docs/operate/reverse-proxy.md with TLS. */
+/** Signing in and out at a provider that others wrote, behind the nginx of docs/how-to/reverse-proxy.md with TLS. */
 import assert from 'node:assert/strict';
 import { hash, randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';

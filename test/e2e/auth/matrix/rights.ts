@@ -1,5 +1,5 @@
 /**
- * What scopes allow, as docs/access/permissions.md, docs/jobs/queues.md and docs/reference/limits.md say it. With the
+ * What scopes allow, as docs/auth/permissions.md, docs/jobs/queues.md and docs/reference/limits.md say it. With the
  * rules in `rows/`, this is the model. It shares no code with the product, so that both cannot have the same fault.
  */
 

@@ -7,7 +7,7 @@ import { Scene } from './scene.ts';
 import { Site, type State } from './site.ts';
 
 export interface Result {
-  /** Those in capitals are failures. docs/internals/testing.md explains them. */
+  /** Those in capitals are failures. test/README.md explains them. */
   readonly verdict: 'harmless' | 'forbidden' | 'HARMFUL' | 'UNCLEAR' | 'UNTESTED';
   /** The sizes of the arguments, what the greedy caller got, and what went wrong for the neighbour. */
   readonly details: string;

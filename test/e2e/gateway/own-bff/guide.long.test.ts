@@ -1,4 +1,4 @@
-/** docs/connect/own-bff.md and its programs, on free ports, for callers with a token, an API key and a cookie. */
+/** docs/how-to/custom-bff.md and its programs, on free ports, for callers with a token, an API key and a cookie. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFile, symlink, writeFile } from 'node:fs/promises';
@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { parse } from 'yaml';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { manualText } from '../../../fixtures/code-blocks.ts';
 import { CookieJar } from '../../../fixtures/cookie-jar.ts';
 import { freeBasePort } from '../../../fixtures/free-base-port.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
@@ -23,7 +24,7 @@ import { masked, snippetsOf } from '../../start/readme/snippets.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/connect/own-bff.md'), 'utf8');
+const page = manualText('docs/how-to/custom-bff.md#your-own-bff');
 const example = (name) => readFile(join(root, 'docs/examples/own-bff', name), 'utf8');
 const scopeFor = (room) => `messages:read:rooms/${room} messages:post:rooms/${room}`;
 /** What each program has printed. */

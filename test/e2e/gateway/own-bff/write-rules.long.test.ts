@@ -1,12 +1,13 @@
-/** docs/connect/write-rules.md: its configuration, credentials, server and commands, on free ports. */
+/** The manual's rules for writes: their configuration, credentials, server and commands, on free ports. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { codeBlock, manualText } from '../../../fixtures/code-blocks.ts';
 import { freeBasePort } from '../../../fixtures/free-base-port.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
@@ -17,10 +18,10 @@ import { startCluster, stopCluster } from '../../cluster.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = await readFile(join(root, 'docs/connect/write-rules.md'), 'utf8');
-const blocks = (language) =>
-  [...page.matchAll(/```(\w*)\n(.*?)```/gs)].filter(([, one]) => one === language).map(([, , text]) => text);
-const [server, opening, closing] = blocks('js');
+const section = 'docs/how-to/custom-bff.md#rules-for-writes';
+const server = codeBlock(section, 'js', 'import express');
+const opening = codeBlock(section, 'js', 'newest: null');
+const closing = codeBlock(section, 'js', 'isOpen: false');
 const AsyncFunction = (async () => {}).constructor;
 const tokens = {};
 let url: string;
@@ -30,9 +31,9 @@ before(async () => {
   const directory = resources.use(await temporaryFolder()).path;
   const [basePort, port] = [await freeBasePort(1), await lastingPort()];
   const [config, dataDir] = [join(directory, 'grapevine.yaml'), join(directory, 'data')];
-  await writeFile(config, blocks('yaml')[0].replace('3000', port));
+  await writeFile(config, codeBlock(section, 'yaml', 'upstreams:').replace('3000', port));
   url = resources.adopt(await startCluster({ dataDir, single: true, nodes: 1, basePort, config }), stopCluster).gateway;
-  for (const [, subject, scope] of page.matchAll(/--subject (\w+) --scope '(.*?)'/g)) {
+  for (const [, subject, scope] of manualText(section).matchAll(/--subject (\w+) --scope '(.*?)'/g)) {
     tokens[subject] = await tokenOf(dataDir, subject, { scope });
   }
   // Users install the package. Here, the sources take its place.

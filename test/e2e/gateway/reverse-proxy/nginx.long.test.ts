@@ -1,4 +1,4 @@
-/** The configuration for nginx in docs/operate/reverse-proxy.md, with all kinds of requests. */
+/** The configuration for nginx in docs/how-to/reverse-proxy.md, with all kinds of requests. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Follows docs/operate/standalone.md in empty directories. */
+/** Follows docs/gateway/overview.md in empty directories. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -12,7 +12,7 @@ import { createLocalJWKSet, exportJWK, generateKeyPair, jwtVerify, SignJWT } fro
 import { WebSocketServer } from 'ws';
 import { parse, stringify } from 'yaml';
 import { CertificateAuthority } from '../../../fixtures/certificates.ts';
-import { codeBlocks } from '../../../fixtures/code-blocks.ts';
+import { codeBlock } from '../../../fixtures/code-blocks.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { startPebble } from '../../../fixtures/servers/pebble.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
@@ -75,7 +75,7 @@ test("the guide's file adds HTTPS, tokens and a rate, with several workers and t
   await once(provider, 'listening');
   const issuer = `http://127.0.0.1:${provider.address().port}`;
 
-  const [text] = codeBlocks('docs/operate/standalone.md', 'yaml');
+  const text = codeBlock('docs/gateway/overview.md', 'yaml', 'acme');
   const { gateway } = parse(
     text.replace('http://127.0.0.1:3000', service.url).replace('https://login.example', issuer),
   );

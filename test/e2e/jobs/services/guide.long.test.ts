@@ -1,12 +1,13 @@
-/** The examples of docs/build/services.md and of the pages in docs/jobs, run as they are printed. */
+/** The examples of the guides to gRPC and to jobs, run as they are printed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile, symlink, writeFile } from 'node:fs/promises';
+import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { codeBlock, manualText } from '../../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
 import { tokenOf } from '../../auth/revocation/credentials.ts';
@@ -18,8 +19,11 @@ import { masked, snippetsOf } from '../../start/readme/snippets.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const pages = ['services', 'grpc-typescript', 'grpc-python'].map((name) => join(root, `docs/build/${name}.md`));
-const page = (await Promise.all(pages.map((path) => readFile(path, 'utf8')))).join('');
+const page = manualText(
+  'docs/messaging/grpc.md',
+  'docs/how-to/grpc-clients.md#grpc-from-typescript',
+  'docs/how-to/grpc-clients.md#grpc-from-python',
+);
 let cluster: Cluster;
 let environment: Readonly<Record<string, string | undefined>>;
 let directory: string;
@@ -46,12 +50,6 @@ async function asWorker(group: string, text: string) {
   const scope = `queues:work:${group} messages:read:${group}`;
   assert.ok(text.includes(scope), scope);
   return { ...environment, TOKEN: await tokenOf(cluster.dataDir, 'worker', { scope }) };
-}
-
-/** Returns pages of docs/jobs as one text. */
-async function jobPages(...names: string[]): Promise<string> {
-  const pages = await Promise.all(names.map((name) => readFile(join(root, `docs/jobs/${name}.md`), 'utf8')));
-  return pages.join('\n');
 }
 
 /** The program in this language, as a file. */
@@ -121,8 +119,13 @@ test('the Python worker does its jobs, and stops cleanly', async () => {
 });
 
 test('the worker and the commands of the guide to work queues do what it says', async () => {
-  const guide = await jobPages('queues', 'dead-letters', 'debugging', 'other-languages');
-  const [, worker = assert.fail('no worker')] = /```js\n(.*?)```/s.exec(guide) ?? [];
+  const guide = manualText(
+    'docs/jobs/queues.md#work-queues',
+    'docs/jobs/failures.md#dead-letters',
+    'docs/jobs/failures.md#debugging-jobs',
+    'docs/how-to/grpc-clients.md#jobs-in-other-languages',
+  );
+  const worker = codeBlock('docs/jobs/queues.md', 'js', 'throw new JobRejected');
   let printed = '';
   /** Starts a worker, and returns a function that stops it. */
   const start = async (code) => {
@@ -159,7 +162,11 @@ test('the worker and the commands of the guide to work queues do what it says', 
 });
 
 test('the settings and the scheduled jobs of the guide to work queues need only the scopes that it names', async () => {
-  const guide = await jobPages('groups', 'order-and-limits', 'scheduling');
+  const guide = manualText(
+    'docs/jobs/queues.md#groups',
+    'docs/jobs/scheduling.md#order-and-limits',
+    'docs/jobs/scheduling.md#scheduling',
+  );
   const scopes = {
     accounts: 'queues:work:accounts messages:read:accounts messages:write:accounts',
     bookings: 'queues:work:bookings messages:read:bookings',

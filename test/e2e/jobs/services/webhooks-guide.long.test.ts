@@ -1,15 +1,16 @@
 /**
- * The configuration and the receiver of docs/connect/webhooks.md, run as they are printed, apart from their addresses.
+ * The configuration and the receiver of docs/how-to/webhooks.md, run as they are printed, apart from their addresses.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { codeBlock } from '../../../fixtures/code-blocks.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
@@ -19,8 +20,8 @@ import { startCluster, stopCluster } from '../../cluster.ts';
 
 test('the receiver gets the order of an end user, with the same id if it is sent twice', async () => {
   await using resources = new AsyncDisposableStack();
-  const page = await readFile(join(root, 'docs/connect/webhooks.md'), 'utf8');
-  const [[, yaml], [, code]] = [/```yaml\n(.*?)```/s.exec(page), /```js\n(.*?)```/s.exec(page)];
+  const yaml = codeBlock('docs/how-to/webhooks.md#sending-webhooks', 'yaml', 'endpoints:');
+  const code = codeBlock('docs/how-to/webhooks.md', 'js', 'createServer');
   const port = await lastingPort();
   const save = 'const save = (id, order) => console.log(id, order.crates);';
   const program = code.replace('listen(3000)', `listen(${port}, '127.0.0.1')`) + save;

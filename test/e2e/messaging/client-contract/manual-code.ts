@@ -15,10 +15,17 @@ const sources = {
 const loaded = new Map<string, ReturnType<typeof load>>();
 const importLines = /^import .*\n/gm;
 
-/** Returns the first block of a page in docs/build that contains `text`. */
-export function blockWith(page: string, text: string): string {
-  const blocks = ['js', 'jsx', 'tsx'].flatMap((language) => codeBlocks(`docs/build/${page}.md`, language));
-  return blocks.find((code) => code.includes(text)) ?? assert.fail(`${page}.md has no block with ${text}`);
+const guides = {
+  tokens: 'docs/messaging/client.md#give-a-client-its-token',
+  react: 'docs/messaging/react.md#react',
+  apollo: 'docs/how-to/apollo-and-urql.md#apollo-client',
+  urql: 'docs/how-to/apollo-and-urql.md#urql',
+};
+
+/** Returns the first block of a guide that contains `text`. */
+export function blockWith(guide: keyof typeof guides, text: string): string {
+  const blocks = ['js', 'jsx', 'tsx'].flatMap((language) => codeBlocks(guides[guide], language));
+  return blocks.find((code) => code.includes(text)) ?? assert.fail(`${guides[guide]} has no block with ${text}`);
 }
 
 /** Returns what the blocks declare. `given` has what they take for granted, and `modules` replaces imports. */

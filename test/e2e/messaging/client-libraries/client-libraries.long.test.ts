@@ -48,7 +48,7 @@ before(async () => {
   mobile = new MobileClient(cluster.gateway, cluster.tokens.mobile);
 });
 
-/** Follows a topic as docs/build/graphql-subscriptions.md says: after a lost connection, from the last token on. */
+/** Follows a topic as docs/messaging/graphql.md says: after a lost connection, from the last token on. */
 class Follower {
   readonly bodies: string[] = [];
   connections = 0;

@@ -1,4 +1,4 @@
-/** The JavaScript examples of the guides to the library and to GraphQL in docs/build, run as they are printed. */
+/** The JavaScript examples of the guides to the library and to GraphQL, run as they are printed. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,8 +16,12 @@ import { type Cluster, startCluster, stopCluster } from '../../cluster.ts';
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let cluster: Cluster;
-const pages = ['clients', 'messages', 'graphql-subscriptions'];
-const examples = pages.flatMap((name) => codeBlocks(`docs/build/${name}.md`, 'js'));
+const sections = [
+  'docs/messaging/client.md#connect-a-client',
+  'docs/messaging/publish-and-read.md#publish-and-read-messages',
+  'docs/messaging/graphql.md#graphql-subscriptions',
+];
+const examples = sections.flatMap((section) => codeBlocks(section, 'js'));
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());

@@ -224,7 +224,7 @@ test('update opens and seals messages, and never replaces one that it cannot ope
 });
 
 test("the guide's accounts are never overdrawn, and its read models follow them", async () => {
-  const code = codeBlocks('docs/build/event-sourcing.md', 'js').join('\n');
+  const code = codeBlocks('docs/how-to/patterns.md#event-sourcing-and-cqrs', 'js').join('\n');
   const { deposit, withdraw, followBalances } = await import(`data:text/javascript,${encodeURIComponent(code)}`);
   const over = new AbortController();
   const [early, late] = [new Map(), new Map()];

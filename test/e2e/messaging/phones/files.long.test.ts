@@ -6,12 +6,12 @@ import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { startCluster, stopCluster } from '../../cluster.ts';
 import { recipesIn, runRecipe } from '../../recipes.ts';
 
-test('the recipe in docs/build/files.md prints what the page shows, with a real object store', async () => {
+test('the recipe in docs/how-to/mobile-recipes.md prints what the page shows, with a real object store', async () => {
   await using resources = new AsyncDisposableStack();
   const { endpoint, client } = resources.use(await S3Server.start());
   const { path: dataDir } = resources.use(await temporaryFolder());
   const cluster = resources.adopt(await startCluster({ dataDir, single: true, nodes: 1 }), stopCluster);
-  const [{ code, output }] = await recipesIn('docs/build/files.md');
+  const [{ code, output }] = recipesIn('docs/how-to/mobile-recipes.md#share-photos-and-files');
   assert.equal(await runRecipe(cluster, code, { BUCKET_URL: `${endpoint}/test` }), output);
 
   const store = new AwsClient({ ...(await client.config.credentials()), service: 's3' });

@@ -1,4 +1,4 @@
-/** What docs/build/phones.md and the guides after it promise to apps that use REST, with the tokens of end users. */
+/** What the guides to REST and to mobile apps promise, with the tokens of end users. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -133,7 +133,7 @@ test('a wait for a job ends on progress only with seenProgress', async (t) => {
 });
 
 test('the recipe for push notifications reaches the others in every room, through failures and restarts', async (t) => {
-  const [{ code }] = await recipesIn('docs/build/push-notifications.md');
+  const [{ code }] = recipesIn('docs/how-to/mobile-recipes.md#send-push-notifications');
   const pushed = new Set();
   let requests = 0;
   const service = createServer(async (incoming, response) => {

@@ -24,7 +24,7 @@ import { createElement } from 'react';
 import { createRoot, hydrateRoot } from 'react-dom/client';
 import { renderToString } from 'react-dom/server';
 import ts from 'typescript';
-import { codeBlocks } from '../../../fixtures/code-blocks.ts';
+import { codeBlock } from '../../../fixtures/code-blocks.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
 import { Relay } from '../../../fixtures/relay.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
@@ -392,8 +392,9 @@ test('the examples of the manual work as they are printed', async () => {
   await using directory = await temporaryFolder();
   const token = await cluster.token('ada', sharing);
   // The examples share their imports. Node has no IndexedDB for the outbox.
-  const examples = ['docs/build/react.md', 'docs/build/react-server.md'].flatMap((page) => codeBlocks(page, 'tsx'));
-  const [room, ...board] = examples.map((code) => code.replace(/^import .*\n/gm, ''));
+  const [room, ...board] = ['function Room', 'function Cards', 'function Page'].map((text) =>
+    codeBlock('docs/messaging/react.md', 'tsx', text).replace(/^import .*\n/gm, ''),
+  );
   const source = `import { connect as open } from '${import.meta.resolve('@grapevine/client/connect.ts')}';
     import { GrapevineProvider, useMessages, useTopicState } from '${import.meta.resolve('@grapevine/client/react/hooks.ts')}';
     import React from '${import.meta.resolve('react')}';

@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/operate/cells.md on machines that are network namespaces, and checks that the two cells are
+ * Runs the manual's commands for cells on machines that are network namespaces, and checks that the two cells are
  * separate.
  */
 import assert from 'node:assert/strict';
@@ -12,6 +12,7 @@ import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { Agent, setGlobalDispatcher } from 'undici';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { manualText } from '../../../fixtures/code-blocks.ts';
 import { readIdentityKey } from '../../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
@@ -61,7 +62,7 @@ async function openMachines(directory: string): Promise<Shell> {
 }
 
 async function checkCells(shell: Shell, deployment: string): Promise<void> {
-  for (const { commands } of snippetsOf(await readFile(join(root, 'docs/operate/cells.md'), 'utf8')))
+  for (const { commands } of snippetsOf(manualText('docs/how-to/scale-out.md#scale-out-with-cells')))
     await shell.run(commands);
   await trustDeployment(deployment);
   const [eu, us] = [await tenantOf(deployment, 'eu'), await tenantOf(deployment, 'us')];

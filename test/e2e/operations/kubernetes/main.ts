@@ -1,6 +1,6 @@
 /**
  * A rehearsal on Kubernetes. It starts a real cluster of one machine in namespaces without a route out, and runs the
- * commands of docs/operate/kubernetes.md while an application uses Grapevine. It needs root.
+ * commands of docs/how-to/containers.md while an application uses Grapevine. It needs root.
  *
  * `--only PHASE,PHASE` runs some phases. If the first one is `upgrade`, the cluster begins with the manifests and the
  * image of the previous release. `--keep DIRECTORY` keeps the configurations, logs and volumes in a new folder.

@@ -1,4 +1,4 @@
-/** What an operator does by docs/operate/kubernetes.md. Each step also checks that it has had its effect. */
+/** What an operator does by docs/how-to/containers.md. Each step also checks that it has had its effect. */
 import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';

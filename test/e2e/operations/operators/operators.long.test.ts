@@ -16,7 +16,7 @@ import { everyProcess, metricsPage } from '../../../../tools/docs/metrics-page.t
 import { root } from '../../../../tools/runner/test-files.ts';
 import { exposedLabels } from '../../../deploy/exposition.ts';
 import { alertExpressions, dashboardExpressions, unknownNames } from '../../../deploy/expressions.ts';
-import { codeBlocks } from '../../../fixtures/code-blocks.ts';
+import { codeBlock } from '../../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
 import { request } from '../../clients.ts';
@@ -165,7 +165,7 @@ test('end users send the messages and jobs of a profile, and subscribe', async (
 
 test("the manual's profile reaches an application's worker, and its failures and its absence are reported", async (t) => {
   const profile = join(out, 'questions.yaml');
-  await writeFile(profile, codeBlocks('docs/operate/load-profiles.md', 'yaml')[1]);
+  await writeFile(profile, codeBlock('docs/how-to/load-testing.md', 'yaml', 'questions.jsonl'));
   await writeFile(join(out, 'questions.jsonl'), '{"text": "Why?"}\n');
   const grapevine = connect({ url: target.url, token: target.tokens.operator });
   const stop = new AbortController();

@@ -1,5 +1,5 @@
 /**
- * A rehearsal of production. It runs the commands of docs/operate/several-machines.md and of the pages that continue
+ * A rehearsal of production. It runs the commands of docs/operations/cluster.md and of the pages that continue
  * it, on machines that are network namespaces, while an application uses the cluster. Then it breaks one thing at a
  * time, and prints how long `status --check` took to name the cause. The goal is 30 s.
  *

@@ -1,4 +1,4 @@
-# The programs that docs/operate/several-machines.md uses, for hosts that are network namespaces. Each host has a directory
+# The programs that docs/operations/cluster.md uses, for hosts that are network namespaces. Each host has a directory
 # $HOSTS/NAME with its files, its logs, and `pid`, a process in its namespace. The first functions run on the operator's
 # machine, the others on a host.
 

@@ -11,7 +11,7 @@ test('the recipe shows the code of the example', () => {
   const unindented = (text) => text.replace(/^ +/gm, '');
   const files = globSync(join(root, 'docs/examples/chat/*/assistant/*.ts'));
   const example = unindented(files.map((file) => readFileSync(file, 'utf8')).join(''));
-  const blocks = codeBlocks('docs/jobs/streamed-answers.md', 'ts');
+  const blocks = codeBlocks('docs/how-to/job-recipes.md#streamed-answers', 'ts');
   assert.equal(blocks.length, 5);
   for (const block of blocks) assert.ok(example.includes(unindented(block)), block);
 });

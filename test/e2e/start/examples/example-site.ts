@@ -18,7 +18,7 @@ export const timeout = 120_000;
 export type Examples = Awaited<ReturnType<typeof startExamples>>;
 
 export async function startExamples(resources: AsyncDisposableStack, options: Omit<ClusterOptions, 'dataDir'> = {}) {
-  // What docs/examples/README.md says to run first in a checkout.
+  // What docs/how-to/examples.md says to run first in a checkout.
   await promisify(execFile)('npm', ['run', 'prepare'], { cwd: root });
   const { path: dataDir } = resources.use(await temporaryFolder());
   const site = await startSite(resources);

@@ -9,7 +9,7 @@ import { writeDeclarations } from '../../../../bin/package/libraries.ts';
 import manifest from '../../../../package.json' with { type: 'json' };
 import { examplesProgram } from '../../../../tools/docs/library-examples.ts';
 import { root } from '../../../../tools/runner/test-files.ts';
-import { codeBlocks } from '../../../fixtures/code-blocks.ts';
+import { codeBlock } from '../../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { typedProgram, untypedProgram } from './typed-programs.ts';
 
@@ -17,7 +17,7 @@ const compilers = { 5: 'test/node_modules/typescript/bin/tsc', 7: 'node_modules/
 const programs = {
   untyped: untypedProgram,
   typed: typedProgram,
-  "manual's": codeBlocks('docs/build/types.md', 'ts')[0],
+  "manual's": codeBlock('docs/messaging/types-and-schemas.md', 'ts', 'interface Order'),
 };
 let project: Awaited<ReturnType<typeof temporaryFolder>>;
 

@@ -4,10 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import express from 'express';
+import { codeBlock } from '../../../fixtures/code-blocks.ts';
 import { startBrowser } from '../../operations/console/browser.ts';
 import type { HostProject } from './host-project.ts';
 
@@ -16,10 +17,8 @@ const timeout = 120_000;
 
 /** Returns the lines that the page shows in the end. */
 export async function followFirstPage(project: HostProject): Promise<string[]> {
-  const guide = await readFile(join(project.path, 'node_modules/grapevine/docs/build/first-page.md'), 'utf8');
-  const [, section = ''] = guide.split(/^#+ A first page$/m);
-  const block = (language: string): string => section.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? '';
-  const commands = block('sh').match(/^[^#\n].*/gm) ?? [];
+  const section = 'docs/start/quickstart.md#a-first-page';
+  const commands = codeBlock(section, 'sh', 'dist/client.js').match(/^[^#\n].*/gm) ?? [];
   assert.equal(commands.length, 4, 'the guide has other steps than this test');
   const [copyLibrary = '', startCluster = '', printToken = '', publish = ''] = commands;
 
@@ -31,7 +30,10 @@ export async function followFirstPage(project: HostProject): Promise<string[]> {
 
   await project.run('sh', '-c', copyLibrary);
   await using cluster = await project.upBy(startCluster.replace('http://localhost:5173', site));
-  await writeFile(join(directory, 'index.html'), block('html').replace('http://127.0.0.1:8080', cluster.gateway));
+  await writeFile(
+    join(directory, 'index.html'),
+    codeBlock(section, 'html', '<script').replace('http://127.0.0.1:8080', cluster.gateway),
+  );
   const { stdout: token } = await project.run('sh', '-c', printToken);
 
   await using browser = await startBrowser();

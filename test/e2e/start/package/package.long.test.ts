@@ -184,7 +184,7 @@ test('the first page of the client guide shows its own message, and one that is 
 
 test('a copy of the chat example runs in a project with the packages that the list of examples names', async () => {
   await using fresh = await installPackage();
-  const examples = await readFile(join(fresh.path, 'node_modules/grapevine/docs/examples/README.md'), 'utf8');
+  const examples = await readFile(join(fresh.path, 'node_modules/grapevine/docs/how-to/examples.md'), 'utf8');
   const [, copy, packages, main] = /^(cp .*\/chat .*)\nnpm install (.*)\nnode (\S+)/m.exec(examples);
   await fresh.run('sh', '-c', copy);
   await fresh.link(...packages.split(' '));

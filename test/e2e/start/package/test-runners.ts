@@ -1,10 +1,10 @@
-/** The examples of docs/build/testing.md, each with the file name and the command that the page gives for it. */
+/** The examples of docs/how-to/testing.md, each with the file name and the command that the page gives for it. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../../../../tools/runner/test-files.ts';
 import { codeBlocks } from '../../../fixtures/code-blocks.ts';
 
-const page = 'docs/build/testing.md';
+const page = 'docs/how-to/testing.md';
 
 /** The latest versions that run on Node 20. Only the long test of the package installs them. */
 export const testRunners = ['vitest@4.1.12', 'jest@30.5.2'];

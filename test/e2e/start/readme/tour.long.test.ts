@@ -1,9 +1,10 @@
-/** What docs/start/tour.md tells its reader to type works, and prints what the page says. */
+/** What docs/start/quickstart.md tells its reader to type works, and prints what the page says. */
 import assert from 'node:assert/strict';
-import { mkdir, readFile, symlink } from 'node:fs/promises';
+import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { manualText } from '../../../fixtures/code-blocks.ts';
 import { freeBasePort } from '../../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
@@ -11,7 +12,7 @@ import { freshEnvironment, npmStart } from './npm-start.ts';
 import { Shell } from './shell.ts';
 import { masked, type Snippet, snippetsOf } from './snippets.ts';
 
-const snippets = snippetsOf(await readFile(join(root, 'docs/start/tour.md'), 'utf8'));
+const snippets = snippetsOf(manualText('docs/start/quickstart.md#a-five-minute-tour'));
 
 test('the tour has commands and their output', () => {
   assert.ok(snippets.length >= 6, `${snippets.length} blocks`);

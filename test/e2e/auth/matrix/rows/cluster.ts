@@ -1,4 +1,4 @@
-/** The cluster, audits and revocations: the scopes `cluster:…` in docs/access/permissions.md. */
+/** The cluster, audits and revocations: the scopes `cluster:…` in docs/auth/permissions.md. */
 import { allowedIf, type Rights } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';
 

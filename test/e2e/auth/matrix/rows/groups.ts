@@ -1,4 +1,4 @@
-/** Groups and their dead letters: docs/jobs/queues.md, "Permissions", and docs/jobs/dead-letters.md. */
+/** Groups and their dead letters: docs/jobs/queues.md, "Permissions", and docs/jobs/failures.md. */
 import { allowedIf, type Rights, shownIf } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';
 import { addJob, deadLetter, finishedJob, rejectedJob, stateOfGroup } from './job-scenes.ts';

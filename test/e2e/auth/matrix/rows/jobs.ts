@@ -1,4 +1,4 @@
-/** Working on jobs, following and cancelling them: docs/jobs/cancelling.md, "Who sees a job". */
+/** Working on jobs, following and cancelling them: docs/jobs/failures.md, "Who sees a job". */
 import { allowedIf, type Outcome, type Rights, shownIf } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';
 import { addJob, doneWith, finishedJob, leaseJob, stateOfJob } from './job-scenes.ts';

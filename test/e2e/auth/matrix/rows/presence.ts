@@ -1,4 +1,4 @@
-/** Signals and presence: docs/build/presence.md. */
+/** Signals and presence: docs/messaging/subscriptions.md. */
 import { allowedIf } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';
 

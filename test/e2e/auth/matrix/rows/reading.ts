@@ -1,4 +1,4 @@
-/** Reading and following messages: docs/access/permissions.md, "Permissions for some topics". */
+/** Reading and following messages: docs/auth/permissions.md, "Permissions for some topics". */
 import { lobby } from '../callers.ts';
 import { allowedIf, type Rights, shownIf } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';

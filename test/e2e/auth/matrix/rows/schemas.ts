@@ -1,4 +1,4 @@
-/** The schemas of topics: docs/build/schemas.md. */
+/** The schemas of topics: docs/messaging/types-and-schemas.md. */
 import { allowedIf, type Rights, shownIf } from '../rights.ts';
 import type { Row, Scene, Stage } from '../row.ts';
 

@@ -1,4 +1,4 @@
-/** Publishing and erasing: docs/access/permissions.md, "End users". */
+/** Publishing and erasing: docs/auth/permissions.md, "End users". */
 import { randomUUID } from 'node:crypto';
 import type { Values } from '../../../messaging/ways/way.ts';
 import { allowedIf, type Outcome, type Rights, shownIf } from '../rights.ts';
