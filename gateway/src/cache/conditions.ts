@@ -54,7 +54,7 @@ export function confirms(confirmed: IncomingHttpHeaders, stored: IncomingHttpHea
   return etag === undefined || stored.etag === undefined || opaque(etag) === opaque(stored.etag);
 }
 
-/** These describe the body, which a 304 does not have (RFC 9111 section 3.2). */
+/** These headers describe the body, which a 304 does not have (RFC 9111 section 3.2). */
 const ofTheBody = new Set(['content-length', 'content-encoding', 'content-type', 'content-range', 'transfer-encoding']);
 
 /**

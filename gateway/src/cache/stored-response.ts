@@ -10,7 +10,7 @@ export interface StoragePolicy {
   readonly sharing: Sharing;
   /** How long it is fresh, in seconds from age 0. */
   readonly lifetimeSeconds: number;
-  /** Its age when it arrived, in seconds. */
+  /** The age of the response when it arrived, in seconds. */
   readonly initialAgeSeconds: number;
   /** Must be revalidated every time. */
   readonly mustValidate: boolean;
@@ -24,7 +24,10 @@ export interface StoragePolicy {
    */
   readonly staleWhileRevalidateSeconds: number;
   readonly staleIfErrorSeconds: number;
-  /** When it was created: its `Date`, or else when it arrived; milliseconds since the Unix epoch. */
+  /**
+   * When the response was created: its `Date` header, or else the time of its arrival; milliseconds since the Unix
+   * epoch.
+   */
   readonly dateMs: number;
 }
 

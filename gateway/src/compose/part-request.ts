@@ -7,8 +7,8 @@ import { type EdgeRequest, RequestContext } from '../request/request-context.ts'
 const noBody = Readable.from([]);
 
 /**
- * The request for one part: a GET from the same client, with the same credentials. The steps check them again for its
- * route.
+ * The request for one part: a GET from the same client, with the same credentials. The steps check the credentials
+ * again for the part's route.
  */
 export class PartRequest implements EdgeRequest {
   readonly context = new RequestContext();

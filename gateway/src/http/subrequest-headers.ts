@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
-/** These are about the client's body, its protocol, or its copy of the response. */
+/** These headers are about the client's body, its protocol, or its copy of the response. */
 const notInherited = /^(?:content-|if-|grpc-|connect-|sec-websocket-)|^(?:range|expect|transfer-encoding|upgrade)$/;
 
 /** Returns the headers of a client that also apply to a GET which the gateway sends for it to another resource. */

@@ -7,7 +7,10 @@ import { normalClaim } from './normal-claim.ts';
 /** Characters of an unknown value that an error repeats. */
 const shownLength = 64;
 
-/** Says to which cell a credential belongs. It is valid only there, and that cell's revocations apply to it. */
+/**
+ * Says to which cell a credential belongs. The credential is valid only in that cell, and is subject to that cell's
+ * revocations.
+ */
 export class CellAssignment {
   /** Equal for configurations that assign credentials alike. */
   readonly id: string;

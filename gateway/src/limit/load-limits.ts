@@ -107,8 +107,8 @@ export class LoadLimits {
 
   /**
    * Counts an admitted request as a stream from now on. A stream above `maxStreams` stays counted as a request. Returns
-   * false for a stream above its caller's quota, which must then be ended. `enter` can have admitted it because it did
-   * not look like a stream, or because other streams began at the same time.
+   * false for a stream above its caller's quota, which must then be ended. `enter` can have admitted such a stream
+   * because the request did not look like a stream, or because other streams began at the same time.
    */
   countAsStream(context: RequestContext): boolean {
     if (context.countsAsStream) return true;

@@ -39,7 +39,7 @@ interface Admission {
 /** Points of a key that were taken from the store in advance. */
 interface Lease {
   points: number;
-  /** When they expire, by the clock that the store uses. */
+  /** When the points expire, by the clock that the store uses. */
   endsMs: number;
   /** Points left in the store when these points were taken, and in which period. */
   remaining: number;
@@ -71,7 +71,7 @@ const maxRefusalMs = 60_000;
  *
  * At most `maxKeys` keys are counted. Above that, the key that was seen least recently is forgotten and starts with a
  * full rate when it returns. This helps only callers with that many addresses, whom a limit per address cannot stop
- * anyway, and it never affects others.
+ * anyway, and never affects other callers.
  */
 export class KeyedRateLimiter {
   readonly name: string;

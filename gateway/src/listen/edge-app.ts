@@ -7,8 +7,8 @@ export type EdgeApp = (request: EdgeRequest, response: EdgeResponse) => void;
 export type ErrorHandler = (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void;
 
 /**
- * What the gateway uses of Express's `Router`. Its own types demand requests of an Express application, but it needs
- * only `method` and `url`.
+ * What the gateway uses of Express's `Router`. Express's types demand requests of an Express application, but the
+ * router needs only `method` and `url`.
  */
 interface EdgeRouter {
   (request: EdgeRequest, response: EdgeResponse, done: (thrown?: unknown) => void): void;

@@ -107,7 +107,7 @@ export class ConfigReload {
   async review(): Promise<void> {
     const text = this.#unapplied;
     this.#unapplied = undefined;
-    // A file that has changed may be half written. Its watcher reloads it.
+    // A file that has changed may be half written. The file watcher will reload that file.
     if (text === undefined || text !== checkConfig(this.#options.sources).text) return;
     await this.#checkInTurn(true).catch(() => {});
   }

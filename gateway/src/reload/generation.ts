@@ -21,7 +21,8 @@ export interface GenerationParts {
 
 /**
  * The gateway as built from one configuration. Requests, streams and WebSockets finish in the generation in which they
- * started. Its resources are released once it has been replaced and the last of them has finished.
+ * started. A generation's resources are released once the generation has been replaced, and its last request has
+ * finished.
  */
 export class Generation {
   readonly parts: GenerationParts;

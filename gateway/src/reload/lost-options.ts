@@ -2,8 +2,8 @@ import type { CheckedConfig, ConfigProblem } from '@grapevine/shared/config/load
 import type { ConfigChange } from './config-changes.ts';
 
 /**
- * Options that decide who may call, how often, and where requests go. A running gateway never resets them to their
- * defaults because the file no longer contains them: it may have been emptied, or be half written.
+ * Options that decide who may call, how often, and where requests go. A running gateway never resets these options to
+ * their defaults merely because they are missing from the file: the file may have been emptied, or be half written.
  */
 const guarded = [
   'gateway.auth.jwksFile',

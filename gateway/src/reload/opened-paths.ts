@@ -29,9 +29,9 @@ export interface OpenedPath {
 }
 
 /**
- * A reload waits for the comparison, so it may compute only this long. 256 routes that do not overlap need a tenth of
- * that time. Limiting the number of samples would not limit the time: one sample takes milliseconds if a hundred routes
- * cover its path.
+ * A reload waits for the comparison, so the comparison may compute only this long. 256 routes that do not overlap need
+ * a tenth of that time. Limiting the number of samples would not limit the time: one sample takes milliseconds if a
+ * hundred routes cover its path.
  */
 const maxComputingMs = 5_000;
 /** Requests get a turn after this time. */
@@ -104,8 +104,8 @@ class Comparison {
     const earlier = this.#byPlainRequest(route, sample) ?? this.#bySameRoute(route, sample);
     if (earlier !== undefined) return lostGuard(earlier, now);
 
-    // The route is a new way to this path. It opens nothing if an earlier way to the path demanded no more than it
-    // does.
+    // The route is a new way to this path. The route opens nothing if an earlier way to the path demanded no more than
+    // this route does.
     const isGuarded =
       guard.protectedMethods.has(sample.method) && guard.appliesAt(sample.headers.host, judge.entry.reach);
     const guardRoute = this.#before.routes.find(({ config }) => config === guard.route);

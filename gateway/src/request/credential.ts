@@ -10,8 +10,8 @@ export interface Revocable {
   readonly tokenDigest?: string | undefined;
   readonly apiKeyId?: string | undefined;
   /**
-   * When it was issued, by the clock of its issuer. `iat` has whole seconds, so a token is treated as issued at the
-   * start of its second.
+   * When the credential was issued, by the clock of its issuer. `iat` has whole seconds, so a token is treated as
+   * issued at the start of its second.
    */
   readonly issuedAtMs?: number | undefined;
   /** The principal, with all its credentials. */

@@ -43,7 +43,7 @@ export class RequestContext {
   route: Route | undefined = undefined;
   /** The rules for the request; undefined until it has a route that accepts its method. */
   verdict: Verdict | undefined = undefined;
-  /** The routes that guard the request, also if one has refused it before it had a verdict. */
+  /** The routes that guard the request, also if a guard has refused the request before there was a verdict. */
   guardNames: readonly string[] | undefined = undefined;
   /** Whether this is a preflight request that the upstream responds to. Browsers send these without credentials. */
   isPreflight = false;
@@ -157,7 +157,7 @@ export class RequestContext {
   }
 }
 
-/** A request to the gateway, as the steps see it. They do not depend on the version of HTTP. */
+/** A request to the gateway, as the steps see it. The steps do not depend on the version of HTTP. */
 export interface EdgeRequest {
   readonly context: RequestContext;
   readonly httpVersion: string;
@@ -177,7 +177,7 @@ export interface EdgeRequest {
   readonly complete: boolean;
 }
 
-/** The gateway's response to a client, as the steps see it. It has the members of `ServerResponse` that they use. */
+/** The gateway's response to a client, as the steps see it. Has the members of `ServerResponse` that the steps use. */
 export interface EdgeResponse {
   readonly statusCode: number;
   readonly headersSent: boolean;

@@ -50,7 +50,10 @@ export interface Command extends Resource {
    * - `afterFailure`: yes, but not while the first attempt may still take effect at a node that has only paused.
    */
   readonly repeatable: boolean | 'withKeys' | 'afterFailure';
-  /** Marks a command that would undo later commands if it came late. A node drops it if its caller has given up. */
+  /**
+   * Marks a command that would undo later commands if it came late. A node drops such a command if its caller has given
+   * up.
+   */
   readonly overwrites?: true;
   /** Marks a read whose request does not fit into a URL. It counts against the quotas of an end user like a GET. */
   readonly onlyReads?: true;

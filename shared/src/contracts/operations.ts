@@ -390,7 +390,10 @@ export const queueOperations = {
     response: control.cancellationsResponseSchema,
     waits: 'forNews',
   },
-  /** Leases one dead letter. The group is its topic. Throws `DEAD_LETTER_IN_USE` if it is leased already. */
+  /**
+   * Leases one dead letter. The group has the name of the dead-letter topic. Throws `DEAD_LETTER_IN_USE` if the letter
+   * is leased already.
+   */
   leaseDeadLetter: {
     ...groupCommand,
     path: '/v1/queues/:group/lease-dead-letter',
@@ -616,8 +619,8 @@ const revocationOperations = {
     response: revocation.revocationsResponseSchema,
   },
   /**
-   * The long poll of gateways. They retry it themselves; as a repeatable call, it would keep idle BFFs checking the
-   * health of its node.
+   * The long poll of gateways. Gateways retry the poll themselves. As a repeatable call, the poll would keep idle BFFs
+   * checking the health of the polled node.
    */
   followRevocations: {
     ...ofRevocations,

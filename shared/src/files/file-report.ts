@@ -1,4 +1,7 @@
-/** What a process tells others about its files. It quotes nothing from them, because readers need no credentials. */
+/**
+ * What a process tells others about its files. The report quotes nothing from the files, because readers need no
+ * credentials.
+ */
 import { z } from 'zod';
 
 const rejectedFileSchema = z.object({

@@ -12,7 +12,7 @@ interface Group {
 /** Milliseconds without a request after which a group has no worker. Workers that poll or retry pause for less. */
 const absentAfterMs = 10_000;
 
-/** Sums up a group. It is `unknown` if it has jobs and its owner does not report its workers. */
+/** Sums up a group. The state is `unknown` if the group has jobs and its owner does not report its workers. */
 export function stateOf({ owner, paused, depth, inFlight, activity }: Group): GroupState {
   if (paused) return 'paused';
   if (owner === null) return 'not delivered';

@@ -52,7 +52,7 @@ function pathsOf({ host, reachedBy, failures }: HostSilence): Path[] {
   return failures.map((failure) => ({ ...failure, host, reachedBy }));
 }
 
-/** A path between two hosts loses the packets of all ports. One late response only shows a busy process. */
+/** A broken path between two hosts loses the packets of all ports. One late response only shows a busy process. */
 function affectsWholeHost(
   { observer, host }: Path,
   all: readonly Path[],

@@ -9,7 +9,7 @@ export interface HttpClientOptions {
   readonly connect: buildConnector.connector;
   /** Additional requests wait for a free connection. Default: no limit. */
   readonly maxConnections?: number;
-  /** Whether it opens only a few connections at a time; see `OpeningLimit`. */
+  /** Whether the client opens only a few connections at a time; see `OpeningLimit`. */
   readonly opensGradually?: boolean;
   /** Longest time until the head of a response. Default: no limit. */
   readonly headMs?: number;
@@ -109,8 +109,8 @@ export class HttpClient {
 }
 
 /**
- * The pool gives a request to its first idle member, even if that must connect again while a later member is open. It
- * removes only members that report a connection error.
+ * The pool gives a request to its first idle member, even if that must connect again while a later member is open. The
+ * pool removes only members that report a connection error.
  */
 function leavePoolWhenClosed(connection: Connection): void {
   connection.on('disconnect', (origin, targets, error) =>

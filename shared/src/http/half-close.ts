@@ -10,13 +10,13 @@ import { identityHeader } from '../contracts/headers.ts';
  */
 const firstProbeMs = 1_000;
 /**
- * Simple clients close their side within this time after their request. A client that does it later has most likely
+ * Simple clients close their side within this time after their request. A client that closes later has most likely
  * disconnected.
  */
 const promptMs = 300;
 /**
- * Time until the first probe of a client that has closed its side later. If it was a worker, it would otherwise get the
- * next job.
+ * Time until the first probe of a client that has closed its side later. Without an early probe, a worker that has
+ * disconnected would get the next job.
  */
 const lateProbeMs = 2;
 /**

@@ -31,7 +31,10 @@ export class HostWatch {
   #state: 'present' | 'refusing' | 'vanished' = 'present';
   /** Whether a test connection is being opened. */
   #trying = false;
-  /** The last test connection. The server's process closes it when it takes it from the host's queue. */
+  /**
+   * The last test connection. The server's process closes this connection when it accepts the connection from the
+   * host's queue.
+   */
   #socket: Socket | undefined = undefined;
   #heardAtMs = Number.NEGATIVE_INFINITY;
   /** Whether there was another reason for a test since the last test began. */

@@ -29,7 +29,7 @@ type ServeConnection = (socket: Socket) => void;
 export function offerHttp2(server: Server, serveHttp2: ServeConnection): void {
   const isTls = server instanceof TlsServer;
   const event = isTls ? 'secureConnection' : 'connection';
-  // It is Node's own.
+  // The first listener is Node's own.
   const [listener] = server.listeners(event);
   if (listener === undefined) throw new Error('The server does not serve HTTP/1.1.');
   server.removeAllListeners(event);

@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../ports/clock.ts';
 import { exposeGauge } from '../telemetry/scraped-metrics.ts';
 import { FairQueue, type Share } from './fair-queue.ts';
 
-/** Milliseconds of each turn in which requests may begin. They are enough for some dozen. */
+/** Milliseconds of each turn in which requests may begin. That is enough for some dozen requests. */
 const budgetMs = 10;
 /**
  * Requests that may begin in one turn. The time limit alone is not enough: the requests of one HTTP/2 connection do
@@ -67,7 +67,7 @@ export class RequestPacer {
     return this.#waiting.size === 0 ? 0 : this.#delayMs;
   }
 
-  /** Whether it has lately refused a request. */
+  /** Whether the pacer has lately refused a request. */
   get isOverloaded(): boolean {
     return this.#clock.monotonicMs() - this.#refusedMs < overloadedMs;
   }
@@ -155,7 +155,7 @@ export class RequestPacer {
     }
   }
 
-  /** Returns the time by which waits are measured. It skips most of a long pause. */
+  /** Returns the time by which waits are measured. This clock skips most of a long pause. */
   #waitClockAt(nowMs: number): number {
     this.#pausedMs += Math.max(0, nowMs - this.#checkedMs - this.maxWaitMs / leastTurns);
     this.#checkedMs = nowMs;

@@ -16,7 +16,10 @@ export interface Identity {
   /** The principal, which becomes the author of messages that it publishes. */
   readonly subject: string;
   readonly scopes: readonly GrantedScope[];
-  /** Set by `readerOf`, whose scopes do not show whether the principal is an end user. It stays in this process. */
+  /**
+   * Set by `readerOf`, whose scopes do not show whether the principal is an end user. This field is never sent to
+   * another process.
+   */
   readonly isEndUser?: boolean;
 }
 

@@ -33,7 +33,7 @@ export class TopicAccess {
     return this.ranges[0]?.start === '' && this.ranges[0].isPrefix;
   }
 
-  /** Whether it allows a topic that `pattern` selects. */
+  /** Whether this access allows a topic that `pattern` selects. */
   overlaps(pattern: string): boolean {
     const { start, isPrefix } = rangeOf(pattern);
     return this.ranges.some((range) => contains(range, start) || (isPrefix && range.start.startsWith(start)));

@@ -20,7 +20,9 @@ export interface ChannelRequest {
   readonly path: string;
   readonly body?: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
-  /** Milliseconds until the complete response must have arrived. They begin again if the node reports progress. */
+  /**
+   * Milliseconds until the complete response must have arrived. The timeout starts again if the node reports progress.
+   */
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
@@ -29,7 +31,7 @@ export interface ChannelRequest {
    * Absent for a health check.
    */
   readonly principal?: string | undefined;
-  /** Whether it is a batch of several principals. */
+  /** Whether the request is a batch of several principals. */
   readonly isMixed?: boolean | undefined;
   /**
    * Absent for an ordinary call. A `long poll` waits for something that may not happen. A `check` asks whether the node

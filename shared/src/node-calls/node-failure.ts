@@ -19,8 +19,8 @@ export class NodeFailure extends Error {
 }
 
 /**
- * A node does not accept this service, because their clocks or keys differ. It did not execute the request; another
- * node may accept it.
+ * A node does not accept this service, because their clocks or keys differ. The node did not execute the request;
+ * another node may accept it.
  */
 export class NotAccepted extends NodeFailure {
   constructor(reason: string) {

@@ -9,8 +9,8 @@ const busyShare = 0.9;
 const lastingMs = 2_000;
 
 /**
- * Tells whether a process has no spare CPU time. Its delays are then caused by load, and are no sign of a failing disk
- * or link. It has no timer, so it measures only while it is asked.
+ * Tells whether a process has no spare CPU time. The process's delays are then caused by load, and are no sign of a
+ * failing disk or link. The meter has no timer, so it measures only while it is asked.
  */
 export class BusyMeter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;

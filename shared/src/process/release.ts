@@ -13,7 +13,7 @@ export interface Release {
 declare const GRAPEVINE_COMMIT: string | undefined;
 
 const commitPattern = /^[0-9a-f]{12}$/;
-/** Time limit for git in milliseconds. It needs a few. */
+/** Time limit for git in milliseconds. Git usually needs a few milliseconds. */
 const gitMs = 2_000;
 
 let known: Release | undefined;

@@ -42,8 +42,8 @@ export interface RedisOptions {
 }
 
 /**
- * Returns options for one connection, with the current password and certificates. They do not let the client connect
- * again, because both may change. Throws an error with the reason if a file cannot be used.
+ * Returns options for one connection, with the current password and certificates. The options turn off reconnection,
+ * because the password and the certificates may change. Throws an error with the reason if a file cannot be used.
  */
 export async function redisOptions(
   { url, password, passwordFile, tls }: RedisServerConfig,

@@ -35,8 +35,8 @@ const minPauseMs = 1_000;
  * once this process is running.
  *
  * Names are tried in the system's order, but the system's resolver (getaddrinfo) gets only the names in the hosts file.
- * It returns neither SRV records nor TTLs, and tries the next domain when a server fails. And its calls cannot be
- * cancelled: two calls that wait for a silent server would block every other lookup of the process.
+ * That resolver returns neither SRV records nor TTLs, and tries the next domain when a server fails. And its calls
+ * cannot be cancelled: two calls that wait for a silent server would block every other lookup of the process.
  */
 export class DnsRegistry implements PeerRegistry {
   readonly name = 'DNS registry';
@@ -147,8 +147,8 @@ export class DnsRegistry implements PeerRegistry {
   }
 
   /**
-   * A resolver reads the system's name servers only when it is created. It is kept while they are the same, because it
-   * remembers which of them do not respond.
+   * A resolver reads the system's name servers only when it is created. The resolver is kept while the name servers
+   * stay the same, because it remembers which servers do not respond.
    */
   #followSystemServers(): void {
     const resolver = new Resolver(queryLimits);

@@ -3,8 +3,8 @@ import CircuitBreaker from 'opossum';
 
 export interface BreakerOptions {
   /**
-   * Failures in a row open the breaker, however much time lies between them. With a window, it counts the recent calls,
-   * and opens when more than `failureRatio` of them have failed; without a ratio, only `open` opens it.
+   * Failures in a row open the breaker, however much time lies between them. With a window, the breaker counts the
+   * recent calls, and opens when more than `failureRatio` of them have failed; without a ratio, only `open` opens it.
    */
   readonly threshold:
     | { readonly failuresInARow: number }

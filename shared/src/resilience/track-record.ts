@@ -19,8 +19,8 @@ const sizeGaps = { small: 2, tiny: 8 };
 /** Successes in a row with which a small peer shows that it is better. */
 const proofCalls = 8;
 /**
- * Factors for the weight of a failure. It weighs more at a tiny peer, which has few calls to judge by and is cheap to
- * leave out. An isolated failure weighs less at a large peer, which a small peer can hardly replace.
+ * Factors for the weight of a failure. A failure weighs more at a tiny peer, which has few calls to judge by and is
+ * cheap to leave out. An isolated failure weighs less at a large peer, which a small peer can hardly replace.
  */
 const factors = { tiny: 1.75, large: 0.5 };
 /** Weight of the newest call in the expected wait. */

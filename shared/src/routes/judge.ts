@@ -66,7 +66,10 @@ export class Judge {
   readonly #route: Route;
   readonly #reader: PathReader;
   readonly #routeOf: (config: GatewayRouteConfig) => Route;
-  /** The reaches on its upstream that forward WebDAV. Where they lead, a DELETE can remove a whole directory. */
+  /**
+   * The reaches on the entry's upstream that forward WebDAV. Where these reaches lead, a DELETE can remove a whole
+   * directory.
+   */
   readonly #webDav: readonly Reach[];
   /** The prefixes that its upstream may remove from a path, such as `/api/**`; see `prefixesOf`. */
   readonly #prefixes: readonly PathPattern[];
@@ -102,9 +105,9 @@ export class Judge {
   }
 
   /**
-   * Returns the rules for a request, whose `readings` come from `read`. If a block guards it, that block is the
-   * verdict's route. Throws `BAD_REQUEST` if it leads where no route does, as `/files/..%2Fsecret` may, and a
-   * `GuardRefusal` if a guard cannot admit it at its host.
+   * Returns the rules for a request, whose `readings` come from `read`. If a block guards the request, that block is
+   * the verdict's route. Throws `BAD_REQUEST` if the request leads where no route does, as `/files/..%2Fsecret` may,
+   * and a `GuardRefusal` if a guard cannot admit the request at its host.
    */
   verdictOn({ method, headers }: RequestHead, readings: readonly CoveredReading[]): Verdict {
     const isDeep = reachesBelow(method, headers, () => this.#touchesWebDav(readings));

@@ -22,9 +22,9 @@ interface MeantVerdicts {
 
 /**
  * Returns the override of a request; undefined unless a header names another method than the request's own. Throws
- * `BAD_REQUEST` if servers could disagree on that method. It also does so unless the request is a POST, because
- * browsers, caches and retries rely on the meaning of the other methods. An override that the request's `route` sets
- * anyway changes nothing for the upstream, so it is ignored.
+ * `BAD_REQUEST` if servers could disagree on that method. Also throws if the request is not a POST, because browsers,
+ * caches and retries rely on the meaning of the other methods. An override that the request's `route` sets anyway
+ * changes nothing for the upstream, so it is ignored.
  */
 export function overrideOf(
   method: string,

@@ -83,7 +83,8 @@ export function targetReadingsOf(target: string, reader: PathReader): readonly R
 
 /**
  * Returns the paths that the `Destination` of WebDAV may name, beginning with the path as it was sent: `/a%3Fb` names
- * `/a?b` and `/a`. If servers may also split it or climb in it, as in `/a%2Fb`, it names every path.
+ * `/a?b` and `/a`. If servers may also split a segment, as in `/a%2Fb`, or climb out of a directory, the destination is
+ * treated as naming every path.
  */
 export function destinationReadingsOf(target: string, reader: PathReader): readonly PathPattern[] {
   const readings = readingsOf(target, reader);

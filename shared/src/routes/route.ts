@@ -24,7 +24,7 @@ export const noRules: HeaderRules = { set: [], dropped: new Set() };
 
 /** What a route needs to know about the list that it is in. */
 interface RoutePlace {
-  /** Whether it leads to the operator's own services. */
+  /** Whether the route leads to the operator's own services. */
   readonly isExtra?: boolean;
   /**
    * The headers in which any route describes the caller or takes API keys. An upstream cannot tell by which route a
@@ -38,9 +38,9 @@ export class Route {
   readonly config: GatewayRouteConfig;
   readonly name: string;
   readonly engine: GatewayRouteConfig['engine'];
-  /** Where it forwards requests. With `{upstream: shop, respond: {status: 503}}`, that is nowhere. */
+  /** Where the route forwards requests. With `{upstream: shop, respond: {status: 503}}`, that is nowhere. */
   readonly upstream: string | undefined;
-  /** Whether it ignores credentials, and whether it requires them. With `optionalToken`, it does neither. */
+  /** Whether the route ignores credentials, and whether it requires them. With `optionalToken`, it does neither. */
   readonly isPublic: boolean;
   readonly needsCaller: boolean;
   readonly isExtra: boolean;

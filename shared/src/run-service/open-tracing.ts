@@ -45,7 +45,7 @@ export async function openTracing(
     concurrencyLimit: maxExports,
   });
   const provider = new sdk.TracerProvider({
-    // The services of one machine share their environment, so it does not name them.
+    // The services of one machine share their environment, so a service's name does not come from the environment.
     resource: detectResources({ detectors: [envDetector] }).merge(
       resourceFromAttributes({ 'service.name': service.name, 'service.instance.id': service.instance }),
     ),
@@ -88,7 +88,7 @@ export async function openTracing(
         },
       };
     },
-    // It rejects if the last export fails, which must not change the exit code of the process.
+    // `shutdown` rejects if the last export fails, which must not change the exit code of the process.
     stop: () => provider.shutdown().catch((error: unknown) => report(String(error))),
   };
 }

@@ -15,7 +15,7 @@ export interface VerifiedIdentity {
   readonly subject: string;
   /** Grapevine's scopes and your own. */
   readonly scopes: readonly string[];
-  /** Its cell, if the gateway has cells. The same subject in another cell may be another user. */
+  /** The caller's cell, if the gateway has cells. The same subject in another cell may be another user. */
   readonly cell?: string;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Checkpoints for pipelines. A producer sends the tree of its messages since the last checkpoint after them, and a
- * consumer further down compares it with what it received. The leaves of the tree (see `thex-tree.ts`) are:
+ * Checkpoints for pipelines. After some messages, a producer sends a checkpoint: the tree of its messages since the
+ * previous checkpoint. A consumer further down compares that tree with the messages that it received. The leaves of the
+ * tree (see `thex-tree.ts`) are:
  *
  * ```
  * "grapevine-pipeline-v1" · the checkpoint's number in decimal digits

@@ -4,9 +4,9 @@ import type { WebSocket } from 'ws';
 const stepCharacters = 64 * 1024;
 
 /**
- * Shows that a client reads, by numbered pings between its messages. Its connection does not show that: the buffers of
- * the system and of proxies take megabytes, and report free space only after much of that was read. `Heartbeat` takes
- * the pongs as signs of life too.
+ * Shows that a client reads, by numbered pings between its messages. The TCP connection does not show that: the buffers
+ * of the system and of proxies take megabytes, and report free space only after much of that was read. `Heartbeat`
+ * takes the pongs as signs of life too.
  */
 export class ReadProgress {
   readonly #webSocket: WebSocket;

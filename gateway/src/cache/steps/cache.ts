@@ -25,8 +25,8 @@ const noBytes = Buffer.alloc(0);
 
 /**
  * Serves reads on routes with a cache: from stored responses, or with one upstream request for identical reads. Other
- * requests are forwarded; a successful write removes the responses that it makes outdated. It removes them from
- * `currentCache`, because a reload may have replaced `cache` meanwhile.
+ * requests are forwarded; a successful write removes the responses that it makes outdated. These responses are removed
+ * from `currentCache`, because a reload may have replaced `cache` meanwhile.
  */
 export function cacheResponses(
   cache: ResponseCache,

@@ -1,6 +1,8 @@
 /** `private` with a list of headers would allow sharing the rest. */
 const forSharedCaches = /(^|,)\s*(public|s-maxage\s*=[^,]*|private(\s*=\s*("[^"]*"|[^,]*))?)\s*(?=,|$)/gi;
-/** These override `Cache-Control`: in the caches that they name (RFC 9213), in some CDNs, and in nginx. */
+/**
+ * These headers override `Cache-Control`: in the caches that the headers name (RFC 9213), in some CDNs, and in nginx.
+ */
 const overriding = /^(?:.+-cache-control|surrogate-control|x-accel-expires)$/;
 
 /**

@@ -19,7 +19,7 @@ export interface CompletedLogin {
 
 /**
  * The OpenID provider: authorization code flow with PKCE, state and nonce. Its access tokens never leave this class.
- * All methods throw `PROVIDER_UNAVAILABLE` if it cannot be reached or its response is unusable.
+ * All methods throw `PROVIDER_UNAVAILABLE` if the provider cannot be reached or its response is unusable.
  */
 export class Provider {
   readonly #config: SignInConfig;

@@ -10,7 +10,7 @@ export type AuthSources = Omit<GatewayConfig['auth'], 'jwksFile'> & Pick<IssuerC
 
 /** The keys of all issuers. */
 export interface OpenTokenKeys extends Required<Pick<Credentials, 'tokenKeys' | 'issuerKeys'>> {
-  /** Where they come from, by the name of the option below `gateway.auth`. */
+  /** Where the keys come from, by the name of the option below `gateway.auth`. */
   readonly sources: Readonly<Record<string, KeySource>>;
 }
 

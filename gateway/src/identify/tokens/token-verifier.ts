@@ -13,9 +13,9 @@ import { type Issuer, issuersOf, mainIssuerOf } from './issuers.ts';
 import { claimedIssuer, signedClaims } from './signed-claims.ts';
 import type { TokenKeys } from './token-keys.ts';
 
-/** Its expiry includes the clock skew. */
+/** A verified token. Its expiry includes the clock skew. */
 export interface VerifiedToken extends Proof {
-  /** The keys of its issuer, and their version when its check began. */
+  /** The keys of the token's issuer, and the version of these keys when the check of the token began. */
   readonly keys: TokenKeys;
   readonly keysVersion: number;
 }

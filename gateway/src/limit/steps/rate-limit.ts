@@ -18,8 +18,8 @@ import type { KeyedRateLimiter } from '../rate-limiter.ts';
 const bytesPerRequest = 16 * 1024;
 
 /**
- * Runs after authentication. It limits each principal, wherever it calls from, or each API key that has its own rate.
- * The cost that the upstream reports is charged to the same limit, as one request per `costPerRequest`.
+ * Runs after authentication. Limits each principal across all its addresses, or each API key that has its own rate. The
+ * cost that the upstream reports is charged to the same limit, as one request per `costPerRequest`.
  */
 export function limitPrincipal(
   principal: KeyedRateLimiter,

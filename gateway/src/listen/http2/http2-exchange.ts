@@ -74,7 +74,9 @@ export class Http2Request implements EdgeRequest {
 /** Highest status that HTTP/2 allows; Node rejects others. */
 const maxStatus = 599;
 
-/** The response to a request by HTTP/2. Its head is sent with the first part of the body, or as a whole without one. */
+/**
+ * The response to a request by HTTP/2. Its head is sent with the first part of the body, or alone if there is no body.
+ */
 export class Http2Response implements EdgeResponse {
   statusCode = 200;
   /** Bytes of the body. Headers are compressed for the connection as a whole. */

@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 
 /**
  * A GOAWAY frame that refuses nothing: it has the highest number that a request can have (RFC 9113 section 6.8). Node
- * can send it too, but then ignores requests that are on their way.
+ * can send this frame too, but then ignores requests that are on their way.
  */
 const notice = Buffer.from([0, 0, 8, 7, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0]);
 

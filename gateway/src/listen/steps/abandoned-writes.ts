@@ -6,8 +6,8 @@ import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-cont
 const resetMs = 500;
 
 /**
- * Drops the writes whose callers have gone while the gateway was frozen. They may have succeeded at another gateway,
- * and written newer values since.
+ * Drops the writes whose callers have gone while the gateway was frozen. These callers may have succeeded at another
+ * gateway, and written newer values since.
  */
 export function dropAbandonedWrites(freezes: FreezeWatch): Step {
   return (request, response, next) => {

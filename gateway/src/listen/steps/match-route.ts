@@ -7,8 +7,8 @@ import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 import { allowOwnPages, removeSecurityHeaders } from './security-headers.ts';
 
 /**
- * Finds the request's route and verdict for the steps after it. It handles redirects itself, and also OPTIONS
- * requests without credentials, which browsers send, when the upstream would reject them.
+ * Finds the request's route and verdict for the later steps. This step responds by itself to redirects. It also
+ * responds to the OPTIONS requests that browsers send without credentials, if the upstream would reject them.
  */
 export function matchRoute(table: RouteTable): Step {
   return (request, response, next) => {

@@ -12,7 +12,7 @@ const maxWaiting = 1_000;
 export interface PipelinedRequest {
   readonly request: EdgeRequest;
   readonly response: EdgeResponse;
-  /** Whether it is being handled, or still waits for the responses to earlier requests. */
+  /** True if the request is being handled; false while it waits for the responses to earlier requests. */
   started: boolean;
   /** The number of requests that wait on its connection. All of them share this object. */
   readonly queue: { waiting: number };

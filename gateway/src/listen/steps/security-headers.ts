@@ -37,8 +37,8 @@ export function allowOwnPages(context: RequestContext): void {
 }
 
 /**
- * Leaves it to the upstream how browsers treat its responses. HSTS stays, because it is a rule for the whole host,
- * which belongs to the gateway's TLS.
+ * Lets the upstream decide how browsers treat its responses. HSTS stays, because it is a rule for the whole host, which
+ * belongs to the gateway's TLS.
  */
 export function removeSecurityHeaders(context: RequestContext): void {
   for (const name of names) context.removeResponseHeader(name);

@@ -8,7 +8,7 @@ import { type GroupPorts, noRetries, type RetryCounts } from './upstream-group.t
 
 export interface FleetOptions extends InstanceOptions {
   readonly probe: Probe | 'none';
-  /** Whether it gets the certificates for upstreams. */
+  /** Whether the instance gets the certificates for upstreams. */
   readonly hasMutualTls: boolean;
   /** Undefined for services that are not BFFs. */
   readonly identity: GatewayIdentity | undefined;
@@ -41,7 +41,8 @@ interface Member {
 
 /**
  * All instances that can get requests. Configurations with the same settings for an instance share it, so that its
- * connections, breaker and health survive a reload. Its open requests count also if the settings change.
+ * connections, breaker and health survive a reload. An instance's open requests stay counted even if its settings
+ * change.
  */
 export class UpstreamFleet {
   readonly #ports: FleetPorts;

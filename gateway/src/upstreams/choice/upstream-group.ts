@@ -92,8 +92,8 @@ export class UpstreamGroup {
      */
     let earlier: UpstreamResponse | undefined;
     for (;;) {
-      // If `#pick` throws, that error is final. It adds no attempt, so retries would repeat it until their budget is
-      // empty.
+      // If `#pick` throws, that error is final. A failed pick adds no attempt, so retries would repeat the pick until
+      // their budget is empty.
       const instance = this.#pick(exchange);
       let retryTarget: RetryTarget;
       try {
@@ -205,7 +205,7 @@ export class UpstreamGroup {
   }
 
   /**
-   * Returns the instances for another attempt. They include broken instances, because they may have recovered and the
+   * Returns the instances for another attempt. Broken instances are included, because they may have recovered and the
    * client would otherwise get an error. A sticky request has only its own instance.
    */
   #untried(exchange: Exchange): readonly UpstreamInstance[] {

@@ -51,7 +51,7 @@ export interface AttemptOwner {
 /** The parts of a request that its attempts need. */
 export interface AttemptedRequest {
   readonly body: RequestBody;
-  /** Whether it is a call of gRPC or a similar protocol. */
+  /** Whether the request is a call of gRPC or a similar protocol. */
   readonly isCall: boolean;
   /** Whether the upstream may wait for news before it responds. */
   readonly isLongPoll: boolean;
@@ -71,8 +71,8 @@ const decodedCodings = /^(?:chunked|identity)$/i;
 
 /**
  * One attempt to get a response from one instance. `response` settles exactly once: for a short response when it is
- * complete, for others when the head has arrived. It rejects with `ClientDisconnected`, or with the error for the
- * client if no retry helps.
+ * complete, for other responses when the head has arrived. It rejects with `ClientDisconnected`, or with the error for
+ * the client if no retry helps.
  */
 export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStream {
   readonly #response = Promise.withResolvers<UpstreamResponse>();

@@ -238,7 +238,7 @@ class Http2Exchange implements OutgoingRequest {
 
 /**
  * Calls `listener` when the peer ends its side of the stream. Node emits `end` after a reset with NO_ERROR too; the
- * only difference is that it has then closed the stream before it pushes the end.
+ * only difference is that Node has then closed the stream before it pushes the end.
  */
 function onEndStream(stream: ClientHttp2Stream, listener: () => void): void {
   const push = stream.push.bind(stream);

@@ -31,7 +31,7 @@ export class IdleTimeouts {
     return this.#tick;
   }
 
-  /** Returns the ticks that last at least `ms`. It adds one, because the current tick may be nearly over. */
+  /** Returns the ticks that last at least `ms`. One tick is added, because the current tick may be nearly over. */
   static timeoutTicks(ms: number): number {
     return Math.ceil(ms / tickMs) + 1;
   }

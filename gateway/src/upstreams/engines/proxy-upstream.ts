@@ -8,7 +8,7 @@ import { headersByName } from '../../http/headers-by-name.ts';
 import { agentFor } from './connecting-agent.ts';
 import type { Upstream } from './upstream.ts';
 
-/** Servers expect a body with these methods. With others, some would read it as the next request. */
+/** Servers expect a body with these methods. With other methods, some servers would read a body as the next request. */
 const methodsWithBody = ['POST', 'PUT', 'PATCH'];
 
 /**
@@ -63,7 +63,7 @@ export class ProxyUpstream implements Upstream {
 /** In place of the client's connection, which the library must not close. */
 const closedSocket = new Socket().destroy();
 
-/** The request of one attempt. It reports what the library does with it to a `ResponseSink`. */
+/** The request of one attempt. Reports to a `ResponseSink` what the library does with the request. */
 class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   sent = false;
   /** The path and query to send. */

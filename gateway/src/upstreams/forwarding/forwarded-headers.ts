@@ -73,7 +73,7 @@ const notForwarded = new Set([
   // CGI turns this into `HTTP_PROXY`, which tells a program where to send its own requests.
   'proxy',
 ]);
-/** Only proxies may set these. */
+/** Only proxies may set these headers. */
 const forgeable = /^(?:proxy|x-forwarded)-/;
 
 /** The gateway sets these itself, unless a route leaves that to its upstream. */

@@ -7,8 +7,8 @@ import type { EdgeRequest } from '../../request/request-context.ts';
 import type { UpstreamResponse } from '../engines/upstream-response.ts';
 
 /**
- * Returns the response with a `Location` that its client can reach, if it named one of the instances that were `tried`.
- * The result has no scheme and host, so it is right for every name of the gateway.
+ * Returns the response with a `Location` that its client can reach, if that header named one of the instances that were
+ * `tried`. The result has no scheme and host, so it is right for every name of the gateway.
  */
 export function withPublicLocation(
   response: UpstreamResponse,

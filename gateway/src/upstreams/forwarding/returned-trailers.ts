@@ -3,8 +3,8 @@ import type { RequestContext } from '../../request/request-context.ts';
 import { returnedExtraHeaders } from './forwarded-headers.ts';
 
 /**
- * `# $ & + , / : ; = ? @`. gRPC does not require escaping them. Connect does it, and the gRPC library for Node does not
- * undo it.
+ * `# $ & + , / : ; = ? @`. gRPC does not require escaping these characters. Connect escapes them, and the gRPC library
+ * for Node does not unescape them.
  */
 const needlessEscapes = /%(?:2[346BCF]|3[ABDF]|40)/g;
 

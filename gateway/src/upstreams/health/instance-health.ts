@@ -86,8 +86,8 @@ const servesNobodyAfter = 10;
 const maxRoutes = 1_024;
 
 /**
- * Judges one instance. It has no clock and no I/O: it is told of calls, checks and connections, and opens and closes
- * the instance's breaker, which times the pauses.
+ * Judges one instance. This class has no clock and no I/O: it is told of calls, checks and connections, and opens and
+ * closes the instance's breaker, which times the pauses.
  */
 export class InstanceHealth implements Disposable {
   readonly breaker: Breaker;

@@ -88,13 +88,13 @@ export interface InstanceStatus {
   readonly url: string;
   readonly state: HealthState;
   readonly breaker: BreakerState;
-  /** Whether it passed its last health checks, accepts connections, and is not isolated. */
+  /** Whether the instance passed its last health checks, accepts connections, and is not isolated. */
   readonly healthy: boolean;
-  /** Why it rejects the identities that this gateway signs, if it does: clocks or keys differ. */
+  /** Why the instance rejects the identities that this gateway signs, if it does: clocks or keys differ. */
   readonly distrust: string | undefined;
   /** The code that it runs; undefined until it has passed a health check. */
   readonly release: Release | undefined;
-  /** Whether it is ejected now. */
+  /** Whether the instance is ejected now. */
   readonly ejected: boolean;
   /** Number of ejections so far. */
   readonly ejections: number;
@@ -108,7 +108,7 @@ export interface InstanceStatus {
 /** One process of an upstream, with its connections and load. It reports what happens to its `InstanceHealth`. */
 export class UpstreamInstance implements AttemptOwner {
   readonly url: string;
-  /** Its name in cookies. */
+  /** The instance's name in cookies. */
   readonly id: string;
   /** Whether its host can be reached. */
   readonly host: HostWatch;
@@ -120,15 +120,18 @@ export class UpstreamInstance implements AttemptOwner {
   onStalled = (): void => {};
   isBroken = async (): Promise<boolean> => false;
   readonly idleTimeouts: IdleTimeouts;
-  /** Its connections for calls of gRPC and similar protocols. */
+  /** The connections for calls of gRPC and similar protocols. */
   readonly http2: Http2Upstream;
-  /** Its connections for the WebSockets of clients, if it is a BFF. */
+  /** The connections for the WebSockets of clients, if the instance is a BFF. */
   readonly links: InstanceLinks | undefined;
-  /** Why it rejected the gateway's identity in the last health check; undefined if it did not. */
+  /** Why the instance rejected the gateway's identity in the last health check; undefined if it did not. */
   distrust: string | undefined = undefined;
   /** The code that it runs, according to the last health check that it passed. */
   release: Release | undefined = undefined;
-  /** How much of the cluster it reaches according to that check, if it is a BFF that reports it. */
+  /**
+   * How much of the cluster the instance reaches according to that check, if the instance is a BFF that reports its
+   * connectivity.
+   */
   connectivity: Connectivity | undefined = undefined;
   hasHadRequests = false;
   readonly #options: InstanceOptions;
@@ -172,7 +175,7 @@ export class UpstreamInstance implements AttemptOwner {
     };
   }
 
-  /** Whether it passed its last health checks, accepts connections, and is not isolated. */
+  /** Whether the instance passed its last health checks, accepts connections, and is not isolated. */
   get healthy(): boolean {
     const state = this.#state;
     return this.health.checks.arePassing && !this.host.away && state !== 'starting' && state !== 'isolated';
@@ -195,7 +198,7 @@ export class UpstreamInstance implements AttemptOwner {
     this.#ports.logger[level]({ target: this.url, state, before, reason }, 'the state of an instance changed');
   }
 
-  /** Whether it may get another request, regardless of its health. */
+  /** Whether the instance may get another request, regardless of its health. */
   get hasCapacity(): boolean {
     return this.#load.open - this.#load.streams < this.#options.maxInFlight;
   }

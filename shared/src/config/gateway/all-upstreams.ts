@@ -14,7 +14,10 @@ export interface UpstreamLists {
 }
 
 export interface NamedUpstream {
-  /** Unique in the gateway: `nameInRoutes`, after the name of its cell and a dot if it has one. */
+  /**
+   * Unique in the gateway: `nameInRoutes`, such as `web`. The upstream of a cell also has the cell's name in front,
+   * such as `eu.web`.
+   */
   readonly name: string;
   readonly nameInRoutes: string;
   /** Undefined if it serves all callers. */

@@ -14,7 +14,10 @@ import { isPrefixPattern, matchesTopic, requireTopicPattern } from './topic-patt
 export const selectionLimits = {
   /** Names and patterns. A node compares every message that it reads for a subscriber with each of them. */
   topics: 100,
-  /** Their characters, with commas between them. In the URL of a request to a node they can be three times as many. */
+  /**
+   * The total characters of the topics, with commas between them. Percent-encoding can triple this length in the URL of
+   * a request to a node.
+   */
   topicsLength: 2_000,
 } as const;
 

@@ -5,7 +5,7 @@ import { hashSchema } from '../input/identifiers.ts';
 import { limits } from '../limits.ts';
 
 const failedAttemptSchema = z.object({
-  /** Its number, from 1. */
+  /** The number of the attempt, from 1. */
   attempt: z.int(),
   /** In milliseconds since 1970. */
   failedMs: z.number(),

@@ -16,7 +16,8 @@ export const jobStatusSchema = z.object({
   /** Failed attempts. */
   attempts: z.int().min(0),
   /**
-   * What it waits for, as in `waitingMessageSchema`. `recording`: its state is about to change, or is not certain yet.
+   * What the job waits for, as in `waitingMessageSchema`. `recording`: its state is about to change, or is not certain
+   * yet.
    */
   why: z.string().optional(),
   /** When that ends, in milliseconds since 1970. */

@@ -134,7 +134,7 @@ export const waitingMessageSchema = z.object({
   id: z.string(),
   topic: z.string(),
   key: z.string().nullable(),
-  /** When it was published, in milliseconds since 1970. */
+  /** When the message was published, in milliseconds since 1970. */
   publishedMs: z.number(),
   /** Failed attempts. */
   attempts: count,

@@ -2,7 +2,7 @@
 export interface AuditSource {
   nodes(): Promise<unknown>;
   /**
-   * Without it, nodes cannot sign, and `allowUnsigned` is the default.
+   * Without this method, nodes cannot sign, and `allowUnsigned` is the default.
    *
    * @example
    * const statement = await source.statement?.('node-1', randomBytes(16).toString('hex'));

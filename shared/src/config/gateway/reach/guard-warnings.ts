@@ -115,7 +115,7 @@ function firstFew(guards: Iterable<string>): string {
 
 /**
  * Returns a text such as `admin guards POST /shop/admin/**`. Returns undefined if no such request comes to `entry`,
- * because it has other hosts, or because the `earlier` routes get them all.
+ * because `entry` has other hosts, or because the `earlier` routes get them all.
  */
 function describeGuard(entry: Reach, rival: Reach, earlier: readonly ParsedRoute[]): string | undefined {
   const atUpstream = formatPattern(commonPart(entry.path, rival.path));

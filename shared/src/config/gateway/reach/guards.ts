@@ -1,8 +1,8 @@
 /**
  * Decides which routes' rules a request must pass, besides the rules of its *entry*: the route that forwards it.
  *
- * Every route that covers a resource of the request *guards* it, wherever it is in the list. If `/shop/**` has
- * `rewrite: /`, then `/admin/**` guards `/shop/admin/users`.
+ * Every route that covers a resource of the request *guards* the request, wherever that route is in the list. If
+ * `/shop/**` has `rewrite: /`, then `/admin/**` guards `/shop/admin/users`.
  *
  * A route that lies wholly within a broader route is an *exception* to it: a public `/admin/login` is open on purpose.
  * So `/admin/**` guards neither the requests of that route (`rivalsOf`) nor `/shop/admin/login` (`guardsOf`).

@@ -2,7 +2,7 @@
 export interface PathPattern {
   /** Decoded. `undefined` is a parameter, which stands for any one segment. A final slash leaves an empty segment. */
   readonly segments: readonly (string | undefined)[];
-  /** Whether it ends in `/**`. `/a/**` has `/a` and everything below it. */
+  /** Whether the pattern ends in `/**`. `/a/**` has `/a` and everything below it. */
   readonly isPrefix: boolean;
 }
 
