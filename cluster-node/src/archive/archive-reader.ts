@@ -20,14 +20,14 @@ import { decodeObject, recordIn, type Segments } from './objects.ts';
 
 /** Objects that are fetched at the same time. Each may take 16 MiB of memory. */
 const maxFetches = 4;
-/** More are fetched at once if they are small: each message of a quiet topic may be in another object. */
+/** More objects are fetched at once if they are small: each message of a quiet topic may be in another object. */
 const maxSmallFetches = 16;
 const smallBytes = 1024 * 1024;
-/** Fetches that wait. Beyond that, reads fail at once instead of waiting longer than their callers do. */
+/** The most fetches that may wait. Beyond that, reads fail at once instead of waiting longer than their callers do. */
 const maxWaiting = 4_096;
 /**
- * While the archive has returned nothing for `stalledMs`, only this many reads wait for it, and others fail at once.
- * Each occupies one of the 64 connections that a BFF has for all its reads.
+ * While the archive has returned nothing for `stalledMs`, only this many reads wait for it, and additional reads fail
+ * at once. Each waiting read occupies one of the 64 connections that a BFF has for all its reads.
  */
 const maxStalledReads = 16;
 const stalledMs = 1_000;
@@ -77,7 +77,10 @@ export class ArchiveReader implements Bodies {
   #reads = 0;
   /** The callbacks of the reads that keep waiting for as long as any fetch makes progress. */
   readonly #patient = new Set<OnProgress>();
-  /** Since when this node has been waiting for a response of the archive; undefined if no fetch lacks one. */
+  /**
+   * Since when this node has been waiting for a response of the archive; undefined if no fetch is waiting for a
+   * response.
+   */
   #owesSinceMs: number | undefined;
   #failedAtMs = Number.NEGATIVE_INFINITY;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
@@ -114,8 +117,9 @@ export class ArchiveReader implements Bodies {
   }
 
   /**
-   * Returns the bytes of a segment as its origin signed it. If they are not here yet, starts to fetch them and returns
-   * undefined. If its object is broken, returns it without the bodies, so that a peer gets the rest of the log.
+   * Returns the bytes of a segment as its origin signed it. If the bodies are not cached yet, starts to fetch them and
+   * returns undefined. If the segment's object is broken, returns the segment without the bodies, so that a peer gets
+   * the rest of the log.
    */
   segment(local: Segment): Uint8Array | undefined {
     const name = objectNameOf(this.#parts.data, local);
@@ -279,7 +283,7 @@ export class ArchiveReader implements Bodies {
     }
   }
 
-  /** Gives the first waiting fetch its turn, if there is room for it. */
+  /** Gives the first waiting fetch its turn, if the limits on concurrent fetches allow that. */
   #startNext(): boolean {
     const [next] = this.#waiting;
     if (next === undefined || this.#running >= maxSmallFetches) return false;

@@ -1,7 +1,7 @@
 /**
- * Stores objects outside the cluster. Nodes verify everything that they read from it, so it needs no trust. Every
- * method rejects with `ARCHIVE_UNAVAILABLE` if the archive makes no progress in time or refuses the request; the same
- * call can succeed later. A write that rejects may have succeeded, or may still succeed.
+ * Stores objects outside the cluster. Nodes verify everything that they read from the archive, so the archive need not
+ * be trusted. Every method rejects with `ARCHIVE_UNAVAILABLE` if the archive makes no progress in time or refuses the
+ * request; the same call can succeed later. A write that rejects may have succeeded, or may still succeed.
  */
 export interface Archive {
   /**
@@ -14,9 +14,11 @@ export interface Archive {
    * was none. Rejects if another caller has changed it since.
    */
   put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void>;
-  /** Returns an object; undefined if there is none. One whose content is lost has no bytes, and can be replaced. */
+  /**
+   * Returns an object; undefined if there is none. An object whose content is lost has no bytes, and can be replaced.
+   */
   get(name: string, onProgress?: OnProgress): Promise<StoredObject | undefined>;
-  /** Returns the names of all objects. It may include deleted ones. */
+  /** Returns the names of all objects. The list may include deleted objects. */
   names(): Promise<string[]>;
   /** Deletes the object that the caller has read. Rejects if another caller has changed it since. */
   delete(name: string, read: StoredObject): Promise<void>;
@@ -30,7 +32,7 @@ export interface Archive {
   close(): Promise<void>;
 }
 
-/** Is called while a transfer continues, with the bytes since the last call. */
+/** Called while a transfer continues, with the bytes since the last call. */
 export type OnProgress = (bytes: number) => void;
 
 export interface StoredObject {
@@ -40,8 +42,8 @@ export interface StoredObject {
 }
 
 /**
- * Content that belongs to no object: that of a replaced version, or of a write that has failed or is in progress. It
- * may be incomplete.
+ * Content that belongs to no object: the content of a replaced version, or of a write that has failed or is in
+ * progress. It may be incomplete.
  */
 export interface Orphan {
   readonly bytes: Uint8Array;
@@ -65,5 +67,8 @@ export const maxObjectBytes = 32 * 1024 * 1024;
  * after a server has failed takes a few seconds.
  */
 export const callMs = 8_000;
-/** The most transferred bytes that extend a call's time limit: the largest object, its retries, and those ahead. */
+/**
+ * The most transferred bytes that extend a call's time limit: the largest object, its retries, and the transfers that
+ * are ahead in the queue.
+ */
 export const maxCallBytes = 4 * maxObjectBytes;

@@ -5,8 +5,9 @@ import { archiveFailure } from './archive-failure.ts';
 export interface Bodies {
   /**
    * Returns the messages with their bodies, in the same order. Leaves out messages that were erased meanwhile. Throws
-   * `ARCHIVE_UNAVAILABLE`, and `DataCorruption` if their places in the log cannot be read. Without `onProgress`, it
-   * waits for a slow archive no longer than for a silent one; the fetch continues, so that a later call can succeed.
+   * `ARCHIVE_UNAVAILABLE`, and `DataCorruption` if their positions in the log cannot be read. Without `onProgress`, the
+   * call waits no longer for a slow archive than for an archive that does not respond; the fetch continues, so that a
+   * later call can succeed.
    */
   complete(items: readonly StoredEntry[], onProgress?: () => void): Promise<CompleteEntry[]>;
   /**

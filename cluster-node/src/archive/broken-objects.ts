@@ -6,7 +6,7 @@ import type { LogStore } from '../store/log-store.ts';
 
 const prefix = metaKey('archive broken ');
 const all = keysUnder(prefix);
-/** The most suspects that are kept in memory. One that is dropped is reported again by the next read. */
+/** The most suspects that are kept in memory. A dropped suspect is reported again by the next read. */
 const maxSuspects = 1_024;
 
 /**
@@ -31,12 +31,12 @@ export class BrokenObjects {
     return this.#count;
   }
 
-  /** Whether the object is noted, or a read has just found it broken. */
+  /** Whether the object is marked as broken, or a read has just found it broken. */
   has(name: string): boolean {
     return this.#suspects.get(name) === true || this.#isNoted(name);
   }
 
-  /** Up to `limit` of the noted names that follow `after`, in order. */
+  /** Up to `limit` of the names of broken objects that follow `after`, in order. */
   names(limit: number, after = ''): string[] {
     const names: string[] = [];
     if (this.#count === 0) return names;

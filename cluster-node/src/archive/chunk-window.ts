@@ -1,7 +1,10 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { OnProgress } from './archive.ts';
 
-/** A chunk that takes longer shrinks the window, in milliseconds. Far less than the time limit of a request. */
+/**
+ * If a chunk takes longer than this, in milliseconds, the window shrinks. It is far less than the time limit of a
+ * request.
+ */
 const promptMs = 500;
 /** The smallest window holds a usual chunk. */
 const minBytes = 512 * 1024;
@@ -11,13 +14,14 @@ const maxBytes = 16 * 1024 * 1024;
 /** The call to the archive that chunks belong to. */
 export interface ChunkCall {
   readonly signal: AbortSignal;
-  /** Also gets the bytes of other calls' chunks, while this one waits behind them. */
+  /** Also gets the bytes of other calls' chunks, while this call waits behind them. */
   readonly onProgress: OnProgress;
 }
 
 /**
  * Limits the bytes that are on their way in one direction of a connection to NATS. All requests share that connection.
- * On a slow network, they and the pings would otherwise wait behind the chunks of whole objects until they time out.
+ * On a slow network, other requests and the pings would otherwise wait behind the chunks of whole objects until they
+ * time out.
  */
 export class ChunkWindow {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -31,7 +35,7 @@ export class ChunkWindow {
     this.#clock = clock;
   }
 
-  /** Calls `send` for chunks of `bytes` each, in their order. Sends no further ones after a failure. */
+  /** Calls `send` for chunks of `bytes` each, in their order. Sends no more chunks after a failure. */
   async transfer<Chunk, Result>(
     call: ChunkCall,
     chunks: readonly Chunk[],

@@ -1,7 +1,7 @@
 /**
  * Makes a bucket in S3 equal to an archive in NATS, which it only reads. Each copy is labelled with its version in
- * NATS. Nodes write without a label, and what they wrote is never replaced: it may have bodies that NATS lacks, and
- * lack erased ones that NATS has.
+ * NATS. Nodes write without a label, and what they wrote is never replaced: such an object may have bodies that NATS is
+ * missing, and may be rid of erased bodies that NATS still has.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
@@ -78,7 +78,7 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
   };
   if (present !== undefined && (await isCopied())) return 'unchanged';
 
-  // If this run fails before it has verified the copy, the next quick one must not accept it.
+  // If this run fails before it has verified the copy, the next quick run must not accept the copy.
   const label = isQuick ? 'unverified' : current;
   await target.write(name, { bytes, replaces: present?.version, label });
   if (await isCopied()) return 'copied';

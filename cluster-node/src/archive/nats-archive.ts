@@ -129,7 +129,9 @@ export class NatsArchive implements Archive {
     );
   }
 
-  /** Calls `run` with the connection. If an error shows that it is unusable, the next call connects again. */
+  /**
+   * Calls `run` with the connection. If an error shows that the connection is unusable, the next call connects again.
+   */
   async #run<Result>(run: Call<Result>, call: ChunkCall): Promise<Result> {
     call.signal.throwIfAborted();
     const opening = this.#open();

@@ -31,7 +31,7 @@ export const descriptionSchema = z.looseObject({
 });
 export type Description = z.infer<typeof descriptionSchema>;
 
-/** The name under which the metadata of an object has the `nuid` of the version that it replaced. */
+/** The metadata key whose value is the `nuid` of the version that an object replaced. */
 export const replacedKey = 'grapevine-replaced';
 
 /** Reads the message with the newest description from the leader of the bucket. Other servers may be behind. */
@@ -67,7 +67,9 @@ export async function purgeChunks(bucket: NatsBucket, nuid: string): Promise<voi
   await bucket.manager.streams.purge(streamOf(bucket), { filter: chunkSubject(bucket, nuid) });
 }
 
-/** Returns a name for new chunks. It begins with `nuidPrefix`, so that they can be found without a description. */
+/**
+ * Returns a name for new chunks. It begins with `nuidPrefix`, so that the chunks can be found without a description.
+ */
 export function newNuid(name: string): string {
   return `${nuidPrefix(name)}.${nextId.next()}`;
 }

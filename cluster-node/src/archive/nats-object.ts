@@ -22,8 +22,8 @@ import {
 } from './nats-bucket.ts';
 
 /**
- * The name under which the metadata of an object has the places of its chunks, as JSON. Objects of other clients lack
- * it.
+ * The metadata key whose value lists, as JSON, the sequence numbers of an object's chunks in the stream. Objects that
+ * other clients wrote do not have this key.
  */
 const placesKey = 'grapevine-chunks';
 const placesSchema = z.array(z.number().int().min(1));
@@ -67,7 +67,7 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
   const chunks = (await chunksAtPlaces(bucket, description)) ?? (await searchChunks(bucket, description));
   const length = chunks.reduce((sum, { data }) => sum + data.length, 0);
   if (length !== size) {
-    // Only the leader can tell lost chunks from those of an object that was replaced meanwhile.
+    // Only the leader can tell lost chunks from the chunks of an object that was replaced meanwhile.
     if ((await newestDescription(bucket, name))?.seq !== found.seq)
       throw new Error(`${name} was changed by another node`);
     return { bytes: new Uint8Array(0), version: `${found.seq}`, digest };
@@ -130,7 +130,7 @@ export async function deleteNatsObject(bucket: NatsBucket, name: string, version
   await purgeChunks(bucket, present.nuid);
 }
 
-/** Returns the names of all objects, also of those that were deleted. */
+/** Returns the names of all objects, including deleted objects. */
 export async function natsObjectNames(bucket: NatsBucket): Promise<string[]> {
   const prefix = descriptionSubject(bucket, '');
   const subjects = await subjectsOf(bucket, `${prefix}>`);

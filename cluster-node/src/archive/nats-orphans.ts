@@ -23,8 +23,8 @@ export type WithBucket = <Result>(run: (bucket: NatsBucket) => Promise<Result>) 
 const batchDescriptions = 32;
 
 /**
- * Removes the chunks of an object that its description does not refer to. `others` are further chunks that were written
- * for it.
+ * Removes the chunks of an object that its description does not refer to. `others` are additional chunks that were
+ * written for it.
  */
 export async function purgeOrphansOf(bucket: NatsBucket, name: string, others: readonly string[] = []): Promise<void> {
   const written = [...others, ...(await nuidsOf(bucket, `${nuidPrefix(name)}.*`))];
@@ -33,7 +33,7 @@ export async function purgeOrphansOf(bucket: NatsBucket, name: string, others: r
   const { nuid, deleted, metadata } = description;
   const orphans = written.filter((other) => other !== nuid);
   // A description that refers to these chunks may still be on its way. Its write expects the present description, so
-  // storing that one again makes NATS refuse the write.
+  // storing the present description again makes NATS refuse the write.
   if (orphans.length > 0) await writeDescription(bucket, name, description, found);
   const replaced = found !== null && deleted === true ? nuid : metadata?.[replacedKey];
   for (const orphan of new Set([...orphans, replaced])) if (orphan !== undefined) await purgeChunks(bucket, orphan);

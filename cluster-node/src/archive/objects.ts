@@ -15,7 +15,7 @@ import { confirmRead } from './confirm-read.ts';
 export type Segments = ReadonlyMap<number, Segment>;
 
 export interface DecodedObject {
-  /** The object's segments. If it is corrupted, only those before the corruption. */
+  /** The object's segments. If the object is corrupted, only the segments before the corruption. */
   readonly segments: Segments;
   readonly isCorrupted: boolean;
 }
@@ -25,8 +25,8 @@ export interface Goal {
   /** Whether the object must have all bodies that this node has. */
   readonly stores: boolean;
   /**
-   * The erased entries whose bodies must leave the object. Those of all others stay, because another member may need
-   * them.
+   * The erased entries whose bodies must leave the object. The bodies of all other entries stay, because another member
+   * may need them.
    */
   readonly erases: ReadonlySet<number>;
 }
@@ -38,11 +38,13 @@ export interface UpdatedObject {
   readonly written: number;
   /** Segments with bodies that neither this node nor the object has. */
   readonly lacking: readonly Segment[];
-  /** Whether it lacks such bodies or is still corrupted. The goal may not be reached then. */
+  /** Whether the object is missing such bodies, or is still corrupted. The goal may not be reached then. */
   readonly isBroken: boolean;
 }
 
-/** The most writes of one update. A write fails if another node was faster, but all work towards the same content. */
+/**
+ * The most writes of one update. A write fails if another node was faster, but all nodes work towards the same content.
+ */
 const maxWrites = 8;
 
 /** A missing object has no segments, and is not corrupted. */
@@ -73,12 +75,12 @@ export function recordIn(
   return record?.kind === 'entry' && equalBytes(hash.leaf(record.bytes), leafHash) ? record : undefined;
 }
 
-/** Returns a segment with those of its archived bodies that `copies` has with the correct hash. */
+/** Returns the segment with each archived body restored that `copies` has with the correct hash. */
 export function withBodies(local: Segment, copies: Segments, hash: TreeHash): Segment {
   return completed(local, copies, hash, ({ kind }) => kind === 'archived');
 }
 
-/** Like `withBodies`, but also with the bodies of erased entries, except for those in `erases`. */
+/** Like `withBodies`, but also with the bodies of erased entries, except for the entries in `erases`. */
 export function withStayingBodies(local: Segment, copies: Segments, hash: TreeHash, erases: Goal['erases']): Segment {
   return completed(local, copies, hash, ({ kind }, seq) => kind === 'archived' || !erases.has(seq));
 }
@@ -111,8 +113,8 @@ export function hasKind({ records }: Segment, kind: SegmentRecord['kind']): bool
 
 /**
  * Changes an object so that it reaches `goal`, and deletes it if no body is left. Bodies that only the archive has stay
- * there. A corrupted object is replaced only if no body is lost by that. To erase for good, call `Archive.purge` first,
- * so that no earlier write can bring the bodies back.
+ * there. A corrupted object is replaced only if no body is lost by that. To erase permanently, call `Archive.purge`
+ * first, so that no earlier write can bring the bodies back.
  */
 export async function updateObject(
   archive: Archive,
@@ -179,13 +181,13 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
   }
   if (!known.some((local) => hasBodyOf(stored, local, ({ kind }) => kind === 'erased')))
     return { ...state, next: undefined };
-  // Adds no bodies: another node may have erased one whose erasure has not reached this node yet.
+  // Adds no bodies: another node may have erased a body whose erasure has not reached this node yet.
   const next = Array.from(stored.values(), (copy) => withoutErased(copy, byStart.get(copy.firstSeq)));
   const isKnown = !object.isIncomplete && lacking.length === 0 && isSame(encodeObject(next), encodeObject(known));
   return { ...state, next, reliesOnRead: !isKnown };
 }
 
-/** Returns a segment with the archive's bodies in place of those that are corrupted on this node. */
+/** Returns the segment with each locally corrupted body replaced by the archive's copy. */
 function withSoundBodies(local: Segment, stored: Segments, tree: NodeReader, hash: TreeHash): Segment {
   const copy = stored.get(local.firstSeq);
   if (copy === undefined || isSame(local.bytes, copy.bytes)) return local;

@@ -7,7 +7,7 @@ import { checkBucket } from './s3-check.ts';
 
 /** How long S3 accepts a signed request, in milliseconds. */
 const signatureMs = 15 * 60_000;
-/** The most names in `#renewed`: some megabytes. Further objects are merely purged more often than necessary. */
+/** The most names in `#renewed`: some megabytes. Additional objects are merely purged more often than necessary. */
 const maxRenewed = 16_384;
 
 /** An archive in a bucket of S3. It writes only after the bucket has passed its check. */
@@ -21,7 +21,7 @@ export class S3Archive implements Archive {
    * succeed.
    */
   readonly #unconfirmed = new Set<string>();
-  /** Until then, writes that this node sent before its start may arrive, for any object. */
+  /** Until this time, writes that this node sent before its start may arrive, for any object. */
   readonly #earlierWritesEndMs: number;
   /** Objects that writes from before the start can no longer change, because they have got a new version since. */
   readonly #renewed = new Set<string>();
@@ -43,7 +43,7 @@ export class S3Archive implements Archive {
 
   async put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
     if (await this.#write(name, { bytes, replaces: replaces?.version })) return;
-    // The caller takes a tombstone for a missing object, so the write is repeated with the tombstone's version.
+    // To the caller, a tombstone looks like a missing object, so the write is repeated with the tombstone's version.
     const found = replaces === undefined ? await this.#bucket.read(name) : undefined;
     const empty = found?.bytes.length === 0 ? await this.#confirm(name, found) : undefined;
     if (empty?.bytes.length === 0 && (await this.#write(name, { bytes, replaces: empty.version }))) return;

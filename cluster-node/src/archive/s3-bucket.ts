@@ -61,8 +61,9 @@ export interface S3Times {
 export const defaultS3Times: S3Times = { callMs, silenceMs: 3_000 };
 
 /**
- * Requests to one bucket. The library retries each up to twice. Each request has its own time limit, so that a slow
- * server can complete a task that needs several. A failure is `ARCHIVE_UNAVAILABLE`, caused by the library's error.
+ * Requests to one bucket. The library retries each request up to twice. Each request has its own time limit, so that a
+ * slow server can complete a task that needs several requests. A failure is `ARCHIVE_UNAVAILABLE`, caused by the
+ * library's error.
  */
 export class S3Bucket {
   readonly options: S3Options;
@@ -157,7 +158,7 @@ export class S3Bucket {
         : { IfMatch: this.habits.wantsBareTags ? replaces.replaceAll('"', '') : replaces }),
       ...(label === undefined ? {} : { Metadata: { [labelKey]: label } }),
       Body: body,
-      // A bucket with Object Lock refuses writes without a checksum. Every server accepts this one.
+      // A bucket with Object Lock refuses writes without a checksum. Every server accepts this checksum.
       ContentMD5: hash('md5', body, 'base64'),
     });
     const isLong = body.length > sliceBytes;
@@ -203,7 +204,7 @@ function openClient({ endpoint, region }: S3Options, connectionTimeout: number, 
     ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
     ...(region === undefined ? {} : { region }),
     requestHandler: { connectionTimeout, socketTimeout },
-    // Writes have `Content-MD5`, and nodes verify what they read. Not all servers accept further checksums.
+    // Writes have `Content-MD5`, and nodes verify what they read. Not all servers accept additional checksums.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     // With this header, the library would open a new connection for each large object.

@@ -16,9 +16,9 @@ import type { UnfinishedWork } from './unfinished-work.ts';
 type Work = Pick<UnfinishedWork, 'isNeeded'>;
 
 /**
- * Returns the entries of a stored segment whose bodies can be removed from this node once the archive has them. None if
- * a work queue still has to process one of them, or if that saves no space. Records of the nodes stay, because nodes
- * read them at any time. Throws `DataCorruption`.
+ * Returns the entries of a stored segment whose bodies can be removed from this node once the archive has them. Returns
+ * no entries if a work queue still has to process one of them, or if removing the bodies saves no space. Internal
+ * records stay, because nodes read them at any time. Throws `DataCorruption`.
  */
 export function removableBodies({ firstSeq, records, ...segment }: Segment, work: Work): number[] {
   const removable: number[] = [];
@@ -34,9 +34,9 @@ export function removableBodies({ firstSeq, records, ...segment }: Segment, work
 }
 
 /**
- * Prepares to remove the bodies of the entries `seqs` from a stored segment. Leaves out those that `copy`, the
- * archive's copy of the segment, does not have as the tree requires. Returns undefined if nothing is left to remove.
- * Throws `DataCorruption`.
+ * Prepares to remove the bodies of the entries `seqs` from a stored segment. `copy` is the archive's copy of the
+ * segment. Skips each entry that is missing from `copy`, or that does not match its hash in the Merkle tree. Returns
+ * undefined if nothing is left to remove. Throws `DataCorruption`.
  */
 export function removalOf(
   segment: Segment,
@@ -61,7 +61,7 @@ export function removalOf(
 }
 
 /**
- * Applies the removals of one object, if it can still be found. Leaves out segments that have changed since
+ * Applies the removals of one object, if the object can still be found. Leaves out segments that have changed since
  * `removalOf`. Returns the number of bytes that this saved. Throws `DataCorruption`.
  */
 export function applyRemovals(batch: Batch, removals: readonly Rewrite[]): number {

@@ -28,8 +28,8 @@ export interface Expiry {
 /**
  * Continues through the logs from the last position and erases entries that are too old by the rule of their topic.
  * Stops at entries that are not old enough. An origin's clock values ascend with its log, so each segment is checked
- * once for each age. A segment whose entries cannot be erased yet is postponed, and holds up no other. Returns whether
- * more is left to do.
+ * once for each age. A segment whose entries cannot be erased yet is postponed, and does not hold up other segments.
+ * Returns whether more is left to do.
  */
 export function eraseByAge(slice: Slice, expiry: Expiry): boolean {
   const heads = readHeads(slice.batch);
@@ -43,7 +43,7 @@ export function eraseByAge(slice: Slice, expiry: Expiry): boolean {
 }
 
 /**
- * Tries the postponed segments again that come after `after`. Their messages that a work queue needs are added to
+ * Retries the postponed segments that come after `after`. Their messages that a work queue needs are added to
  * `slice.unfinished`. Returns where to continue, or undefined at the end.
  */
 export function erasePostponed(slice: Slice, expiry: Expiry, after: Postponed | undefined): Postponed | undefined {
@@ -69,8 +69,8 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
     const place = { origin, firstSeq: seqOfKey(key) };
     try {
       const segment = decodeStoredSegment(origin, place.firstSeq, bytes);
-      // A segment that is too young is not charged to the slice. Otherwise a large one would fill every slice, and the
-      // logs after it would never get their turn.
+      // A segment that is too young is not charged to the slice. Otherwise a large segment would fill every slice, and
+      // the logs after it would never get their turn.
       if (!isOlder(segment, maxAgeSeconds, expiry)) break;
       if (eraseExpired(slice, expiry, segment).length > 0) postpone(slice.batch, { ...place, untilMs: 0 });
       next = segment.head.size;
@@ -129,7 +129,8 @@ function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): Unfinishe
     needed.push(...jobs);
     if (jobs.length === 0) due.push(entry.seq);
   }
-  // A corrupted time in its head must not turn jobs into dead letters. Erasing notices it by the postings.
+  // A corrupted timestamp in the segment's head must not turn jobs into dead letters, so check it here. Erasing needs
+  // no such check, because it notices a wrong timestamp in the postings.
   if (needed.length > 0) withCheckedClock(segment);
   if (due.length > 0) slice.eraseOrThrow(segment, due);
   return needed;
@@ -138,7 +139,7 @@ function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): Unfinishe
 /** Whether an entry of `segment` is too old by the rule of its topic. */
 export function hasExpired({ topic, key }: LocalEntry, segment: Segment, expiry: Expiry): boolean {
   const { maxAgeSeconds, keep } = expiry.rules.of(topic) ?? {};
-  // Under a rule with `keep`, messages with a key are left to `eraseReplaced`, which keeps the newest of each key.
+  // Under a rule with `keep`, messages with a key are left to `eraseReplaced`, which keeps the newest message per key.
   const isKept = keep !== undefined && key !== undefined;
   return maxAgeSeconds !== undefined && !isKept && isOlder(segment, maxAgeSeconds, expiry);
 }

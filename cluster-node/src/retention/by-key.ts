@@ -10,12 +10,13 @@ import type { RetentionRules } from './rules.ts';
 import type { Slice } from './slice.ts';
 
 /**
- * Erases messages that a newer one with the same key has replaced, in topics that keep only the newest. Starts at the
- * record `from` of the topics' states and returns the one to continue from, or undefined at the end.
+ * Erases messages that a newer message with the same key has replaced, in topics that keep only the newest message per
+ * key. Starts at the record `from` of the topics' states and returns the record to continue from, or undefined at the
+ * end.
  *
- * A message that deletes its key stays like any other newest one. Otherwise a node that was away would return with an
- * older message of the key, and could not learn that the key has ended. With pruning, `endedKeys` erases it when every
- * member has it.
+ * A message that deletes its key (a tombstone) stays like any other newest message. Otherwise a node that was away
+ * would return with an older message of the key, and could not learn that the key was deleted. With pruning,
+ * `endedKeys` erases the tombstone once every member has it.
  */
 export function eraseReplaced(
   slice: Slice,
@@ -70,12 +71,13 @@ function* replacedIn(slice: Slice, rules: RetentionRules, segment: Segment, nowM
     if (entry?.key === undefined || isHidden(slice.batch, entry)) continue;
     const ageSeconds = rules.replacedAgeOf(entry.topic);
     if (ageSeconds === undefined || !isDue(entry, ageSeconds, nowMs) || isNewestOfKey(slice.batch, entry)) continue;
-    // The view must also list the message as an older one. Otherwise one wrong bit could erase a current value.
+    // The view must also list the message as replaced. Otherwise one wrong bit could erase a current value.
     if (slice.batch.get('meta', olderKey(keyOfTopic(entry.topic, entry.key), entry)) === undefined) continue;
     // A message that a work queue still needs stays for now. The next search finds it again.
     if (slice.isNeeded(entry.topic, entry)) continue;
     yield { ...entry, firstSeq };
-    // Its hidden duplicates go too. Otherwise one of them would be shown, and could become the newest of the key.
+    // The message's hidden duplicates are erased too. Otherwise a duplicate would be shown, and could become the newest
+    // message of the key.
     yield* slice.duplicatesOf(entry);
   }
 }

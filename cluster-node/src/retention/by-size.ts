@@ -35,7 +35,8 @@ export function eraseBySize(
       }
       counts.erased(topic, slice.unlessCorrupted(() => collect(slice, due, topic, excess)) ?? excess);
     }
-    // The topic is charged to the slice only after its turn. Otherwise it could fill the slice before having one.
+    // The topic is charged to the slice only after its turn. Otherwise the charge alone could fill the slice, and the
+    // topic would never get a turn.
     slice.spend(value.length);
     if (slice.isFull) {
       stoppedAt = key;
@@ -48,9 +49,10 @@ export function eraseBySize(
 }
 
 /**
- * Adds the oldest messages of `topic` to `due`: `excess` bytes of them, and all up to its *cut*, the last message that
- * was erased by size. Stops at a segment that cannot be read, because its size is unknown and newer messages must not
- * be erased instead. Nor does it add any after a message that a work queue needs. Returns the bytes added.
+ * Adds the oldest messages of `topic` to `due`: `excess` bytes of messages, and all messages up to the topic's *cut*,
+ * the last message that was erased by size. Stops at a segment that cannot be read, because its size is unknown and
+ * newer messages must not be erased instead. Adds nothing after a message that a work queue needs. Returns the bytes
+ * added.
  */
 function collect(slice: Slice, due: DueEntries, topic: string, excess: number): number {
   const cut = unlessCorrupted(() => readCut(slice.batch, topic));
@@ -80,7 +82,10 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
   return added;
 }
 
-/** The log has to confirm the time of a cut. Otherwise one wrong bit in it would erase all messages of the topic. */
+/**
+ * The log has to confirm the timestamp of a cut. Otherwise one wrong bit in that timestamp could erase all messages of
+ * the topic.
+ */
 function fitsLog(reader: KeyValueReader, { hlc, origin, seq }: TopicPlace): boolean {
   const segment = unlessCorrupted(() => segmentAt(reader, origin, seq));
   return segment !== undefined && hlc <= segment.head.hlc;

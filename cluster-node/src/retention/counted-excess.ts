@@ -4,25 +4,28 @@ import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { postedBytes, postingsOf } from '../views/postings.ts';
 
 /**
- * An excess up to this share of a topic's limit is believed without counting. So steady publishing needs no counts, and
- * a wrong total costs only the oldest messages of a topic that is nearly full.
+ * A topic's stored total is trusted without counting if it exceeds the limit by at most this share. So steady
+ * publishing needs no counts, and a wrong total can erase only the oldest messages of a topic that is nearly full.
  */
 const trustedShare = 1 / 16;
 /** Postings that one slice counts. Commits wait a few milliseconds meanwhile. */
 const slicePostings = 4_096;
-/** Topics whose counts are remembered. Others are counted again. */
+/** Topics whose counts are remembered. Other topics are counted again. */
 const maxTopics = 1_024;
 
 interface Count {
-  /** The postings that are not counted yet. The oldest come last, because other rules may erase them meanwhile. */
+  /**
+   * The postings that are not counted yet. The oldest postings are counted last, because other rules may erase them
+   * meanwhile.
+   */
   rest: KeyRange | undefined;
   /** The counted bytes, minus the limit and what was erased since. */
   excess: number;
 }
 
 /**
- * Confirms by their postings that topics are too large. Otherwise one wrong bit in the total of a topic would erase all
- * its messages.
+ * Confirms that a topic exceeds its limit, by adding up the sizes in its postings. Otherwise one wrong bit in the
+ * stored total of a topic could erase all its messages.
  */
 export class CountedExcess {
   readonly #counts = new LRUCache<string, Count>({ max: maxTopics });
@@ -43,7 +46,10 @@ export class CountedExcess {
     return count.rest === undefined ? Math.min(stated, count.excess) : undefined;
   }
 
-  /** Notes that `bytes` were erased after `of` returned a number. A count that is used up ends. */
+  /**
+   * Records that `bytes` were erased after `of` returned a number. Once the whole excess is erased, the count is
+   * forgotten.
+   */
   erased(topic: string, bytes: number): void {
     const count = this.#counts.get(topic);
     if (count === undefined) return;
@@ -52,7 +58,7 @@ export class CountedExcess {
   }
 }
 
-/** Adds one slice of `postings` to a count. Returns those that are left. */
+/** Adds one slice of `postings` to a count. Returns the postings that are left. */
 function advanceCount(reader: KeyValueReader, count: Count, postings: KeyRange): KeyRange | undefined {
   let counted = 0;
   for (const [key, posting] of reader.range('postings', postings)) {

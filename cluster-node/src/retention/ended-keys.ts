@@ -7,9 +7,10 @@ import type { Slice } from './slice.ts';
 import type { Sweep } from './sweeper.ts';
 
 /**
- * Erases the messages that delete a key, in topics that keep only the newest, once nothing else is left of the key.
- * Their grace period begins at the age at which replaced messages are erased. Until then, a retry of the deletion has
- * to find its idempotency key, and other nodes still have older messages of the key.
+ * Erases tombstones, the messages that delete a key, once no older message of the key is left. This applies to topics
+ * that keep only the newest message per key. A tombstone's grace period begins at the age at which replaced messages
+ * are erased. Until then, a retry of the deletion has to find its idempotency key, and other nodes still have older
+ * messages of the key.
  */
 export function endedKeys(rules: RetentionRules, grace: GracePeriod): Sweep<Uint8Array> {
   /** Adds what is due, and stops at a topic that keeps replaced messages. Returns where to continue. */
@@ -49,6 +50,6 @@ function addUnlessNeeded(slice: Slice, due: DueEntries, { key, message }: KeyedR
   // The stored entry has to confirm that it deletes the key. Otherwise one wrong bit in the view would erase a current
   // value.
   if (entry?.body?.length !== 0) return;
-  // Its hidden duplicates go too. Otherwise one of them would be shown.
+  // The tombstone's hidden duplicates are erased too. Otherwise a duplicate would be shown.
   for (const one of [message, ...slice.duplicatesOf(entry)]) due.add(one);
 }

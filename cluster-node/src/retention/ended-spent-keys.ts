@@ -3,7 +3,7 @@ import type { Task } from '../background/scheduler.ts';
 import { endedNotes } from '../store/indexes/spent-keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 
-/** Notes that one transaction deletes. Commits wait a few milliseconds meanwhile. */
+/** The most notes that one transaction deletes. Commits wait a few milliseconds meanwhile. */
 const maxNotes = 1_000;
 
 /** Deletes the notes of idempotency keys that are no longer spent. `clock` must not be ahead of most members. */

@@ -28,7 +28,7 @@ const gatherMs = 5;
  * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and commits wait meanwhile.
  */
 const maxIds = 16;
-/** Time until messages are tried again that could not be erased because of corruption, in milliseconds. */
+/** Time until the retry of messages whose erasure failed because of corruption, in milliseconds. */
 const corruptedRetryMs = 60_000;
 /** Time between two passes of a node that has never erased a message, in milliseconds. */
 const idleMs = 3_600_000;
@@ -42,7 +42,9 @@ const wipePauseFactor = 4;
 export interface EraserParts {
   readonly erasures: RequestedErasures;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
-  /** Overwrites what deleted values left in the node's files. `places` are those of the values. */
+  /**
+   * Overwrites what deleted values left in the node's files. `places` are the tables and keys of the deleted values.
+   */
   readonly wipe: (places: readonly TableKey[], stop: AbortSignal) => Promise<void>;
   readonly hash: TreeHash;
   readonly clock: Clock;
@@ -51,8 +53,9 @@ export interface EraserParts {
 }
 
 /**
- * Removes the bodies of messages whose erasure was requested, and their results as jobs, from this node's disk, in the
- * background: first from the store, and then also from the unused parts of its files.
+ * Removes from this node's disk, in the background, the bodies of messages whose erasure was requested. If a message
+ * was a job, its results are removed too. The bodies leave the store first, and are then wiped from the unused parts of
+ * the store's files.
  */
 export class Eraser implements Task {
   readonly name = 'erasing requested messages';
@@ -81,7 +84,7 @@ export class Eraser implements Task {
     // A failed transaction changed nothing; the next pass repeats it.
     while (!stop.aborted && (await this.slice()));
     await this.wipe(stop);
-    // Most clusters never erase a message. The first request hurries the next pass.
+    // Most clusters never erase a message. The first request brings forward the next pass.
     return erasures.any || remains(store.flushed).length > 0 ? undefined : idleMs;
   }
 

@@ -12,7 +12,7 @@ import type { Slice } from './slice.ts';
 
 /**
  * The most earlier messages of a key that are read to check one erasure of versions; commits wait meanwhile. If the key
- * has more, all by other authors, the record of the erasure stays.
+ * has more earlier messages, even if all are by other authors, the record of the erasure stays.
  */
 const maxOthers = 100;
 

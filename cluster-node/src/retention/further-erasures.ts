@@ -1,4 +1,7 @@
-/** What the tasks have in common that erase what a request covers without naming it. */
+/**
+ * What the tasks need that erase messages which a request covers without naming their ids: earlier versions of a key,
+ * and late copies of a message.
+ */
 import type { Task } from '../background/scheduler.ts';
 import type { Views } from '../views/views.ts';
 
@@ -9,8 +12,8 @@ export interface ErasingNode {
 }
 
 /**
- * Time until due messages are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may
- * arrive.
+ * Time until due messages are erased, in milliseconds. Meanwhile, another node may notice the same messages first, and
+ * its erasure may arrive.
  */
 const gatherMs = 50;
 /** Time until the next attempt, in milliseconds, for example while the node cannot write yet. */

@@ -4,8 +4,9 @@ import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
 import { type ErasingNode, onDemand } from './further-erasures.ts';
 
 /**
- * Erases the late copies of erased messages. It writes ordinary erasures, so that subscribers, the archive and nodes of
- * release 0.7.0 learn their ids. Several nodes may write the same ones, which does no harm.
+ * Erases the late copies of erased messages: retries of the same publish that arrive after the erasure. The task writes
+ * ordinary erasures, so that subscribers, the archive and nodes of release 0.7.0 learn the ids of the copies. Several
+ * nodes may write the same erasures, which does no harm.
  */
 export function lateCopyEraser(node: ErasingNode, erasures: RequestedErasures): Task {
   return {

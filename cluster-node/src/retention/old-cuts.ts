@@ -4,7 +4,7 @@ import { forgetCut, readCut, topicsWithCuts } from './progress.ts';
 import type { Sweep } from './sweeper.ts';
 
 /**
- * A topic's *cut* is the last message that `maxBytes` has erased. This deletes the note of a cut once no earlier
+ * A topic's *cut* is the last message that `maxBytes` has erased. This sweep deletes a stored cut once no earlier
  * message is left, and none can arrive any more.
  */
 export function oldCuts(grace: GracePeriod): Sweep<string> {

@@ -8,8 +8,9 @@
  * 3 · origin · firstSeq u48      → untilMs u48                a postponed segment: check it again, but not before then
  * ```
  *
- * A cut stays after its messages are gone. Messages before it that arrive late are erased too. Otherwise the remaining
- * messages of a topic would depend on the order of arrival. With pruning, `oldCuts` deletes it when none can arrive.
+ * A cut stays after its messages are gone. Messages that arrive late and belong before the cut are erased too.
+ * Otherwise the remaining messages of a topic would depend on the order of arrival. With pruning, `oldCuts` deletes the
+ * cut once no such message can arrive.
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
@@ -30,7 +31,7 @@ const rulesKey = Uint8Array.of(0);
 const cutPrefix = Uint8Array.of(2);
 const postponedPrefix = Uint8Array.of(3);
 
-/** Whether this node has last erased by other rules than those with this digest. */
+/** Whether this node has last erased by other rules than the rules with this digest. */
 export function hadOtherRules(reader: KeyValueReader, rules: Uint8Array): boolean {
   const stored = reader.get('retention', rulesKey);
   return stored !== undefined && !equalBytes(stored.subarray(0, rules.length), rules);
@@ -38,7 +39,7 @@ export function hadOtherRules(reader: KeyValueReader, rules: Uint8Array): boolea
 
 /**
  * Deletes all progress unless it belongs to the rules with this digest. The earlier rules may have erased messages that
- * these keep.
+ * the new rules keep, so the hash-only entries are then checked again.
  */
 export function resumeProgress(batch: Batch, rules: Uint8Array, nowMs: number): void {
   const stored = batch.get('retention', rulesKey);
@@ -68,7 +69,8 @@ export function writeAgeCursor(batch: Batch, maxAgeSeconds: number, origin: stri
 
 /** Makes retention check the log of `origin` again from entry `seq` on, because those entries are replaced. */
 export function rewindProgress(batch: Batch, origin: string, seq: number): void {
-  // They may have displaced messages of any log. Those have to be fetched again, and no cut must erase them then.
+  // The replaced entries may have displaced messages of any log under a rule by size or key. The displaced messages
+  // have to be fetched again, and no cut must erase them then.
   markAllUnverified(batch);
   batch.deleteRange('retention', { from: cutPrefix, to: afterPrefix(cutPrefix) });
   const ofOrigin = fromHex(origin);

@@ -6,12 +6,12 @@ import { DueEntries } from './due-entries.ts';
 import type { Slice } from './slice.ts';
 import { type Sweep, Sweeper, type SweeperParts } from './sweeper.ts';
 
-/** Records of the nodes that lose their meaning. */
+/** A kind of internal record that becomes obsolete with time, such as the records of erasures. */
 export interface ExpiringRecords extends Pick<Sweep<TopicPlace>, 'name' | 'everyMs'> {
   readonly topic: string;
   /** A record stays if this throws `DataCorruption`. */
   readonly isObsolete: (entry: LocalEntry, nowMs: number, slice: Slice) => boolean;
-  /** Makes further changes in the transaction that erases an obsolete record. */
+  /** Makes additional changes in the transaction that erases an obsolete record. */
   readonly beforeErasing?: (entry: LocalEntry, slice: Slice) => void;
   /** Records that are younger, in milliseconds, are not even read. The default is `keepMs`. */
   readonly minAgeMs?: number;
@@ -24,12 +24,12 @@ export interface RecordEraserParts extends SweeperParts {
 /**
  * Records are kept this long, in milliseconds, for two reasons. By then, most of a segment's records are obsolete, so
  * the segment is rewritten only once. And a node that was away for a shorter time can fetch complete segments from any
- * node, not only from their author. If the grace period is shorter, it applies instead to the records that every member
- * has.
+ * node, not only from their author. If the grace period is shorter, a record that every member has is kept only for the
+ * grace period.
  */
 export const keepMs = 3_600_000;
 
-/** Erases the obsolete records of an internal topic, because every start reads all that are left. */
+/** Erases the obsolete records of an internal topic, because every start reads all remaining records. */
 export class RecordEraser extends Sweeper<TopicPlace> {
   constructor(parts: RecordEraserParts) {
     const { name, everyMs } = parts.records;

@@ -26,13 +26,13 @@ import type { UnfinishedWork } from './unfinished-work.ts';
  */
 const passEveryMs = 1_000;
 /**
- * A search for replaced messages is followed by a pause of this many times its duration, because it also reads those
- * that are not old enough yet. With frequent changes, there can be very many.
+ * A search for replaced messages is followed by a pause of this many times its duration, because the search also reads
+ * the replaced messages that are not old enough yet. If keys change often, there can be very many such messages.
  */
 const searchPause = 9;
 /**
- * A slice that finds only messages that work queues need is followed by a pause of this many times its duration. They
- * can stay for hours, but a full disk needs their space soon after they have become dead letters.
+ * A slice that finds only messages that work queues need is followed by a pause of this many times its duration. Such
+ * messages can stay for hours, but a full disk needs their space soon after they have become dead letters.
  */
 const waitingPause = 20;
 
@@ -42,7 +42,7 @@ export interface RetentionParts {
   readonly work?: UnfinishedWork | undefined;
   /**
    * While this returns true, the rules by size and by key are suspended. A message whose erasure this node has missed
-   * would count for them, and could cause another message to be erased.
+   * would count towards these rules, and could cause another message to be erased.
    */
   readonly mayHaveStaleMessages?: (reader: KeyValueReader) => boolean;
   readonly hash: TreeHash;
@@ -83,7 +83,10 @@ export class Retention implements Task {
   /** When the current search for replaced messages began. */
   #searchedFromMs = 0;
   #nextSearchMs = Number.NEGATIVE_INFINITY;
-  /** Counts what slices erase in a row, as after a change of the rules. Only reading all of it would tell its total. */
+  /**
+   * Counts the messages that consecutive slices erase, as after a change of the rules. The total is unknown, because
+   * finding it would mean reading the whole backlog.
+   */
   #backlog: StepCounter | undefined;
 
   constructor(parts: RetentionParts) {
@@ -120,8 +123,8 @@ export class Retention implements Task {
     this.#backlog?.add(erased.length);
     const unfinished = slices.flatMap((slice) => slice.unfinished);
     const isExpired = unfinished.length > 0 && (await this.#parts.work?.expire(unfinished)) === true;
-    // If messages have become dead letters, the position stays. The next slice then erases the originals, so that a
-    // backlog does not need its space twice.
+    // If messages have become dead letters, `#lastPostponed` does not advance. The next slice then erases the
+    // originals, so that a backlog does not need its space twice.
     if (!isExpired) this.#lastPostponed = lastPostponed;
     if ((await this.#parts.work?.catchUp?.()) === true) return true;
     const isWaiting = unfinished.length > 0 && erased.length === 0;

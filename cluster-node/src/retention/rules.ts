@@ -5,9 +5,9 @@ import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-head
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
 /**
- * Age in seconds up to which messages are kept although a newer one has their key, if the rule has no `maxAgeSeconds`.
- * Within this time, all nodes that run get the message. Only a node that has had it keeps its idempotency key spent;
- * at another one, a retry would publish the old value again as the newest one.
+ * Age in seconds up to which a message is kept although a newer message has its key, if the rule has no
+ * `maxAgeSeconds`. Within this time, all running nodes receive the message. Only a node that has received the message
+ * keeps its idempotency key spent. At any other node, a retry would publish the old value again, as the newest value.
  */
 const replacedAfterSeconds = 60;
 
@@ -34,7 +34,10 @@ export class RetentionRules {
     return Math.min(Number.POSITIVE_INFINITY, ...ages) * 1_000;
   }
 
-  /** The age in seconds at which a message of `topic` is erased if a newer one has its key. Undefined if it is kept. */
+  /**
+   * The age in seconds at which a message of `topic` is erased if a newer message has its key. Undefined if replaced
+   * messages are kept.
+   */
   replacedAgeOf(topic: string): number | undefined {
     const rule = this.of(topic);
     // A dead letter has the key of its message, but is no new version of an earlier letter. The rule for `orders/*` is
@@ -43,7 +46,7 @@ export class RetentionRules {
     return replacedAge(rule);
   }
 
-  /** The first rule that matches `topic`. Topics without a rule are kept for ever, and so are records of the nodes. */
+  /** The first rule that matches `topic`. Topics without a rule are kept forever, and so are internal topics. */
   of(topic: string): RetentionRule | undefined {
     if (isInternalTopic(topic)) return undefined;
     return this.all.find(({ topics }) => matchesTopic(topics, topic));

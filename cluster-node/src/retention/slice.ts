@@ -20,7 +20,8 @@ import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinishe
  */
 const maxSliceBytes = 128 * 1024;
 /**
- * Each segment or topic counts as at least this many bytes. Otherwise one slice could check millions that need no work.
+ * Each segment or topic is charged as at least this many bytes. Otherwise one slice could check millions of segments
+ * that need no work.
  */
 const minBytes = 256;
 
@@ -57,8 +58,9 @@ export class Slice {
   }
 
   /**
-   * Returns the unsettled jobs for which a message has to stay: itself, or else its other copies. Without the message,
-   * a group would take such a copy for a job of its own. `read` returns its entry. Throws `DataCorruption`.
+   * Returns the unsettled jobs because of which a message has to stay: the message itself, or else its duplicates.
+   * Without the message, a group would treat a duplicate as a separate job. `read` returns the message's entry. Throws
+   * `DataCorruption`.
    */
   unfinishedFor(message: UnfinishedMessage, read: () => LocalEntry | undefined): UnfinishedMessage[] {
     const { topic, origin, seq } = message;
@@ -80,20 +82,23 @@ export class Slice {
     return this.#bytes >= maxSliceBytes;
   }
 
-  /** Counts bytes that were read. */
+  /** Charges bytes that were read to the slice's limit. */
   spend(bytes: number): void {
     this.#bytes += Math.max(bytes, minBytes);
   }
 
-  /** Whether some segment waits for its repair. It may contain any message, and the views may not know which. */
+  /**
+   * Whether some segment waits for its repair. That segment may contain any message, even a message that the views do
+   * not list.
+   */
   get hasQuarantine(): boolean {
     this.#hasQuarantine ??= hasQuarantine(this.batch);
     return this.#hasQuarantine;
   }
 
   /**
-   * What this node has of the message `id`. One that is pruned or has not arrived is unknown. One that is erased, but
-   * perhaps by mistake, is unconfirmed. Throws `DataCorruption`.
+   * What this node has of the message `id`. A message that is pruned or has not arrived is `unknown`. A message that is
+   * erased, but perhaps by mistake, is `unconfirmed`. Throws `DataCorruption`.
    */
   stateOf(id: string): 'stored' | 'erased' | 'unconfirmed' | 'unknown' {
     this.spend(minBytes);

@@ -7,9 +7,9 @@ import type { GracePeriod } from './grace-period.ts';
 import { Slice } from './slice.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
 
-/** A search through all stored things of one kind, which erases those that have lost their meaning. */
+/** A search through all stored items of one kind, such as results of jobs, which erases the obsolete items. */
 export interface Sweep<Position> {
-  /** What it erases, for the log. */
+  /** What the sweep erases, for log lines. */
   readonly name: string;
   /** The shortest time between two searches, in milliseconds, unless the grace period is shorter. */
   readonly everyMs: number;
@@ -38,7 +38,10 @@ export interface SweeperParts {
  */
 const pauseFactor = 50;
 
-/** Repeats a sweep in the background, one transaction at a time, and pauses after each for as long as it computed. */
+/**
+ * Repeats a sweep in the background, one transaction at a time, and pauses after each transaction for as long as that
+ * transaction computed.
+ */
 export class Sweeper<Position> implements Task {
   readonly name: string;
   readonly everyMs: number;

@@ -7,7 +7,7 @@ export interface UnfinishedMessage extends Pick<PostedMessage, 'origin' | 'seq'>
 
 /** The work queues as retention sees them. */
 export interface UnfinishedWork {
-  /** Whether this node knows by now what its work queues need. Until then, everything counts as needed. */
+  /** Whether this node knows by now what its work queues need. Until then, everything is treated as needed. */
   readonly isKnown: boolean;
   isNeeded(topic: string, message: Pick<PostedMessage, 'origin' | 'seq'>): boolean;
   /**
@@ -17,7 +17,7 @@ export interface UnfinishedWork {
   expire(messages: readonly UnfinishedMessage[]): Promise<boolean>;
   /**
    * Learns of groups that were defined at other nodes, if `isNeeded` was unsure. Resolves with whether more can be
-   * erased now, and rejects if too few nodes respond or this one stays behind them.
+   * erased now, and rejects if too few nodes respond or this node stays behind them.
    */
   catchUp?(): Promise<boolean>;
 }

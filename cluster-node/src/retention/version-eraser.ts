@@ -22,8 +22,8 @@ export async function eraseVersions(node: ErasingNode, versions: Versions, befor
 }
 
 /**
- * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers
- * are told. Several nodes may write the same ones, which does no harm.
+ * Erases the versions that the node which accepted their erasure had not received yet. The task writes ordinary
+ * erasures, so subscribers are told. Several nodes may write the same erasures, which does no harm.
  */
 export function versionEraser(node: ErasingNode, erased: ErasedVersions): Task {
   return {

@@ -36,13 +36,15 @@ export interface ArchiverParts extends ObjectUpdaterParts, Pick<ObjectEraserPart
   /** The log that this node writes. */
   readonly ownOrigin: string;
   readonly options: RemovalOptions;
-  /** While the archive is being copied, it must not change. The node only notes what it has to erase from the copy. */
+  /**
+   * While the archive is being copied, it must not change. The node only records what it has to erase from the copy.
+   */
   readonly isReadOnly?: boolean;
   /** While this returns false, only requested erasures remove anything from the disk or the archive. */
   readonly mayEraseByRule?: () => boolean;
   readonly work: Pick<UnfinishedWork, 'isKnown' | 'isNeeded'>;
   readonly clock: Clock;
-  /** The copies that other nodes have of a segment. */
+  /** Fetches other nodes' replicas of a segment. */
   readonly copies: CopySource;
   readonly erasedEverywhere: ErasedEverywhere;
   /**
@@ -52,7 +54,7 @@ export interface ArchiverParts extends ObjectUpdaterParts, Pick<ObjectEraserPart
   readonly overtakenFrom?: (origin: string) => number | undefined;
 }
 
-/** Time between passes in milliseconds. One that finds nothing to do takes a tenth of a millisecond. */
+/** Time between passes in milliseconds. A pass that finds nothing to do takes a tenth of a millisecond. */
 const pauseMs = 250;
 /** Time after a failure, in milliseconds. */
 const retryMs = 1_000;
@@ -69,8 +71,8 @@ const orphansRetryMs = 60_000;
 /** Time until `usedBytes` shows removals, in milliseconds. The database gets changes 250 ms after the journal. */
 const shownMs = 500;
 /**
- * Bytes of segments that one step stores, and as many that it removes. While one object is on its way, the node
- * prepares the next. A single block can exceed this: it has up to 16 MiB, and its large messages.
+ * The most bytes of segments that one step uploads. The same limit applies to removals. While one object is on its way,
+ * the node prepares the next. A single block can exceed this: it has up to 16 MiB, and its large messages.
  */
 const batchBytes = 8 * 1024 * 1024;
 /** Blocks in a batch, if their messages are short. */
@@ -90,10 +92,10 @@ interface Removable {
 /**
  * Connects a node with the archive, in the background:
  *
- * - It stores this node's own log, block by block. Other nodes do the same with theirs, so each object is usually
+ * - It stores this node's own log, block by block. Other nodes do the same with their logs, so each object is usually
  *   stored once.
- * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks
- *   any of them, this node stores them first, also those of other nodes' logs.
+ * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive is
+ *   missing such a body, this node uploads it first, even if it belongs to another node's log.
  * - It erases from the archive what was erased on request, or has expired on every member.
  * - It repairs broken objects, and removes what interrupted writes have left.
  */
@@ -111,7 +113,7 @@ export class Archiver {
   #uploadsEnd = 0;
   /** Undefined until the search has passed all blocks that are due, which can take long in a large database. */
   #searchAgainAtMs: number | undefined;
-  /** A failed read wakes the repair task, but objects that are already noted as broken wait until this time. */
+  /** A failed read wakes the repair task, but objects that are already marked as broken wait until this time. */
   #repairAtMs = 0;
   /** Removals that the database may not show yet, oldest first. */
   #removals: { readonly ms: number; readonly bytes: number }[] = [];
@@ -167,11 +169,11 @@ export class Archiver {
   }
 
   /**
-   * Gives each kind of work one turn, even if another one fails, and then rejects with the first failure. Returns
+   * Gives each kind of work one turn, even if another kind fails, and then rejects with the first failure. Returns
    * whether more may be left to do.
    */
   async step(): Promise<boolean> {
-    // From now on, this node notes what it erases, also from objects that other nodes have stored.
+    // From now on, this node records what it erases, including bodies in objects that other nodes have stored.
     if (!this.#isNoting) await this.#parts.store.maintain(useArchive);
     this.#isNoting = true;
     if (this.#parts.isReadOnly === true) return false;
@@ -184,7 +186,7 @@ export class Archiver {
     return worked.includes(true);
   }
 
-  /** Examines objects that reads have reported, and some of the broken ones. Returns whether to go on at once. */
+  /** Examines objects that reads have reported, and some of the broken objects. Returns whether to go on at once. */
   async repair(stop: AbortSignal): Promise<boolean> {
     const { clock } = this.#parts;
     await this.#repairer.examineSuspects(stop);
@@ -333,7 +335,7 @@ function bytesOf(segments: readonly Segment[]): number {
   return segments.reduce((sum, { bytes }) => sum + bytes.length, 0);
 }
 
-/** Like `Promise.all`, but waits for all of them before it rejects. */
+/** Like `Promise.all`, but waits for all promises to settle before it rejects. */
 async function allOf<Result>(promises: readonly Promise<Result>[]): Promise<Result[]> {
   await Promise.allSettled(promises);
   return Promise.all(promises);

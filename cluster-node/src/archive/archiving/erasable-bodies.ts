@@ -4,7 +4,7 @@ import { wasRequested } from '../../store/erasure-notes/erased-on-request.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { erasedIn } from '../objects.ts';
 
-/** Returns those of the entries `seqs`, in ascending order, that every other member has erased too. */
+/** Returns the entries among `seqs`, which must ascend, that every other member has erased too. */
 export type ErasedEverywhere = (origin: string, seqs: readonly number[]) => Promise<ReadonlySet<number>>;
 
 /** The entries of an object that this node has erased. */
@@ -16,9 +16,9 @@ export interface ErasableBodies {
 }
 
 /**
- * All members share the archive. So a body leaves it only if its erasure was requested, or once every member has erased
- * it. Requested erasures must not wait for other members. So while an object has one that is not carried out yet, the
- * members are not asked, and its expired bodies stay.
+ * All members share the archive. So a body leaves the archive only if its erasure was requested, or once every member
+ * has erased it. Requested erasures must not wait for other members. So while an object has a requested erasure that is
+ * not carried out yet, the members are not asked, and the object's expired bodies stay.
  */
 export async function erasableBodies(
   data: KeyValueReader,

@@ -21,17 +21,21 @@ import type { ObjectUpdater } from './object-updater.ts';
 /** Time between two passes over the urgent notes, in milliseconds. Erasures that follow each other share a write. */
 const urgentPauseMs = 5_000;
 /**
- * Time before each pass over the blocks with expired messages, in milliseconds. By the first one, S3 no longer accepts
+ * Time before each pass over the blocks with expired messages, in milliseconds. By the first pass, S3 no longer accepts
  * writes that the node sent before its start, so the objects need no purge.
  */
 const usualExpiryPauseMs = 15 * 60_000;
 /**
- * Time between two passes over pruned objects, in milliseconds. Each asks all members, and one may be absent for long.
+ * Time between two passes over pruned objects, in milliseconds. Each pass asks all members, and a member may be absent
+ * for long.
  */
 const prunedPauseMs = 30_000;
 /** Passes that may skip a block because its messages are still expiring. So expired text stays for about an hour. */
 const maxSkips = 3;
-/** The most objects that one turn cleans, as many as the archiver stores in one, and the most notes that it reads. */
+/**
+ * The most objects that one turn cleans (as many as the archiver uploads in one step), and the most notes that one turn
+ * reads.
+ */
 const turnObjects = 16;
 const turnNotes = 1_024;
 /** Objects that are changed at the same time. Each may take several times 16 MiB of memory. */
@@ -54,11 +58,11 @@ interface Pass {
   /** The last note that this pass has taken; undefined between passes. */
   after: LogPosition | undefined;
   hasLeftWork: boolean;
-  /** The start of the first pass since the last one that finished all its work. */
+  /** When the backlog began: the start of the first pass after the last pass that finished all its work. */
   owesSinceMs: number | undefined;
 }
 
-/** Notes, and the names of the objects that have to be cleaned before each can be forgotten. */
+/** For each note, the names of the objects that have to be cleaned before the note can be deleted. */
 type Work<Note> = Map<Note, readonly string[] | 'damaged'>;
 
 /** How to tell that a note is done, and how to delete it. */
@@ -70,8 +74,8 @@ interface Ending<Note> {
 
 /**
  * Erases from the archive what was erased on this node. Requested erasures take seconds. A block with expired messages
- * waits until no more of them expire, so that it is rewritten once and not for each message. Its note stays until every
- * member has let them expire.
+ * waits until no more of them expire, so that it is rewritten once and not once per message. The block's note stays
+ * until these messages have expired on every member.
  */
 export class ObjectEraser {
   readonly #parts: ObjectEraserParts;
@@ -175,8 +179,8 @@ export class ObjectEraser {
   }
 
   /**
-   * Erases from the objects, and forgets the notes whose objects are clean or noted as broken. If one fails, the others
-   * are still tried, and the call then rejects with the first error.
+   * Erases from the objects, and forgets the notes whose objects are clean or marked as broken. If one object fails,
+   * the other objects are still tried, and the call then rejects with the first error.
    */
   async #clean<Note>(pass: Pass, work: Work<Note>, { isDone, forget }: Ending<Note>): Promise<void> {
     const waiting = new Set(namesIn(work)).values();
@@ -217,7 +221,7 @@ export class ObjectEraser {
   }
 }
 
-/** Takes the notes of one turn and moves the pass past them. `namesOf` returns undefined for those that are not due. */
+/** Takes the notes of one turn and moves the pass past them. `namesOf` returns undefined for notes that are not due. */
 function take<Note extends LogPosition>(
   pass: Pass,
   notes: Iterable<Note>,

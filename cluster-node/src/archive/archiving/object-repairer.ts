@@ -11,7 +11,10 @@ import { hasKind, type Segments, withBodies } from '../objects.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
-/** Noted objects that one pass examines. If a whole bucket is lost, there are far too many to ask for all each time. */
+/**
+ * The most objects marked as broken that one pass examines. If a whole bucket is lost, there are far too many to
+ * request all of them in each pass.
+ */
 const passObjects = 16;
 
 export interface ObjectRepairerParts {
@@ -19,7 +22,7 @@ export interface ObjectRepairerParts {
   readonly erasedEverywhere: ErasedEverywhere;
   readonly broken: BrokenObjects;
   readonly updater: ObjectUpdater;
-  /** The copies that other nodes have of a segment. */
+  /** Fetches other nodes' replicas of a segment. */
   readonly copies: CopySource;
   /** Runs `work` while no other work of this node changes the archive. */
   readonly inTurn: <Result>(work: () => Promise<Result>) => Promise<Result>;
@@ -28,12 +31,13 @@ export interface ObjectRepairerParts {
 }
 
 /**
- * Examines broken objects until they are whole: because a node still had the bodies, an operator has restored the
- * object, or the lost messages were erased. It then erases what was erased meanwhile.
+ * Examines broken objects until they are intact again. An object becomes intact if a node still had the bodies, an
+ * operator has restored the object, or the lost messages were erased. The repairer then applies the erasures that
+ * happened while the object was broken.
  */
 export class ObjectRepairer {
   readonly #parts: ObjectRepairerParts;
-  /** The noted object that was examined last. */
+  /** The broken object that was examined last. */
   #last = '';
 
   constructor(parts: ObjectRepairerParts) {
@@ -49,7 +53,10 @@ export class ObjectRepairer {
     }
   }
 
-  /** Examines the next of the noted objects. Returns whether one was repaired, so that others probably can be too. */
+  /**
+   * Examines the next objects that are marked as broken. Returns whether an object was repaired, in which case the
+   * other objects can probably be repaired too.
+   */
   async examineNoted(stop: AbortSignal): Promise<boolean> {
     const { broken } = this.#parts;
     const following = broken.names(passObjects, this.#last);
@@ -65,7 +72,7 @@ export class ObjectRepairer {
   async #repair(name: string, stop: AbortSignal): Promise<void> {
     const { inTurn } = this.#parts;
     const lacking = await inTurn(() => this.#update(name, new Map()));
-    // The peers are asked outside `inTurn`, because erasures must not wait for a slow one.
+    // The peers are asked outside `inTurn`, because erasures must not wait for a slow peer.
     const copies = new Map<number, Segment>();
     for (const segment of lacking) {
       const copy = stop.aborted ? undefined : await this.#fromPeers(segment, stop);
@@ -76,7 +83,7 @@ export class ObjectRepairer {
     if (copies.size > 0) await inTurn(() => this.#update(name, copies));
   }
 
-  /** Returns the segments whose bodies are still lacking. */
+  /** Returns the segments whose bodies are still missing. */
   async #update(name: string, copies: Segments): Promise<readonly Segment[]> {
     const { store, broken, updater, erasedEverywhere, hash, logger } = this.#parts;
     const object = updater.local(() => objectNamed(store.flushed, name));
@@ -87,9 +94,10 @@ export class ObjectRepairer {
       const segments = object.segments.map((local) => withBodies(local, copies, hash));
       const { isBroken, lacking } = await updater.update({ ...object, segments }, { stores: true, erases });
       if (isBroken || object.isIncomplete) return lacking;
-      // Erasing comes after storing, because it removes orphans, which may have had the last copy of a body.
+      // Erasing comes after storing, because erasing removes orphans, which may have had the last copy of a body.
       if (erases.size > 0 && (await updater.erase(object, erases)).isBroken) return [];
-      // While the object was broken, its notes about erased messages were deleted. It needs one again.
+      // While the object was broken, its notes about erased messages were deleted. The bodies that stay need a new
+      // note.
       if (staying.size > 0) await store.maintain((batch) => noteStayingBodies(batch, object));
     }
     if (await broken.set(name, false)) logger.info({ object: name }, 'a broken object of the archive is whole again');
@@ -102,7 +110,7 @@ export class ObjectRepairer {
     for await (const copy of copies(local.origin, local.firstSeq)) {
       if (stop.aborted) break;
       if ('refusal' in copy) continue;
-      // A peer that lacks the bodies too sends the segment without them.
+      // A peer that is missing the bodies too sends the segment without them.
       const restored = unlessMalformed(() =>
         withBodies(local, new Map([[local.firstSeq, decodeSegment(copy.bytes)]]), hash),
       );

@@ -19,8 +19,8 @@ export interface ObjectUpdaterParts {
 }
 
 /**
- * Updates objects for the background work. An object that is broken does not make a call fail: it is noted, so that
- * the caller can go on with the next one. Calls reject if the archive as a whole cannot be used.
+ * Updates objects for the background work. An object that is broken does not make a call fail: it is marked as broken,
+ * so that the caller can go on with the next object. Calls reject if the archive as a whole cannot be used.
  */
 export class ObjectUpdater {
   readonly #parts: ObjectUpdaterParts;
@@ -74,7 +74,7 @@ export class ObjectUpdater {
     return updated;
   }
 
-  /** Whether the archive responds to other reads, but not to those of this object, as after a move to cold storage. */
+  /** Whether the archive responds to other reads, but not to reads of this object, as after a move to cold storage. */
   async #isUnreadable(name: string): Promise<boolean> {
     const responds = (to: string): Promise<boolean> =>
       this.#parts.archive.get(to).then(

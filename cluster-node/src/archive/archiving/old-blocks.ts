@@ -25,7 +25,7 @@ export class OldBlocks {
   readonly #onCorruption: (corruption: DataCorruption) => void;
   /** Where the search continues in each log. */
   readonly #next = new Map<string, number>();
-  /** The oldest block of each log, unless it was taken. */
+  /** The oldest block of each log, unless `take` was called for that block. */
   readonly #found = new Map<string, OldBlock>();
 
   /** Calls `onCorruption` for segments that cannot be read, and skips them. */
@@ -47,7 +47,7 @@ export class OldBlocks {
     }
   }
 
-  /** The oldest block that was found. The same one is returned until `take` is called for it. */
+  /** The oldest block that was found. The same block is returned until `take` is called for it. */
   get oldest(): OldBlock | undefined {
     let oldest: OldBlock | undefined;
     for (const found of this.#found.values()) if (oldest === undefined || found.hlc < oldest.hlc) oldest = found;

@@ -33,8 +33,9 @@ export interface OrphanParts {
 }
 
 /**
- * Removes orphans, after their objects have got the bodies that they lack. Leaves those of logs that this node does not
- * have completely. If one fails, the others are still tried, and the call then rejects with the first error.
+ * Removes orphans, after copying from them the bodies that their objects are missing. Skips the orphans of logs that
+ * this node does not have completely. If one removal fails, the other orphans are still tried, and the call then
+ * rejects with the first error.
  */
 export async function removeOrphans(parts: OrphanParts, stop: AbortSignal): Promise<void> {
   const failures: unknown[] = [];
@@ -59,7 +60,7 @@ async function removeOrphan(parts: OrphanParts, orphan: Orphan): Promise<void> {
   const { erases } = await erasableBodies(data, erasedEverywhere, object);
   const segments = object.segments.map((local) => withStayingBodies(local, found, hash, erases));
   const { isBroken } = await updateObject(archive, { ...object, segments }, { stores: true, erases }, hash);
-  // Another orphan of a broken object may have the bodies that it lacks.
+  // Another orphan of a broken object may have the bodies that the object is missing.
   if (!isBroken) await archive.purge(object.name);
   // Messages may have been erased while their bodies were on the way.
   const now = objectWith(data, found) ?? object;

@@ -48,9 +48,12 @@ const disputeMs = 10_000;
 
 /**
  * Equal roots mean equal hashes, but not that nodes have erased the same messages. This class brings a node in line
- * with the other members in both directions: it erases *stale messages*, which a majority has erased, and refetches the
- * bodies of *hash-only entries*, whose messages it lacks. It has no timers: its user calls `removeStaleMessages`,
- * `refetchBodies` and `verify` repeatedly.
+ * with the other members in both directions:
+ *
+ * - It erases *stale messages*: messages that this node still stores, although a majority has erased them.
+ * - It refetches the bodies of *hash-only entries*: entries of which this node has only the hash, perhaps by mistake.
+ *
+ * The class has no timers: a background task calls `removeStaleMessages`, `refetchBodies` and `verify` repeatedly.
  */
 export class Comparison {
   readonly #parts: ComparisonParts & { readonly staleMessages: StaleMessages };
@@ -63,8 +66,8 @@ export class Comparison {
   #hashOnlyEntries = new OpenCases();
   #disputedSinceMs: number | undefined;
   /**
-   * Whether this node has started without logs, and has not checked hash-only entries yet. It cannot have erased by
-   * mistake.
+   * Whether this node started without logs, and has not checked its hash-only entries yet. Such a node cannot have
+   * erased anything by mistake.
    */
   #isNew: boolean;
 
@@ -79,8 +82,8 @@ export class Comparison {
   }
 
   /**
-   * Whether this node is sure that it has missed no erasure. Without pruning, it always is: the records of erasures and
-   * of deleted keys then stay for ever, so an entry that it has received only as a hash cannot be one of them.
+   * Whether this node is sure that it has missed no erasure. Without pruning, a node is always sure: the records of
+   * erasures and of deleted keys then stay forever, so an entry that arrived only as a hash cannot be such a record.
    */
   get isReconciled(): boolean {
     return !this.#mayHaveMissedErasure(this.#parts.store.flushed, Number.POSITIVE_INFINITY);
@@ -93,20 +96,24 @@ export class Comparison {
 
   /**
    * Whether retention must suspend the rules by size and key, under which a stale message could displace a newer one.
-   * That ends while only an operator can decide on some messages, because the disk could fill during such a long wait.
+   * The rules resume while some messages wait for an operator's decision, because the disk could fill during such a
+   * long wait.
    */
   suspendsRetention(reader: KeyValueReader): boolean {
     return this.#staleMessages.disputed === 0 && this.#mayHaveStaleMessages(reader);
   }
 
-  /** Whether this node may lack messages by mistake, and no other member has confirmed yet that they are gone. */
+  /**
+   * Whether this node may be missing messages by mistake, and no other member has confirmed yet that those messages are
+   * rightly erased.
+   */
   get hasUnverifiedEntries(): boolean {
     const { store, members } = this.#parts;
     const isAboutToMarkUnverified = hadOtherRules(store.flushed, this.#rules) || members.isAboutToMarkUnverified;
     return (isAboutToMarkUnverified || !unverifiedEntries.isEmpty(store.flushed)) && !members.isAlone;
   }
 
-  /** The range of a log in which this node may lack messages by mistake; undefined if there is none. */
+  /** The range of a log in which this node may be missing messages by mistake; undefined if there is none. */
   unconfirmedIn(origin: string): EntryRange | undefined {
     const { flushed } = this.#parts.store;
     if (!hadOtherRules(flushed, this.#rules)) return unconfirmedEntries.rangeIn(flushed, origin);
@@ -116,7 +123,8 @@ export class Comparison {
   /** Begins or ends the `ReadHold`, and returns whether reads with a consistency token have to wait. */
   reviewReadHold(): boolean {
     const { store, members } = this.#parts;
-    // The agreed time is 0 until a member has told its own, and gossip can bring the missed entries before that.
+    // This uses the median of the clocks, because the agreed time is 0 until another member has reported its time, and
+    // gossip can bring the missed entries before that.
     const mayHaveStaleMessages = this.#mayHaveStaleMessages(store.flushed, members.clock.usualMs());
     this.#readHold.note(mayHaveStaleMessages, members.clock.monotonicMs());
     return this.#readHold.isHolding;
@@ -163,7 +171,7 @@ export class Comparison {
    * Lets logs continue that end inside a pruned range of the other members, and erases the messages whose erasure this
    * node has missed. Returns whether the votes of the members have left something undecided.
    *
-   * It may run only while most members have this node's settings, which `start/erasing-by-rule.ts` ensures: the rules
+   * Call this only while most members have this node's settings, which `start/erasing-by-rule.ts` ensures: the rules
    * say which messages go without a vote, and without being set aside.
    */
   async removeStaleMessages(stop: AbortSignal): Promise<boolean> {
@@ -182,7 +190,9 @@ export class Comparison {
     return !openCases.isEmpty;
   }
 
-  /** Fetches the messages that this node lacks by mistake. Returns whether the votes have left something undecided. */
+  /**
+   * Fetches the messages that this node is missing by mistake. Returns whether the votes have left something undecided.
+   */
   async refetchBodies(stop: AbortSignal): Promise<boolean> {
     const { store } = this.#parts;
     await this.#endOtherRules();

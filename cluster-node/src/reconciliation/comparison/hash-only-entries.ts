@@ -8,7 +8,7 @@ export function hasHashOnlyEntries(segment: Segment): boolean {
 
 /**
  * The hash-only entries of a part, ascending. A pruned range can stand for billions of entries. So only its first and
- * last entries are returned, and those in between that some member keeps.
+ * last entries are returned, and the entries in between that some member keeps.
  */
 export function hashOnlyEntriesIn(part: PolledPart): number[] {
   const kept = part.poll.keptAnywhere();

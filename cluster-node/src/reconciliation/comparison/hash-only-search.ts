@@ -15,23 +15,24 @@ import { type PolledPart, type Search, type WalkParts, walkRange } from './walk-
 export interface HashOnlySearchParts extends WalkParts, FillParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newStatusPoll' | 'peerNamed'>;
-  /** Throws `DISK_FULL` if the disk has no room for more messages. */
+  /** Throws `DISK_FULL` if the disk has no free space for more messages. */
   readonly requireRoom: () => void;
   /** Called after messages have come back from the member `peer`. */
   readonly onFetched: (messages: number, peer: string) => void;
 }
 
 /**
- * Fetches the messages that this node lacks although its rules keep them: it has erased them by an earlier rule or a
- * wrong clock, or has copied the log of a node that did. Each round asks the other members about the hash-only entries
- * (entries with only a hash) that may come from such a mistake, and fetches their messages from an *authoritative
- * member*: a member that has the same rules and has missed no erasure.
+ * Fetches the messages that this node is missing although its retention rules keep them. That happens if this node
+ * erased them under an earlier rule or with a wrong clock, or copied the log of a node that did. Each round asks the
+ * other members about the hash-only entries that may come from such a mistake, and fetches their messages from an
+ * *authoritative member*: a member that has the same rules and has missed no erasure.
  */
 export class HashOnlySearch {
   readonly #parts: HashOnlySearchParts;
   #statusPoll: StatusPoll;
   /**
-   * Each round fetches from another authoritative member, so that one which cannot deliver does not hold up the search.
+   * Each round fetches from a different authoritative member, so that a member that cannot deliver does not hold up the
+   * search.
    */
   #rounds = 0;
 
@@ -40,7 +41,7 @@ export class HashOnlySearch {
     this.#statusPoll = parts.members.newStatusPoll();
   }
 
-  /** Call it again after a pause until no hash-only entry is unconfirmed, even if it throws. */
+  /** Runs one round. Repeat the call after a pause, even if it throws, until no hash-only entry is unconfirmed. */
   async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     const statuses = await this.#statusPoll.take();
@@ -51,8 +52,8 @@ export class HashOnlySearch {
     }
     if (unconfirmedEntries.hasNew(store.flushed)) {
       await store.maintain((batch) => unconfirmedEntries.take(batch));
-      // The new hash-only entries may have arrived together with erasures. A new status poll accepts only authoritative
-      // members that have those.
+      // The new hash-only entries may have arrived together with erasures. A new status poll treats a member as
+      // authoritative only once that member has these erasures too.
       this.#statusPoll = members.newStatusPoll();
     }
     this.#rounds += 1;
@@ -83,7 +84,7 @@ export class HashOnlySearch {
     return [...open];
   }
 
-  /** Fetches the entries `seqs`, which ascend, from a member. Returns those that need no further attempt. */
+  /** Fetches the entries `seqs`, which ascend, from a member. Returns the entries that need no further attempt. */
   async #fetch(name: string, origin: string, seqs: readonly number[], openCases: OpenCases): Promise<number[]> {
     const { store, onFetched } = this.#parts;
     const done: number[] = [];

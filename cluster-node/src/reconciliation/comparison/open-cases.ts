@@ -19,7 +19,7 @@ export class OpenCases {
     return this.messages === 0 && this.awaited.size === 0;
   }
 
-  /** Adds `count` messages that this node keeps, and on which the members have voted alike. */
+  /** Adds `count` messages that this node keeps, and that all got the same `votes`. */
   addMessages(votes: readonly Vote[], count: number): void {
     if (verdictOnMessage(votes) === 'disputed') this.addDisputed(votes, count);
     else this.#add(votes, votes.filter(hasOnlyHash), count);

@@ -1,7 +1,8 @@
 /**
  * A log is *overtaken* if it ends inside a pruned range of the other members, for example after an old backup was
- * restored. They no longer have the hashes with which it could continue. So this node prunes its own last entries, and
- * can then accept their pruned range.
+ * restored. Those members no longer have the hashes that follow this node's last entry. For example, this node has the
+ * entries 0 to 149, and the others have pruned 100 to 199. This node then prunes its entries 100 to 149, and can
+ * afterwards accept the whole pruned range.
  */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
@@ -40,8 +41,9 @@ const stepBytes = 128 * 1024;
 
 /**
  * Prunes the end of a log, from the start of a peer's verified pruned range on. Does nothing while any member can
- * continue the log. Stops at messages that this node keeps, and adds them to `openCases`, unless a majority has pruned
- * them and they are set aside. Throws `UNAVAILABLE` if the pruned range is of another branch.
+ * continue the log. Messages that this node still keeps are erased only if a majority has pruned them, and after they
+ * are set aside. Otherwise the function stops there, and adds the messages to `openCases`. Throws `UNAVAILABLE` if the
+ * pruned range is of another branch.
  */
 export async function pruneOvertakenEnd(
   parts: OvertakenParts,
@@ -73,27 +75,28 @@ export async function pruneOvertakenEnd(
       return;
     }
 
-    // 1. Messages need a majority, unless this node would erase them anyway.
+    // 1. Erasing a message needs a majority, unless this node would erase the message anyway.
     const left = segments.map(leftIn);
     const kept = left.flatMap((one) => staleMessages.keptAmong(one));
     const lasting = kept.filter(({ entry }) => !staleMessages.endsKey(entry)).length;
     if (lasting > 0 && !isOutvoted) return openCases.addMessages(votes, lasting);
 
-    // 2. They must be saved. If the log has forked inside the pruned range, this node may have the only copies.
+    // 2. The messages must be set aside. If the log has forked inside the pruned range, this node may have the only
+    //    copies.
     const archived = archivedNamedBy(store.flushed, step, prunedRange);
     const lacksBodies = await mayBeInArchive(parts, prunedRange, segments);
     const isSaved = !lacksBodies && (await staleMessages.saveAll(kept.filter(isComplete)));
     if (!isSaved) return openCases.addDisputed(votes, Math.max(1, kept.length));
 
-    // 3. They are erased, and their segments are pruned.
+    // 3. The messages are erased, and their segments are pruned.
     await staleMessages.erase(left, kept);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, step);
       if (erased.length === 0 || !erased.every(isAllErased)) return;
       // Bodies that have left the disk meanwhile need another check of the archive.
       if (archivedNamedBy(batch, step, prunedRange).some((seq) => !archived.includes(seq))) return;
-      // This node may have archived these segments before it saw the pruned range. It notes their objects for later
-      // removal, so that the log need not wait until the archive is clean.
+      // This node may have archived these segments before it saw the pruned range. It records their archive objects for
+      // later removal, so that the log need not wait until the archive is clean.
       for (const segment of erased) notePruned(batch, segment);
       pruneSegments(batch, checks, erased);
       rewindProgress(batch, origin, from);
@@ -111,8 +114,9 @@ function corruptionHidesBodies(reader: KeyValueReader, prunedRange: PrunedRange,
 }
 
 /**
- * Whether the archive may have bodies inside the pruned range that this node keeps only there. It checks the whole
- * blocks of `segments`, because an object cannot be found once its end is pruned. A read that fails rules nothing out.
+ * Whether the archive may have bodies inside the pruned range that this node has moved off its disk. Checks the whole
+ * blocks of `segments`, because an object cannot be found once its end is pruned. If a read of the archive fails, the
+ * result is true.
  */
 async function mayBeInArchive(
   { archive, store, staleMessages }: OvertakenParts,

@@ -5,8 +5,9 @@
 const maxHoldMs = 10_000;
 
 /**
- * Holds back reads with a consistency token while this node may have stale messages. Once it has copied the pruned
- * range in which an erasure was, it covers the token of that erasure, but still has the message.
+ * Holds back reads with a consistency token while this node may have stale messages. For example, the node has copied a
+ * pruned range that once contained an erasure. Its vector then covers the token of that erasure, but the node would
+ * still return the erased message.
  */
 export class ReadHold {
   readonly #onOverdue: () => void;

@@ -23,12 +23,15 @@ export interface FillParts {
   readonly clock: Pick<Clock, 'wallMs'>;
 }
 
-/** What became of the wanted entries. Those in no list are missing from the copies, or have other bytes there. */
+/**
+ * What became of the wanted entries. Entries in none of the lists are missing from the copies, or have other bytes
+ * there.
+ */
 export interface RefetchedBodies {
   readonly filled: number[];
-  /** Entries that this node is right to lack, or has got meanwhile. */
+  /** Entries that are rightly erased, or that this node has received meanwhile. */
   readonly unwanted: number[];
-  /** Entries that lie in a pruned range of this node, which no longer has the hashes to take them back. */
+  /** Entries that lie in a pruned range of this node, which no longer has the hashes to verify their bodies. */
   readonly pruned: number[];
 }
 
@@ -64,7 +67,7 @@ export function refetchBodies(
   return outcome;
 }
 
-/** An entry of a peer's segment `copy`, and what this node has in its place. */
+/** An entry of a peer's segment `copy`, and this node's segment at the same position. */
 interface Offer {
   readonly entry: LocalEntry;
   readonly copy: Segment;

@@ -3,17 +3,17 @@ export const usualPauseMs = 1_000;
 
 /**
  * While a member is down, each round reads the same entries and leaves them undecided again. Such a search pauses nine
- * times as long as its last round took, so that it runs for only a tenth of the time. The limit lets it finish within a
- * minute once the votes have changed.
+ * times as long as its last round took, so that it runs for only a tenth of the time. `maxPauseMs` lets the search
+ * finish within a minute once the votes have changed.
  */
 const stuck = { fromRounds: 2, pauseFactor: 9, maxPauseMs: 60_000 };
 
-/** After so many rounds that have left nothing undecided, a search slows down, to save an idle node's CPU time. */
+/** After this many rounds that have left nothing undecided, a search slows down, to save an idle node's CPU time. */
 const calm = { afterRounds: 10, pauseMs: 5_000 };
 
 /** Says how long a search for stale messages or hash-only entries pauses between its rounds. */
 export class RoundPace {
-  /** Both count rounds in a row. */
+  /** Both fields count consecutive rounds. */
   #undecidedRounds = 0;
   #calmRounds = 0;
 

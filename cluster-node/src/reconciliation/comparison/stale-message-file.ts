@@ -12,27 +12,31 @@ export interface StaleMessageFileParts {
 }
 
 /**
- * The file in which a node saves stale messages before it erases them. It takes at most as much space as it leaves for
- * new messages, because the node must be able to catch up.
+ * The file in which a node saves stale messages before it erases them. The file takes at most half of the available
+ * disk space, because the node must be able to catch up.
  */
 export class StaleMessageFile {
   readonly #parts: StaleMessageFileParts;
   readonly #name: string;
   #bytes = 0;
 
-  /** Each start has a file of its own, because a crash can leave a line unfinished. */
+  /** Each start of the node uses a new file, because a crash can leave the last line of the old file unfinished. */
   constructor(parts: StaleMessageFileParts, startedMs: number) {
     this.#parts = parts;
     this.#name = `erased-elsewhere-${startedMs}.jsonl`;
   }
 
-  /** Returns false, and saves nothing, if there is no room. Throws `DISK_FULL` or `DISK_FAILED`. */
+  /**
+   * Returns false, and saves nothing, if the file would exceed its share of the disk. Throws `DISK_FULL` or
+   * `DISK_FAILED`.
+   */
   async append(messages: readonly CompleteEntry[], kind: StaleMessageKind): Promise<boolean> {
     const { directory, reserve, logger } = this.#parts;
     const lines = messages.map(messageLine).join('');
     const bytes = Buffer.byteLength(lines);
     const count = { messages: messages.length };
-    // Routine messages can be very many, and must leave room for the others.
+    // There can be very many `routine` messages, so they get only a quarter of the space. The other kinds need the
+    // rest.
     const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (kind === 'routine' ? 4 : 2);
     if (this.#bytes + bytes > maxBytes) {
       if (kind !== 'only-copy') logger.warn(count, 'no room to set messages aside that the other nodes have erased');

@@ -30,11 +30,11 @@ export interface StaleMessageSearchParts extends WalkParts {
 const segmentsPerStep = 16;
 
 /**
- * Finds the messages that this node keeps although a majority has erased them. A node needs that after it has missed
- * entries that are gone everywhere. If such an entry was an erasure or the deletion of a key, the node would otherwise
- * show the affected messages for ever.
+ * Finds the messages that this node keeps although a majority has erased them. This search is needed after the node has
+ * missed entries that are now erased on every member. If such an entry was an erasure or the deletion of a key, the
+ * node would otherwise show the affected messages forever.
  *
- * The first round compares all logs, and each further one what was undecided.
+ * The first round compares all logs. Each later round compares only the ranges that are still undecided.
  */
 export class StaleMessageSearch {
   readonly #parts: StaleMessageSearchParts;
@@ -53,14 +53,15 @@ export class StaleMessageSearch {
     return this.#hasEndedRound && !hasNewMisses(this.#parts.store.flushed);
   }
 
-  /** Call it again after a pause while the node may have missed an erasure, even if it throws. */
+  /** Runs one round. Repeat the call after a pause, even if it throws, while the node may have missed an erasure. */
   async round(openCases: OpenCases, stop: AbortSignal): Promise<void> {
     const { store, members } = this.#parts;
     if (!(await this.#isWorthwhile(openCases))) return;
     if (this.#rest === undefined || hasNewMisses(store.flushed)) {
       this.#hasEndedRound = false;
       this.#rest = await store.maintain(begin);
-      // A new status poll accepts only authoritative members that have the entries which this node has missed.
+      // A new status poll treats a member as authoritative only once that member has the entries which this node has
+      // missed.
       this.#statusPoll = members.newStatusPoll();
     }
     const search: Search = {

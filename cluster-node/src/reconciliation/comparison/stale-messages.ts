@@ -24,17 +24,25 @@ export interface StaleMessageParts {
   readonly rules: RetentionRules;
   readonly checks: LogChecks;
   readonly clock: Pick<Clock, 'wallMs'>;
-  /** Saves messages outside the store if there is room. Resolves with whether they are on disk. */
+  /** Saves messages outside the store if there is free space. Resolves with whether the messages are on disk. */
   readonly setAside: (messages: readonly CompleteEntry[], kind: StaleMessageKind) => Promise<boolean>;
 }
 
-/** Stale messages are set aside before they are erased. Their kind says what happens if there is no room for that. */
+/**
+ * Stale messages are set aside before they are erased. Their kind says what happens if there is no free space for that.
+ */
 export type StaleMessageKind =
-  /** A rule by size or key may have removed it. It gets less room than the others, and is erased even if unsaved. */
+  /**
+   * A rule by size or key may have removed the message elsewhere. This kind gets less space, and is erased even if it
+   * could not be saved.
+   */
   | 'routine'
-  /** No rule explains why the majority has erased it. It is erased even if unsaved. */
+  /** No rule explains why the majority has erased the message. It is erased even if it could not be saved. */
   | 'unexplained'
-  /** It is at the end of an overtaken log, where no other node may ever have had it. It stays until it is saved. */
+  /**
+   * The message is at the end of an overtaken log, where no other node may ever have had it. It stays until it is
+   * saved.
+   */
   | 'only-copy';
 
 /** Entries of one segment. */
@@ -49,8 +57,8 @@ const passingTopics = new Set([queuesTopic, newQueuesTopic, plansTopic, resultsT
 /**
  * Removes *stale messages*: entries that this node still has, although a majority has erased them. This node can no
  * longer learn why, for example because the record of the erasure is pruned. Stale messages are first saved outside the
- * store, in case the majority is wrong. That includes those which a rule by size or key may have removed: the majority
- * may have another branch of a fork, and its pruned ranges no longer show that.
+ * store, in case the majority is wrong. That includes messages that a rule by size or key may have removed: the
+ * majority may have another branch of a fork, and its pruned ranges no longer show that.
  */
 export class StaleMessages {
   readonly #parts: StaleMessageParts;
@@ -69,7 +77,7 @@ export class StaleMessages {
     return key !== undefined && body?.length === 0 && this.#parts.rules.replacedAgeOf(topic) !== undefined;
   }
 
-  /** Those of the entries that have not run out, and whose erasure is not requested. Throws `DataCorruption`. */
+  /** Returns the entries that have not expired, and whose erasure was not requested. Throws `DataCorruption`. */
   keptAmong({ origin, seqs }: StaleMessage): StoredEntry[] {
     const { store, erasures } = this.#parts;
     const segment = segmentOf(store.flushed, { origin, seqs });
@@ -82,13 +90,14 @@ export class StaleMessages {
     });
   }
 
-  /** Returns false, and saves nothing, if there is no room. */
+  /** Returns false, and saves nothing, if there is no free space. */
   async saveAll(messages: readonly CompleteEntry[]): Promise<boolean> {
     return messages.length === 0 || this.#parts.setAside(messages, 'only-copy');
   }
 
   /**
-   * Erases entries that the majority has had too, after saving those for which there is room. Throws `DataCorruption`.
+   * Erases entries that a majority once stored and has erased. First saves as many as the free space allows. Throws
+   * `DataCorruption`.
    */
   async remove(staleMessages: readonly StaleMessage[]): Promise<void> {
     const { rules, setAside } = this.#parts;
@@ -100,7 +109,7 @@ export class StaleMessages {
     await this.erase(staleMessages, kept);
   }
 
-  /** Erases the entries, and has the `kept` ones among them wiped from the files. Throws `DataCorruption`. */
+  /** Erases the entries, and schedules wiping the `kept` entries from the database files. Throws `DataCorruption`. */
   async erase(staleMessages: readonly StaleMessage[], kept: readonly StoredEntry[]): Promise<void> {
     const { store, checks, erasures } = this.#parts;
     await store.maintain((batch, indexes) => {

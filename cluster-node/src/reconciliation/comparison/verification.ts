@@ -16,8 +16,8 @@ export interface VerificationParts extends WalkParts {
 
 /**
  * Asks the other members to *verify* this node's unverified hash-only entries: to confirm that those messages are
- * rightly gone. It fetches nothing, so a hash-only entry whose message they keep stays unverified until
- * `HashOnlySearch` has filled it. Call it again after a pause while hash-only entries are unverified.
+ * rightly erased. This function fetches nothing. If a member still keeps the message, the entry can stay unverified
+ * until `HashOnlySearch` has refetched the body. Repeat the call after a pause while any entry is unverified.
  */
 export async function askToVerify(parts: VerificationParts, openCases: OpenCases, stop: AbortSignal): Promise<void> {
   const { store, members, replica } = parts;

@@ -12,7 +12,7 @@ export interface WalkParts {
   readonly pause: () => Promise<void>;
 }
 
-/** About a thousand entries of a log, with what the other members have of them. */
+/** About a thousand entries of a log, with the other members' votes on these entries. */
 export interface PolledPart extends EntryRange {
   /** This node's segments. They can reach beyond the part at both ends. */
   readonly segments: readonly Segment[];

@@ -6,15 +6,17 @@ export const maxDifferenceMs = 30_000;
 /** A clock that differs from those of most members. */
 export interface WrongClock {
   readonly node: string;
-  /** Negative if it is behind. */
+  /** Negative if the clock is behind. */
   readonly aheadSeconds: number;
 }
 
 /**
- * The clock of everything that destroys data because of its age. It is this machine's, but never ahead of the time that
- * most members have reached. For example, if this machine's clock jumps a year ahead, this one goes on as before.
+ * The clock of everything that destroys data because of its age. It shows the local time, but is never ahead of the
+ * time that most members have reached. For example, if the local clock jumps a year ahead, the agreed clock goes on as
+ * before, and nothing expires early.
  *
- * The times of other members are advanced by the monotonic clock, so they also hold while this node is cut off.
+ * The time that a member has reported is advanced by the local monotonic clock, so it remains usable while this node is
+ * cut off.
  */
 export class AgreedClock implements Clock {
   readonly #own: Clock;
@@ -24,15 +26,16 @@ export class AgreedClock implements Clock {
   /** The values of `#offsets`, descending. */
   #sorted: readonly number[] = [];
 
-  /** `mayActAlone`: whether this machine's clock counts although no other member has told its time. */
+  /** `mayActAlone`: whether the local clock may be used although no other member has reported its time. */
   constructor(own: Clock, mayActAlone: () => boolean) {
     this.#own = own;
     this.#mayActAlone = mayActAlone;
   }
 
-  /** Returns 0 while this node waits for the time of another member, so that nothing counts as old. */
+  /** Returns 0 while this node waits for the time of another member, so that nothing expires. */
   wallMs(): number {
-    // This is the latest time that more than half of all clocks have reached, if this node's own is among them.
+    // This is the latest time that more than half of all clocks have reached, provided that the local clock has reached
+    // it too.
     const offsetMs = this.#sorted[Math.ceil(this.#sorted.length / 2) - 1];
     if (offsetMs === undefined) return this.#mayActAlone() ? this.#own.wallMs() : 0;
     return Math.min(this.#own.wallMs(), Math.floor(this.monotonicMs() + offsetMs));
@@ -46,7 +49,7 @@ export class AgreedClock implements Clock {
     return this.#own.setTimer(callback, ms);
   }
 
-  /** Whether any other member has told its time. */
+  /** Whether any other member has reported its time. */
   get hasHeardOthers(): boolean {
     return this.#offsets.size > 0;
   }
@@ -63,13 +66,13 @@ export class AgreedClock implements Clock {
     return ownMs - this.wallMs() <= maxDifferenceMs && this.usualMs() - ownMs <= maxDifferenceMs;
   }
 
-  /** Notes the time that a member has just told. */
+  /** Records the time that a member has just reported. */
   note(name: string, wallMs: number): void {
     this.#offsets.set(name, wallMs - this.monotonicMs());
     this.#sort();
   }
 
-  /** By how much this machine's clock is ahead of a member's; undefined if the member has not told its time. */
+  /** By how much this machine's clock is ahead of a member's; undefined if the member has not reported its time. */
   aheadOf(name: string): number | undefined {
     const offsetMs = this.#offsets.get(name);
     return offsetMs === undefined ? undefined : this.#own.wallMs() - this.monotonicMs() - offsetMs;
@@ -83,7 +86,7 @@ export class AgreedClock implements Clock {
 
   /**
    * The clocks that are far from the median. `self` is the name of this node, whose clock can be among them.
-   * `losesTie`: whether the other clocks alone decide if there are two in the middle.
+   * `losesTie`: whether to leave the local clock out of the median if the number of clocks is even.
    */
   wrongClocks(self: string, losesTie = false): WrongClock[] {
     const nowMs = this.monotonicMs();
@@ -96,7 +99,7 @@ export class AgreedClock implements Clock {
       .map(({ node, wallMs }) => ({ node, aheadSeconds: Math.round((wallMs - usualMs) / 1_000) }));
   }
 
-  /** The median of all clocks. Of two in the middle, the one that is nearer to this machine's counts. */
+  /** The median of all clocks. If two clocks are in the middle, the clock that is nearer to the local time is used. */
   usualMs(): number {
     const ownMs = this.#own.wallMs();
     const nowMs = this.monotonicMs();

@@ -14,8 +14,8 @@ export interface CatchingUpParts {
 }
 
 /**
- * Follows whether this node has copied what a majority had when it started. After that, no member makes it ineligible
- * by having more, such as one that returns with a backlog.
+ * Tracks whether this node has copied the entries that a majority had when this node started. From then on, this node
+ * stays eligible even if a member has more entries, for example a member that returns with a backlog.
  */
 export class CatchingUp {
   readonly #parts: CatchingUpParts;
@@ -23,8 +23,8 @@ export class CatchingUp {
   #hasCaughtUp = false;
   #ahead: readonly string[] = [];
   /**
-   * Whether gossip shows that this node lacks entries. Only the first such period counts, because under load a node
-   * keeps lacking the newest entries for a moment.
+   * Whether gossip shows that this node is missing entries. Only the first such period counts, because under load a
+   * node is always missing the newest entries for a moment.
    */
   #lagByGossip: 'none yet' | 'lasting' | 'over' = 'none yet';
 
@@ -38,7 +38,7 @@ export class CatchingUp {
     return this.#hasCaughtUp ? [] : this.#ahead;
   }
 
-  /** `members` are the names of all others. */
+  /** `members` are the names of all other members. */
   review(members: readonly string[]): void {
     if (this.#hasCaughtUp) return;
     if (this.#first.hasAny) this.#reviewByResponses(members);
@@ -64,7 +64,7 @@ export class CatchingUp {
   }
 
   /**
-   * Takes the place of the first responses until there is one. Requests can fail while gossip works: behind a
+   * Judges by gossip until a member has responded to a status poll. Requests can fail while gossip works: behind a
    * firewall, with a wrong clock, or to a member that starts slowly.
    */
   #reviewByGossip(): void {
@@ -78,7 +78,7 @@ export class CatchingUp {
     this.#ahead = ahead.map(({ name }) => name);
   }
 
-  /** A forked log counts as complete, because this node cannot copy the other branch. */
+  /** A forked log is treated as complete, because this node cannot copy the other branch. */
   #ownVector(): Vector {
     const { views, store } = this.#parts;
     const forked = openForks(store.flushed);

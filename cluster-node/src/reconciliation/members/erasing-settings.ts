@@ -4,16 +4,16 @@ import type { ArchiveConfig, Config } from '@grapevine/shared/config/schema.ts';
 import type { PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 
 /**
- * All settings that decide what a node erases by rule. Members compare every field, and `status` uses their names. The
- * tasks that erase get no other settings, so an option that they need has to be added here.
+ * All settings that decide what a node erases by rule. Members compare every field, and `status` shows the field names.
+ * The tasks that erase get no other settings, so an option that they need must be added here.
  */
 export interface ErasingSettings {
   readonly retention: readonly RetentionRule[];
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;
-  /** Sorted. Retention asks them which messages the work queues need. */
+  /** Sorted. Retention asks the voters which messages the work queues need. */
   readonly voters: readonly string[];
-  /** The bucket, without addresses, because those can differ between hosts. Undefined without an archive. */
+  /** The archive's bucket, without server addresses, which can differ between hosts. Undefined without an archive. */
   readonly archive: string | undefined;
 }
 
@@ -33,7 +33,10 @@ export function digestOf(value: unknown): string {
   return hash('sha256', JSON.stringify(value ?? null));
 }
 
-/** Returns the names of the settings in which a member differs. One that it does not tell counts as equal. */
+/**
+ * Returns the names of the settings in which a member differs. A setting that the member does not report is treated as
+ * equal.
+ */
 export function otherSettingsIn({ settings: told }: PruningState, own: SettingDigests): string[] {
   return Object.keys(own).filter((name) => told[name] !== undefined && told[name] !== own[name]);
 }

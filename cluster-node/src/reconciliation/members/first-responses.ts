@@ -8,9 +8,9 @@ import type { PeerStatus } from './status-poll.ts';
  */
 const patienceMs = 2_000;
 
-/** Follows whether this node has heard from each member since its start, and has copied what the member had then. */
+/** Tracks whether this node has heard from each member since its start, and has copied what the member had then. */
 export class FirstResponses {
-  /** When each member was first asked; negative infinity once waiting for it has ended. */
+  /** When each member was first asked; negative infinity once this node no longer waits for that member. */
   readonly #askedMs = new Map<string, number>();
   /** The vector in each member's first response. It is kept until this node has those entries too. */
   readonly #owed = new Map<string, Vector>();
@@ -21,7 +21,7 @@ export class FirstResponses {
     return this.#owed.size > 0 || this.#copied.size > 0;
   }
 
-  /** Notes a status poll that has taken from `askedMs` until `nowMs`. `reachable` were the members that gossiped. */
+  /** Records a status poll that ran from `askedMs` until `nowMs`. `reachable` were the members that gossiped. */
   note(statuses: readonly PeerStatus[], reachable: readonly string[], askedMs: number, nowMs: number): void {
     const names = new Set(statuses.map(({ name }) => name));
     for (const kept of [this.#askedMs, this.#owed, this.#copied]) {
@@ -43,7 +43,7 @@ export class FirstResponses {
     return this.#askedMs.get(name) !== Number.NEGATIVE_INFINITY;
   }
 
-  /** The members whose first response listed entries that this node lacked at the last `noteCopied`. */
+  /** The members whose first response listed entries that this node was missing at the last `noteCopied`. */
   get ahead(): string[] {
     return [...this.#owed.keys()];
   }

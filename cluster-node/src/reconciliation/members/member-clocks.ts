@@ -16,19 +16,20 @@ export interface MemberClocksParts extends EarlyExpiryParts {
 }
 
 /**
- * For how long the attested time advances after a comparison, in milliseconds. That reaches beyond the next status
- * poll, but not so far that a clock that runs fast could contradict a right one.
+ * For how long the attested time advances after a comparison, in milliseconds. That lasts beyond the next status poll,
+ * but is too short for a fast clock to drift so far that it would contradict a correct clock.
  */
 const attestForMs = 20_000;
 /**
- * Least time between two status polls for hints, in milliseconds. A BFF with a wrong clock gives one with each call.
+ * Minimum time between two status polls that hints trigger, in milliseconds. A BFF with a wrong clock gives a hint with
+ * each call.
  */
 const hintEveryMs = 2_000;
 
 /**
- * Compares this machine's clock with those of the other members: at each status poll, and by the *attested time* in
- * each datagram. At least half of all clocks have reached that time, so one datagram proves that a clock is behind. It
- * never proves that a clock is ahead, because it may be late.
+ * Compares the local clock with the clocks of the other members: at each status poll, and by the *attested time* in
+ * each datagram. At least half of all clocks have reached the attested time, so one datagram can prove that the local
+ * clock is behind. A datagram never proves that the local clock is ahead, because the datagram may have been delayed.
  */
 export class MemberClocks {
   readonly agreed: AgreedClock;
@@ -36,7 +37,7 @@ export class MemberClocks {
   readonly earlyExpiry: EarlyExpiry;
   readonly #parts: MemberClocksParts;
   #attestsUntilMs = 0;
-  /** The members that still attest a time although their clocks differ from this one. */
+  /** The members that still attest a time although their clocks differ from the local clock. */
   #insisting = new Set<string>();
   /** How often a datagram has shown that this clock is wrong. */
   #contradictions = 0;
@@ -59,7 +60,7 @@ export class MemberClocks {
     return this.#hasHint || !this.agreed.hasHeardOthers || this.own.hasJumped || this.own.wrongByMs !== undefined;
   }
 
-  /** Notes the attested time in a member's datagram. Returns whether this machine's clock has now become wrong. */
+  /** Records the attested time in a member's datagram. Returns whether this machine's clock has now become wrong. */
   hear(name: string, attestedMs: number): boolean {
     if (attestedMs === 0 || !this.#differs(name)) this.#insisting.delete(name);
     else if (!this.#insisting.has(name)) {
@@ -71,7 +72,9 @@ export class MemberClocks {
     return isContradicted;
   }
 
-  /** Notes that some clock is wrong, which need not be this one. Returns whether that calls for a status poll now. */
+  /**
+   * Records a hint that some clock is wrong, not necessarily the local clock. Returns whether a status poll is due now.
+   */
   hint(): boolean {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs < this.#nextHintMs) return false;
@@ -80,19 +83,20 @@ export class MemberClocks {
     return true;
   }
 
-  /** Call this before a status poll, and the returned function with its result. */
+  /** Call this before a status poll. Then call the returned function with the poll's result. */
   beginComparison(): (statuses: readonly Pick<PeerStatus, 'name' | 'hasToldTime'>[]) => void {
     const contradictions = this.#contradictions;
     this.#hasHint = false;
     return (statuses) => {
-      // The responses may be from before the pause that a datagram has revealed meanwhile.
+      // A datagram has meanwhile shown that the local clock is behind, as after a pause of the machine. The responses
+      // may be from before that pause.
       if (this.#contradictions > contradictions) return;
       const names = statuses.filter(({ hasToldTime }) => hasToldTime).map(({ name }) => name);
       this.#compare(names, statuses.length + 1);
     };
   }
 
-  /** `names` have told their time. `members` counts this node and the silent ones too. */
+  /** `names` are the members that have reported their time. `members` also counts this node and the silent members. */
   #compare(names: readonly string[], members: number): void {
     const { agreed, own } = this;
     const agreeing = [this.#parts.self, ...names.filter((name) => !this.#differs(name))];
@@ -106,7 +110,7 @@ export class MemberClocks {
 
   /**
    * Decides a tie between clocks that have drifted apart, so that neither side has noticed a jump. The side with fewer
-   * voters gives way, or else the one that is behind.
+   * voters loses. If both sides have equally many voters, the side whose clocks are behind loses.
    */
   #givesWay(agreeing: readonly string[]): boolean {
     const [opponent] = this.#insisting;

@@ -23,8 +23,8 @@ export interface MembersParts
 
 /**
  * What this node knows about the other members before it destroys or decides anything: who they are, their time and
- * their settings. Each of these has a class of its own; this one takes the status polls and passes the responses on.
- * It has no timers: its user calls `watch` about once a second, and when members change.
+ * their settings. Each of these subjects has its own class. `Members` runs the status polls and passes the responses to
+ * those classes. It has no timers: a background task calls `watch` about once a second, and when members change.
  */
 export class Members {
   readonly roster: Roster;
@@ -37,7 +37,10 @@ export class Members {
   readonly #catchingUp: CatchingUp;
   readonly #statusPoll: StatusPoll;
   readonly #schedule: StatusPollSchedule;
-  /** Whether this node has joined, and has heard from the members that were reachable then or given up on them. */
+  /**
+   * Whether this node has joined, and has either heard from, or stopped waiting for, each member that was reachable
+   * then.
+   */
   #hasAsked = false;
   /** From the last status poll. */
   #statuses: readonly PeerStatus[] = [];
@@ -61,7 +64,7 @@ export class Members {
     return this.roster.names.length === 0;
   }
 
-  /** Whether this node's clock has yet to be compared with those of the reachable members. */
+  /** Whether this node's clock has yet to be compared with the clocks of the reachable members. */
   get isComparingClock(): boolean {
     return !this.#hasAsked || (this.clocks.own.hasJumped && this.#reachable().length > 0);
   }
@@ -70,7 +73,7 @@ export class Members {
     return this.clocks.own.wrongByMs;
   }
 
-  /** Whether this node knows nothing of the other members yet, but is about to. */
+  /** Whether this node has no response from any other member yet, but expects a response soon. */
   get isAsking(): boolean {
     const hasPolled = this.settings.hasFoundMajority || this.#statuses.length > 0;
     return !this.#first.hasAny && (this.#awaitsResponse() || (!hasPolled && !this.isAlone));
@@ -107,7 +110,8 @@ export class Members {
   }
 
   /**
-   * In a new status poll, a member's vote is current only once it has the entries that this node had when first asking.
+   * In a new status poll, a member's vote is current only once that member has the entries that this node had at the
+   * poll's first request.
    */
   newStatusPoll(): StatusPoll {
     const { roster, clock, settings } = this;
@@ -115,13 +119,14 @@ export class Members {
   }
 
   /**
-   * Notes how far this node has come since its start. Call it before reading `isComparingClock` or `ahead`. A step that
-   * is done stays done, so a member that comes later does not stop this node again.
+   * Updates the progress of this node's start-up. Call it before reading `isComparingClock` or `ahead`. A step that is
+   * done stays done, so a member that comes later does not stop this node again.
    */
   reviewStart(duty: 'accept' | 'own'): void {
-    // 1. To accept messages, it has to hear from the reachable members.
+    // 1. To accept messages, this node has to hear from the reachable members.
     this.#hasAsked ||= this.#parts.replica.hasJoined && !this.#awaitsResponse();
-    // 2. To own slots, it also has to copy what they had. It knows all of that only after their responses.
+    // 2. To own slots, this node also has to copy the entries that those members had. Only their responses show which
+    //    entries these are.
     if (duty === 'own' && !this.isComparingClock && !this.isAsking) this.#catchingUp.review(this.roster.names);
   }
 
@@ -148,11 +153,11 @@ export class Members {
     return { wrongClocks, otherRules };
   }
 
-  /** Returns those of the entries `seqs`, in ascending order, that every other member has erased too. */
+  /** Returns the entries among `seqs`, which must ascend, that every other member has erased too. */
   async erasedEverywhere(origin: string, seqs: readonly number[]): Promise<Set<number>> {
     const erased = new Set<number>();
     // A member that is absent or has other rules cannot confirm anything. Polling anyway would cost requests for each
-    // object of the archive, and requested erasures would wait behind those.
+    // object of the archive, and requested erasures would wait behind these requests.
     if (this.#statuses.some(({ response }) => response !== 'same-rules')) return erased;
     // A node that has just started may not know yet that it has peers.
     if (this.clock.wallMs() === 0) return erased;

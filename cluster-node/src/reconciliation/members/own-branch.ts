@@ -1,8 +1,8 @@
 /**
- * After a fork, a member can have a hash-only entry at the place where this node has a message of the other branch.
- * That hash-only entry says nothing about the message. Gossip can take some rounds to find a fork, and never finds one
- * that a pruned range hides. So each poll needs a proof: if two copies of a log have the same Merkle root at some size,
- * they are equal up to there.
+ * After a fork, a member can have a hash-only entry at the position where this node has a message of the other branch.
+ * That hash-only entry says nothing about the message. Gossip can take some rounds to find a fork, and never finds a
+ * fork that a pruned range hides. So each poll needs a proof: if two copies of a log have the same Merkle root at some
+ * size, they are equal up to there.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
@@ -54,7 +54,7 @@ function isOwnRoot(parts: BranchParts, origin: string, size: number, root: strin
   return ownRoot !== undefined && ownRoot.toHex() === root;
 }
 
-/** Returns the end of the part of the holdings that this node has received, and for which the member has a root. */
+/** Returns the end of the range that this node's log covers too, and for which the member has a root. */
 function comparableEnd(holdings: Holdings, ownSize: number): number {
   if (holdings.endSeq <= ownSize) return holdings.endSeq;
   const prunedRangeAroundOwnEnd = holdings.final.find(({ firstSeq, endSeq }) => firstSeq < ownSize && ownSize < endSeq);
@@ -62,8 +62,8 @@ function comparableEnd(holdings: Holdings, ownSize: number): number {
 }
 
 /**
- * A log has no roots inside a pruned range. Returns the end of this node's pruned range if `size` lies in one, and
- * otherwise `size`.
+ * A log has no roots inside a pruned range. If `size` lies in a pruned range of this node, returns the end of that
+ * range, and otherwise `size`.
  */
 function nextSizeWithRoot({ store }: BranchParts, origin: string, size: number): number {
   return prunedRangeAt(store.flushed, origin, size - 1)?.head.size ?? size;

@@ -3,9 +3,10 @@ import { isMajority } from '../../replication/core/members/majority.ts';
 import { maxDifferenceMs } from './agreed-clock.ts';
 
 /**
- * Says whether the other members contradict this machine's clock. If as many clocks contradict it as agree, as with two
- * nodes, its history decides: a clock that was confirmed stays right, and one that has jumped or stood still is wrong.
- * Without a history, the clock that is behind counts as wrong, because only its node's messages would expire early.
+ * Decides whether the other members contradict the local clock. If as many clocks contradict it as agree with it, as
+ * with two nodes, the history of the local clock decides: a clock that was confirmed stays right, and a clock that has
+ * jumped or stood still is wrong. Without a history, the clock that is behind is treated as wrong, because only the
+ * messages of its node would expire early.
  */
 export class OwnClock {
   /** By how much this clock is ahead, in milliseconds; negative if it is behind. Undefined unless it is wrong. */
@@ -36,17 +37,20 @@ export class OwnClock {
     return this.#history === 'suspect' || this.wrongByMs !== undefined;
   }
 
-  /** The time of this clock, or that of the other members if it is wrong. */
+  /** The time of the local clock; if that clock is wrong, the time of the other members. */
   get rightMs(): number {
     return this.#clock.wallMs() - (this.wrongByMs ?? 0);
   }
 
-  /** The earliest date that the other members would not contradict. Undefined unless this clock is behind theirs. */
+  /**
+   * The earliest timestamp that the other members would not contradict. Undefined unless the local clock is behind
+   * their clocks.
+   */
   get earliestDateMs(): number | undefined {
     return (this.wrongByMs ?? 0) < 0 ? this.rightMs - maxDifferenceMs : undefined;
   }
 
-  /** Notes a time that at least half of all clocks have reached. Returns whether this clock has now become wrong. */
+  /** Records a time that at least half of all clocks have reached. Returns whether this clock has now become wrong. */
   hear(attestedMs: number): boolean {
     const aheadMs = this.#clock.wallMs() - attestedMs;
     if (aheadMs >= -maxDifferenceMs || this.wrongByMs !== undefined) return false;
@@ -57,8 +61,8 @@ export class OwnClock {
   }
 
   /**
-   * `aheadMs`: by how much this clock is ahead of that of each member that has just told its time. `givesWay`: whether
-   * it loses a tie whatever its history.
+   * `aheadMs`: by how much the local clock is ahead of each member that has just reported its time. `givesWay`: whether
+   * the local clock loses a tie whatever its history.
    */
   compare(aheadMs: readonly number[], givesWay = false): void {
     const { hasJumped } = this;

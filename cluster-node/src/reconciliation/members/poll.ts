@@ -4,19 +4,23 @@ import type { MemberBranch, MemberCopy, Vote } from './vote.ts';
 
 /** What one member has said about a part of a log. */
 export interface PollResponse extends Omit<Vote, 'copy' | 'branch' | 'isFinal'> {
-  /** Whether a Merkle root proves that its holdings are of this node's branch of the log. */
+  /** Whether a Merkle root proves that the member's holdings are of this node's branch of the log. */
   readonly isOfOwnBranch: boolean;
-  /** Undefined if it has not responded. */
+  /** Undefined if the member has not responded. */
   readonly holdings: Holdings | undefined;
 }
 
 /** What all other members have of a log, from one entry on. */
 export class Poll {
-  /** The votes hold for the entries before this one. Infinite if no member that has responded has the first entry. */
+  /**
+   * The votes apply to the entries before this sequence number. Infinite if no member that has responded has received
+   * the first polled entry.
+   */
   readonly endSeq: number;
   /**
-   * Where the pruned range with the first entry begins, at the member where that is latest. It is the first entry
-   * itself if a member has not pruned that, and undefined if no member's log is that long.
+   * Where the pruned range that contains the first polled entry begins. If the members differ, this is the latest
+   * beginning. It is the polled entry itself if a member has not pruned that entry, and undefined if no member's log is
+   * that long.
    */
   readonly prunedFrom: number | undefined;
   readonly #responses: readonly (PollResponse & { readonly held: ReadonlySet<number> })[];

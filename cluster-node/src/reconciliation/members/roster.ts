@@ -19,11 +19,11 @@ export interface RosterParts {
 }
 
 /**
- * The other members that have a say before anything is destroyed for good. Their names are stored, because gossip does
- * not tell a node that has restarted about members that are dead or cut off.
+ * The other members that must be asked before anything is destroyed permanently. Their names are stored, because gossip
+ * does not tell a node that has restarted about members that are dead or cut off.
  *
- * A member leaves the roster when an operator forgets it. It also leaves once gossip has dropped it, but only on a node
- * that reaches a majority. Otherwise a node that is cut off would take itself for the whole cluster.
+ * A member leaves the roster when an operator forgets it. A member also leaves once gossip has dropped it, but only on
+ * a node that reaches a majority. Otherwise a node that is cut off would take itself for the whole cluster.
  */
 export class Roster {
   readonly #parts: RosterParts;
@@ -40,7 +40,7 @@ export class Roster {
     this.#forgetAtMs = parts.clock.monotonicMs() + parts.forgetAfterMs;
   }
 
-  /** As of the last `update`, with those that gossip has found since. */
+  /** The members as of the last `update`, plus the members that gossip has found since. */
   get names(): string[] {
     return [...new Set([...this.#origins.keys(), ...this.#listed().keys()])];
   }
@@ -78,7 +78,7 @@ export class Roster {
     });
   }
 
-  /** The other members that gossip lists now, dead ones too. */
+  /** The other members that gossip lists now, including dead members. */
   #listed(): Map<string, string> {
     const [, ...others] = this.#parts.membership.records();
     return new Map(others.map(({ name, origin }) => [name, origin]));

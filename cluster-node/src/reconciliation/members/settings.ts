@@ -2,7 +2,7 @@
 import { isMajority, majorityOf } from '../../replication/core/members/majority.ts';
 import type { PeerStatus } from './status-poll.ts';
 
-/** Returns the digest of the retention rules that a majority has. Without a majority, those from `before` stay. */
+/** Returns the digest of the retention rules that a majority has. Without a majority, returns `before`. */
 export function sharedRulesAmong(
   own: string,
   statuses: readonly Pick<PeerStatus, 'rules'>[],
@@ -20,8 +20,9 @@ export function retentionOf(statuses: readonly Pick<PeerStatus, 'rules'>[]): str
 }
 
 /**
- * Returns the members whose lists of voters conflict with `own`: a majority of their list need not overlap with one of
- * `own`, so two owners could decide at once. Returns none if most nodes with a list are on this node's side.
+ * Returns the members whose lists of voters conflict with `own`: a majority of their list need not overlap with a
+ * majority of `own`, so two owners could decide at once. For example, with the lists `a, b, c` and `b, c, d`, the
+ * majorities `a, b` and `c, d` do not overlap. Returns no members if most nodes with a list are on this node's side.
  */
 export function otherVotersAmong(
   own: readonly string[],

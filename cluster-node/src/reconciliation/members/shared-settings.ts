@@ -13,13 +13,13 @@ import type { PeerStatus } from './status-poll.ts';
 
 export interface SharedSettingsParts {
   readonly settings: ErasingSettings;
-  /** In insecure mode, no member can be asked. Those that gossip reaches count as having the same settings. */
+  /** In insecure mode, no member can be asked. Members that gossip reaches are assumed to have the same settings. */
   readonly isInsecure: boolean;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly replica: Pick<Replica, 'membership' | 'hasJoined'>;
 }
 
-/** Follows whether most members have the settings of this node. Only then does it erase anything by rule. */
+/** Tracks whether most members have the settings of this node. Only then does this node erase anything by rule. */
 export class SharedSettings {
   readonly own: ErasingSettings;
   readonly rules: RetentionRules;
@@ -31,7 +31,10 @@ export class SharedSettings {
   readonly #isAlone: () => boolean;
   /** The digest of all of `own`, in hex. */
   readonly #digest: string;
-  /** See `confirmedSettings`. It counts before it is stored, because only erasing may make room on a full disk. */
+  /**
+   * See `confirmedSettings`. A confirmation takes effect before it is stored, because on a full disk nothing can be
+   * stored until erasing has freed space.
+   */
   #confirmed: string | undefined;
   /** The digest of this node's retention rules, in hex. */
   readonly #retention: string;
@@ -67,7 +70,10 @@ export class SharedSettings {
     return this.#shared === undefined ? !this.#hasSeenOtherRules : this.#shared === this.#retention;
   }
 
-  /** Whether this node may erase by rule now. After a start, it asks first: the others may have changed meanwhile. */
+  /**
+   * Whether this node may erase by rule now. After a start, the node first polls the members, whose settings may have
+   * changed meanwhile.
+   */
   get mayErase(): boolean {
     // Before it has joined, a node may not know that it has peers.
     if (this.#isAlone()) return this.#parts.replica.hasJoined;
@@ -76,7 +82,7 @@ export class SharedSettings {
 
   /**
    * Whether all members respond, and this node's settings are still the shared ones. In a tie, as between two nodes,
-   * that tells the side that has not changed.
+   * this is true on the side whose settings have not changed.
    */
   get prevail(): boolean {
     return this.mayErase && this.#statuses.every(({ otherSettings }) => otherSettings !== undefined);
@@ -94,7 +100,7 @@ export class SharedSettings {
     return `This node erases nothing by rule, because ${cause}.`;
   }
 
-  /** Notes a status poll. `hasJoined`: whether this node had joined when it began. */
+  /** Records a status poll. `hasJoined`: whether this node had joined when the poll began. */
   note(statuses: readonly PeerStatus[], hasJoined: boolean): void {
     // Before it has joined, a node may not know that it has peers.
     if (hasJoined || statuses.length > 0) this.#shared = sharedRulesAmong(this.#retention, statuses, this.#shared);
@@ -103,7 +109,8 @@ export class SharedSettings {
     const { isInsecure, replica } = this.#parts;
     const members = statuses.length + 1;
     const agreeing = isInsecure ? replica.membership.reachable() : statuses.filter(agrees);
-    // What a node has had alone must not count once it meets others.
+    // A node without peers does not confirm its own settings. Otherwise that confirmation would still count when the
+    // node meets other members.
     const isConfirmed = agreeing.length > 0 && isMajority(agreeing.length + 1, members);
     const isOutvoted = isMajority(statuses.filter(differs).length, members);
     if (isConfirmed) this.#confirmed = this.#digest;

@@ -9,7 +9,7 @@ const statusPollMs = 10_000;
 /** While a member gossips but does not respond, as in its first moments, status polls come sooner. */
 const retryMs = { firstMs: 100, maxMs: statusPollMs };
 
-/** A member that gossips, and which of its starts that is. */
+/** A member that gossips. `bootEpoch` tells the member's restarts apart. */
 interface MemberProcess {
   readonly name: string;
   readonly bootEpoch: number;

@@ -27,7 +27,7 @@ export interface StatusPollParts extends BranchParts {
   readonly views: Pick<Views, 'vector' | 'expand'>;
   /** This node's `PruningState.rules` and `PruningState.settings`. */
   readonly settings: { readonly rulesDigest: string; readonly digests: SettingDigests };
-  /** Gets the times that members tell. */
+  /** Receives the times that members report. */
   readonly clock: Pick<AgreedClock, 'note' | 'keepOnly'>;
 }
 
@@ -35,7 +35,7 @@ export interface StatusPollParts extends BranchParts {
 export interface PeerStatus {
   readonly name: string;
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
-  /** A member tells its time even if it refuses the rest. */
+  /** A member reports its time even if it refuses the request. */
   readonly hasToldTime: boolean;
   /** This and the next two fields are absent if the member has not responded. See `PruningState`. */
   readonly rules?: string;
@@ -52,7 +52,7 @@ export interface PeerStatus {
    * everything else that the member had when it first reported these entries.
    */
   readonly common: Vector | undefined;
-  /** Whether the member lacks entries that this node had at an earlier status poll. */
+  /** Whether the member is missing entries that this node had at an earlier status poll. */
   readonly isBehind: boolean;
 }
 
@@ -60,7 +60,7 @@ export interface PeerStatus {
  * Finds out what this node and a member have in common. Under load, their vectors are never equal, so it takes three
  * steps:
  *
- * 1. This node notes its own vector as `ours`.
+ * 1. This node records its own vector as `ours`.
  * 2. Once the member reports a vector that covers `ours`, that report becomes `theirs`.
  * 3. Once this node covers `theirs`, `ours` becomes `common`, and the exchange begins again.
  */
@@ -70,10 +70,12 @@ interface Exchange {
   common: Vector | undefined;
 }
 
-/** Members that are asked at the same time. Each needs a connection. */
+/** Members that are asked at the same time. Each request needs a connection. */
 const maxCalls = 16;
 
-/** Asks all members again and again what they have. */
+/**
+ * Asks all members for their state, and for the entries that they store. Keeps an `Exchange` per member between polls.
+ */
 export class StatusPoll {
   readonly #parts: StatusPollParts;
   #exchanges = new Map<string, Exchange>();
@@ -83,8 +85,8 @@ export class StatusPoll {
   }
 
   /**
-   * Returns one status for each other member. That includes those which only another member has on its roster: a node
-   * that has just joined does not hear of absent ones by gossip.
+   * Returns one status for each other member. That includes members that are only on another member's roster: a node
+   * that has just joined does not hear of absent members by gossip.
    */
   async take(): Promise<PeerStatus[]> {
     const { self, roster, clock } = this.#parts;
@@ -98,7 +100,7 @@ export class StatusPoll {
     return [...statuses, ...absent.map(unreachable)];
   }
 
-  /** Takes the roll, and asks the members which entries of a log they have, from entry `from` on. */
+  /** Polls the members' statuses, and asks the members which entries of a log they have, from entry `from` on. */
   async poll(origin: string, from: number): Promise<Poll> {
     const statuses = await this.take();
     return new Poll(from, await askEach(statuses, (status) => this.#askForHoldings(status, origin, from)));
@@ -118,7 +120,7 @@ export class StatusPoll {
       });
     const endSeq = await provenEnd(this.#parts, origin, holdings, askAgain);
     if (endSeq <= from) return { ...member, holdings, isOfOwnBranch: false };
-    // The entries after the proven ones are left to the next poll.
+    // The entries after the proven range are left to the next poll.
     return { ...member, holdings: { ...holdings, endSeq }, isOfOwnBranch: true };
   }
 

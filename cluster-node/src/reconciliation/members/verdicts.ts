@@ -1,7 +1,7 @@
 /**
  * Decides from the votes of the other members whether a node erases a message, fetches one again, or removes one from
- * the archive. Each function gets one vote for every other member, also for those that are down. Whether a member is a
- * voter of the work queues does not matter here.
+ * the archive. Each function gets one vote for every other member, including members that are down. Whether a member is
+ * a voter of the work queues does not matter here.
  */
 
 import { isMajority } from '../../replication/core/members/majority.ts';
@@ -23,7 +23,7 @@ export function verdictOnMessage(votes: readonly Vote[]): 'keep' | 'give-up' | '
   if (votes.filter(keepsMessage).some(isAuthoritative)) return 'keep';
   if (isMajorityOfAll(votes, countsForGivingUp)) return 'give-up';
   if (votes.length === 0 || votes.some(isSilent)) return 'undecided';
-  // After a long partition, no member is authoritative. The message stays if none knows of a reason to erase it.
+  // After a long partition, no member is authoritative. The message stays if no member knows of a reason to erase it.
   if (!votes.some(knowsReasonToErase)) return 'keep';
   return maySettleLater(votes) ? 'undecided' : 'disputed';
 }
@@ -48,7 +48,7 @@ function knowsReasonToErase(vote: Vote): boolean {
 }
 
 function maySettleLater(votes: readonly Vote[]): boolean {
-  // One confirmed hash-only entry lets the other members confirm theirs.
+  // One member's confirmed hash-only entry lets the other members confirm their hash-only entries too.
   const mayGetMajority = votes.some(hasConfirmedErasure) && isMajorityOfAll(votes, hasOnlyHash);
   const mayGetAuthoritativeVote = votes.filter(keepsMessage).some(({ comparison }) => comparison === 'done');
   const mayChangeRules = votes.some(({ hasSameRules }) => !hasSameRules);
@@ -56,9 +56,10 @@ function maySettleLater(votes: readonly Vote[]): boolean {
 }
 
 /**
- * Lets a confirmed hash-only entry count for giving up without the other conditions. That is only for a log of this
- * node that ends inside the member's pruned range. A pruned range has no roots that could prove a branch, and the
- * member may be unable to compare until this node has caught up. In return, the caller must set aside what it gives up.
+ * Turns a member's confirmed hash-only entry into a vote for giving up, without the other conditions of
+ * `countsForGivingUp`. Use it only for a local log that ends inside the member's pruned range. A pruned range has no
+ * roots that could prove a branch, and the member may be unable to compare until this node has caught up. In return,
+ * the caller must set the messages aside before it erases them.
  */
 export function asVoteOnPrunedRange(vote: Vote): Vote {
   const comparison = vote.comparison === 'due' ? 'awaiting-votes' : vote.comparison;
@@ -74,11 +75,12 @@ export function verdictOnHashOnlyEntry(votes: readonly Vote[]): 'fetch' | 'confi
   if (keepers.some(isAuthoritative)) return 'fetch';
   if (keepers.some(isAuthoritativeOnceCurrent) || votes.some(isSilent)) return 'undecided';
 
-  // The remaining keepers have other rules, or may have missed the erasure. This node must not wait for the latter,
-  // because they wait for its vote.
+  // The members that still keep the message have other rules, or may have missed the erasure. This node must not wait
+  // for a member that may have missed the erasure, because that member waits for this node's vote.
   const confirming = votes.filter(hasConfirmedErasure);
   if (confirming.some(({ branch }) => branch === 'same')) return 'confirm';
-  // The word of a member with a fork is not enough against a keeper that may become authoritative by comparing.
+  // The vote of a member with an open fork does not outweigh a member that keeps the message and may become
+  // authoritative once it has compared its messages.
   if (keepers.some(({ comparison }) => comparison === 'due')) return 'undecided';
   if (confirming.some(isOfUnforkedLog)) return 'confirm';
 
@@ -87,9 +89,9 @@ export function verdictOnHashOnlyEntry(votes: readonly Vote[]): 'fetch' | 'confi
 }
 
 /**
- * Whether this node may treat a hash-only entry as verified, and so decide for the cluster again. The hash-only entry
- * stays unconfirmed. The member that has sent the hash-only entry need not respond, or it could pause all others by
- * failing just afterwards.
+ * Whether this node may treat a hash-only entry as verified, and so own slots again. The hash-only entry stays
+ * unconfirmed. The member that has sent the hash-only entry need not respond, or that member could pause all other
+ * nodes by failing just afterwards.
  */
 export function isVerified(votes: readonly Vote[], hasSentOnlyHash: (name: string) => boolean): boolean {
   const mayKeep = (vote: Vote): boolean => keepsMessage(vote) || (isSilent(vote) && !hasSentOnlyHash(vote.name));
@@ -100,7 +102,9 @@ function verifies({ copy, branch }: Vote): boolean {
   return branch !== 'unproven' && (copy === 'confirmed-hash-only' || copy === 'unconfirmed-hash-only');
 }
 
-/** Whether a member with this node's rules has erased the very same entry. If that was a job, it is settled. */
+/**
+ * Whether a member with this node's rules has erased the very same entry. If the entry was a job, that job is settled.
+ */
 export function isRightlyErased(votes: readonly Vote[]): boolean {
   return votes.some((vote) => hasConfirmedErasure(vote) && vote.branch !== 'unproven');
 }

@@ -15,39 +15,45 @@ export interface Vote {
   readonly isFinal: boolean;
 }
 
-/** What the member has of the entry. An entry in a pruned range counts as a hash-only entry. */
+/** What the member has of the entry. An entry in a pruned range is treated as a hash-only entry. */
 export type MemberCopy =
   | 'kept'
-  /** It has this node's rules, and no reason to think that it lacks the message by mistake. */
+  /** The member has this node's rules, and no reason to think that it erased the message by mistake. */
   | 'confirmed-hash-only'
   /**
-   * It has this node's rules and the hash-only entry is verified, but it has yet to confirm the hash-only entry with
-   * all members.
+   * The member has this node's rules and has verified its hash-only entry, but has yet to confirm the entry with all
+   * members.
    */
   | 'unconfirmed-hash-only'
-  /** Its own hash-only entry is unverified, or it has other rules than this node. */
+  /** The member's hash-only entry is unverified, or the member has other rules than this node. */
   | 'unverified-hash-only'
-  /** Its copy of the log ends before the entry. */
+  /** The member's replica of the log ends before the entry. */
   | 'not-received'
   | 'no-response';
 
-/** Whether the member speaks of the same entry as this node. After a fork, two entries can have one place. */
+/**
+ * Whether the member speaks of the same entry as this node. After a fork, two different entries can have the same
+ * sequence number.
+ */
 export type MemberBranch =
-  /** A Merkle root proves that it has this node's branch of the log, and it knows of no open fork. */
+  /** A Merkle root proves that the member has this node's branch of the log, and the member knows of no open fork. */
   | 'same'
-  /** It has this node's branch, but another log is forked. A message of that log may have displaced this one. */
+  /**
+   * The member has this node's branch, but another log is forked. A message of that log may have displaced this
+   * message.
+   */
   | 'same-with-fork-elsewhere'
-  /** It has this node's branch, but knows of an open fork in this log. */
+  /** The member has this node's branch, but knows of an open fork in this log. */
   | 'same-with-fork-here'
   | 'unproven';
 
 /** How far the member is with the search for its own stale messages, which are messages whose erasure it has missed. */
 export type ComparisonState =
-  /** It may have missed erasures, and has not gone through its logs yet. */
+  /** The member may have missed erasures, and has not gone through its logs yet. */
   | 'due'
-  /** It has gone through its logs, but some of its messages are still undecided. */
+  /** The member has gone through its logs, but some of its messages are still undecided. */
   | 'awaiting-votes'
-  /** It has no stale messages. */
+  /** The member has no stale messages. */
   | 'done';
 
 export function keepsMessage({ copy }: Vote): boolean {

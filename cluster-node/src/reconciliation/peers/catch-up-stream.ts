@@ -28,8 +28,8 @@ export interface CatchUpStreamPorts {
 
 /**
  * Runs one catch-up: reads a peer's segments and passes them to the replica in chunks, one after each call of `next`.
- * While the replica commits a chunk, the next one arrives and its signatures are verified. After that, the peer has to
- * wait.
+ * While the replica commits a chunk, the next chunk arrives and its signatures are verified. After that, the peer has
+ * to wait.
  */
 export class CatchUpStream {
   readonly #effect: CatchUpEffect;

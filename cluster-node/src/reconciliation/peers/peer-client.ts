@@ -22,7 +22,10 @@ import { maxOrigins } from '../../store/indexes/ordinals.ts';
 type VoteCall = Omit<RequestOf<'vote'>, 'claims'> & { readonly claims: Readonly<RequestOf<'vote'>['claims']> };
 type PeerVote = Omit<ResponseOf<'vote'>, 'vector'> & { readonly vector: Vector };
 
-/** Maximum size of a JSON response, in bytes. The largest has a head of less than 512 bytes for each stored log. */
+/**
+ * Maximum size of a JSON response, in bytes. The largest response has a head of less than 512 bytes for each stored
+ * log.
+ */
 const maxResponseBytes = maxOrigins * 512;
 
 /** Bytes of segments that are fetched for one transaction. Commits wait some milliseconds meanwhile. */
@@ -107,9 +110,9 @@ export class PeerClient {
   }
 
   /**
-   * Returns the peer's segments that `since` does not cover, in order for each origin, as they arrive. They are not
-   * verified. A slow reader slows down the peer. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` with the name of the peer,
-   * also after some segments.
+   * Returns the peer's segments that `since` does not cover, in order for each origin, as they arrive. The segments are
+   * not verified. A slow reader slows down the peer. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` with the name of the
+   * peer, also after some segments.
    */
   async *segments({ since, origins, limitBytes }: SegmentsRequest): AsyncGenerator<readonly Uint8Array[], void> {
     const request = encodeRequest('segments', { since: encodeToken(since), origins, limitBytes });
@@ -136,7 +139,7 @@ export class PeerClient {
     return body && { ...body, vector: decodeToken(body.vector) };
   }
 
-  /** A peer tells its time in the header `Date`, even if it rejects the request because the two clocks differ. */
+  /** A peer reports its time in the header `Date`, even if it rejects the request because the two clocks differ. */
   async statusPoll(): Promise<StatusPollResponse> {
     const response = await this.#request(encodeRequest('pruningState', {}), ['cluster:read']);
     const state = operations.pruningState.response.safeParse(await this.#bodyOf(response)).data;
@@ -146,7 +149,7 @@ export class PeerClient {
     return { wallMs, state: state ?? 'refused' };
   }
 
-  /** Returns the segments of a log from the one with entry `from` on, until they reach `batchBytes`. */
+  /** Returns the segments of a log from the segment with entry `from` on, until they reach `batchBytes`. */
   async segmentsFrom(origin: string, from: number): Promise<Uint8Array[]> {
     const request = { since: new Map([[origin, from]]), origins: [origin], limitBytes: batchBytes };
     return (await Array.fromAsync(this.segments(request))).flat();
@@ -167,7 +170,7 @@ export class PeerClient {
     const request = encodeRequest(name, input);
     const response = await this.#request(request, ['cluster:read']);
     const body = await this.#bodyOf(response);
-    // A comparison consists of many short responses, so each counts as progress.
+    // A comparison consists of many short responses, so each response is treated as progress.
     this.#limit?.passed(stepBytes);
     if (response.status === 404) return undefined;
     const parsed = operations[name].response.safeParse(body);

@@ -6,13 +6,13 @@ import { TransferLimit } from '../../background/transfer-limit.ts';
 import type { CopySource } from '../../log/segment-copies.ts';
 import { type PeerAccess, PeerClient } from './peer-client.ts';
 
-/** Time in milliseconds after which a peer that sends hardly anything of a segment is given up. */
+/** Time after which a peer that sends almost nothing of a segment is given up, in milliseconds. */
 const stallMs = 10_000;
 /** Maximum number of peers that are asked for one segment before a pause. */
 const maxPeers = 8;
 
 export interface PeerSegmentsOptions {
-  /** The other members. Those that are dead or have left are skipped unless a request names one. */
+  /** The other members. A member that is dead or has left is skipped unless a request names it. */
   readonly peers: () => readonly Member[];
   readonly access: PeerAccess;
   readonly random: Random;

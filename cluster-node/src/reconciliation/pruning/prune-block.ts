@@ -15,8 +15,8 @@ export interface PruneParts {
   readonly common: CommonHistory;
   readonly checks: LogChecks;
   /**
-   * Whether the configuration names no archive. A node that once had one still notes its erasures, in case the archive
-   * comes back, but only until they are due for pruning.
+   * Whether the configuration names no archive. A node that once had an archive still records its erasures, in case the
+   * archive comes back, but only until the erased entries are due for pruning.
    */
   readonly isArchiveOff?: boolean;
 }
@@ -25,15 +25,15 @@ export interface PruneParts {
 export interface PrunedBlock {
   readonly entries: number;
   /**
-   * Where pruning continues: at this entry if the slice was full, `later` if the rest has to wait for other nodes or
-   * the archive, or nowhere if the block is `done`.
+   * Where pruning continues: a sequence number if the slice was full, `later` if the rest has to wait for other nodes
+   * or the archive, or `done` if the block is finished.
    */
   readonly next: number | 'later' | 'done';
 }
 
 /**
- * Replaces the segments of a block whose entries are all erased by pruned ranges, and joins those with neighbouring
- * pruned ranges. Passes over corruption; its repair queues the block again.
+ * Replaces each completely erased segment of a block by a pruned range, and joins neighbouring pruned ranges. Skips
+ * corrupted segments; their repair queues the block again.
  */
 export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock): PrunedBlock {
   const { checks, common, isArchiveOff = false } = parts;
@@ -43,7 +43,7 @@ export function pruneBlock(slice: Slice, parts: PruneParts, block: ErasedBlock):
   if (isArchiveOff) forgetNotes(batch, { origin, seq: start });
   else if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
   const { erased, next } = erasedSegments(slice, common, block);
-  // An object that is noted as broken may still contain erased messages too.
+  // An object that is marked as broken may still contain erased messages too.
   const isBroken = !isArchiveOff && slice.unlessCorrupted(() => hasBrokenObject(batch, erased)) !== false;
   if (isBroken) return { entries: 0, next: 'later' };
   let entries = 0;
@@ -99,8 +99,8 @@ function withPrunedRangesAround(reader: KeyValueReader, neighbours: readonly Seg
 }
 
 /**
- * Returns those of `neighbours` that may be pruned on a node with an archive. A block's object in the archive is named
- * after the block's last segment, so that segment stays until all others of the block are pruned too.
+ * Returns the segments among `neighbours` that may be pruned on a node with an archive. A block's object in the archive
+ * is named after the block's last segment, so that segment stays until all other segments of the block are pruned too.
  */
 function keepingObjectName(
   reader: KeyValueReader,

@@ -26,7 +26,7 @@ export interface PrunerParts extends PruneParts {
   readonly onCorruption: (corruption: DataCorruption) => void;
 }
 
-/** Time until a block that has to wait is tried again, at most, in milliseconds. */
+/** Maximum time until a block that has to wait is tried again, in milliseconds. */
 const retryMs = 60_000;
 /** Moving a block in the queue takes as long as reading this many bytes. */
 const noteCost = 2 * 1024;
@@ -48,7 +48,10 @@ export class Pruner {
     this.#parts = parts;
   }
 
-  /** Returns whether more is left to do immediately. Unless it `mayPrune`, it only keeps the queue in order. */
+  /**
+   * Returns whether more is left to do immediately. If `mayPrune` is false, the slice only maintains the queue of
+   * blocks.
+   */
   async slice(mayPrune: boolean): Promise<boolean> {
     const { store, checks, clock, onCorruption } = this.#parts;
     const { slice, unqueued, entries } = await store.maintain((batch, indexes) => {
@@ -64,8 +67,9 @@ export class Pruner {
   }
 
   /**
-   * Is called instead of `slice` while pruning is off. It first empties the queue, whose times would be too early after
-   * further erasures, and only then stops the noting of erasures. Returns whether more is left to do immediately.
+   * Called instead of `slice` while pruning is off. It first empties the queue, whose times would be too early after
+   * later erasures, and only then stops recording erasures in the queue. Returns whether more is left to do
+   * immediately.
    */
   async turnOff(): Promise<boolean> {
     const { store } = this.#parts;

@@ -13,7 +13,7 @@ import type { StatusPoll } from '../members/status-poll.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 
 export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'onCorruption' | 'isArchiveOff'> {
-  /** Undefined if this node does not prune. It still accepts the pruned ranges of others. */
+  /** Undefined if this node does not prune. It still accepts the pruned ranges of other nodes. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Pick<Members, 'clock' | 'newStatusPoll' | 'isAlone' | 'responds'>;
   readonly comparison: Pick<Comparison, 'isReconciled' | 'unconfirmedIn'>;
@@ -21,7 +21,7 @@ export interface PruningParts extends Pick<PrunerParts, 'store' | 'checks' | 'on
   readonly replica: Pick<Replica, 'membership' | 'mayWrite'>;
 }
 
-/** A member because of which this node prunes less than it could. */
+/** A member that keeps this node from pruning as much as it could. */
 type Obstacle = PruningReport['heldUpBy'][number];
 
 /** Limits of the time between two status polls, in milliseconds. Each costs one request to every member. */
@@ -29,8 +29,8 @@ const statusPollMs = { min: 500, max: 60_000 };
 
 /**
  * Decides when a node may prune, which cannot be undone. Every member must respond, have the same settings, and have
- * received the entries. This node must be sure that it has not erased them by mistake. The class has no timers: its
- * user calls `prune` repeatedly.
+ * received the entries. This node must be sure that it has not erased the entries by mistake. The class has no timers:
+ * a background task calls `prune` repeatedly.
  */
 export class Pruning implements CommonHistory {
   /** Time between two calls of `prune` that find nothing to do, in milliseconds. */
@@ -57,7 +57,7 @@ export class Pruning implements CommonHistory {
   includes({ origin, seq }: { readonly origin: string; readonly seq: number }): boolean {
     const { members, comparison } = this.#parts;
     // If the clock has jumped forward, entries would be due that are newer than `keptSinceMs`, although this node has
-    // told other members that it keeps those.
+    // told other members that it keeps such entries.
     if (members.clock.wallMs() - this.#afterMs > this.#keptSinceMs) return false;
     if (this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) !== true) return false;
     const unconfirmed = comparison.unconfirmedIn(origin);
@@ -82,7 +82,7 @@ export class Pruning implements CommonHistory {
       await this.#askMembers();
       this.#nextStatusPollMs = clock.monotonicMs() + this.everyMs / 2;
     }
-    // The pruner notes the time from which erased entries wait for pruning. A clock that is behind would shorten that
+    // The pruner records the time from which erased entries wait for pruning. A clock that is behind would shorten that
     // wait.
     if (!clock.isInStep) return false;
     const mayPrune = this.#common !== undefined;

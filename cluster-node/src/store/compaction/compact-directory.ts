@@ -15,7 +15,7 @@ import { createLike } from './create-like.ts';
 import { compactCopy, finishCompaction, replaceDatabase } from './replace-database.ts';
 
 export interface CompactionPorts {
-  /** An error that it throws ends the compaction, and leaves the database as it was. */
+  /** An error that this callback throws ends the compaction, and leaves the database as it was. */
   readonly onProgress?: OnProgress;
   readonly measure?: typeof diskSpace;
 }
@@ -25,8 +25,8 @@ const marginBytes = 4 * 1024 * 1024;
 
 /**
  * Shrinks the database's file of a stopped node. All records stay as they are, including the position in the journal,
- * so the next start applies what a crash has left there. Throws `DATA_DIR_IN_USE`, `DATA_DIR_UNUSABLE`, `DISK_FULL`,
- * `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. Corruption of the structure of the file can crash the process.
+ * so the next start applies what a crash has left in the journal. Throws `DATA_DIR_IN_USE`, `DATA_DIR_UNUSABLE`,
+ * `DISK_FULL`, `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. Corruption of the structure of the file can crash the process.
  */
 export async function compactDirectory(dataDir: string, ports: CompactionPorts = {}): Promise<CompactionResult> {
   requireDatabase(databaseDirectory(dataDir));
@@ -45,7 +45,10 @@ export async function compactDirectory(dataDir: string, ports: CompactionPorts =
   }
 }
 
-/** A backup may lack the lock files. SQLite and LMDB would create them for this user, who need not be the node's. */
+/**
+ * A backup may be missing the lock files. SQLite and LMDB would create them with the current user as owner, who need
+ * not be the node's user.
+ */
 async function createMissingLocks(dataDir: string): Promise<void> {
   const directory = databaseDirectory(dataDir);
   for (const path of [lockFile(dataDir), join(directory, 'lock.mdb')]) {

@@ -1,6 +1,7 @@
 /**
- * Copies an LMDB file record by record, without decoding any. Records are appended in the order of their keys, so pages
- * are filled and never split. Nothing of a deleted value reaches the copy, and no value leaves bytes in another page.
+ * Copies an LMDB file record by record, without decoding the records. Records are appended in the order of their keys,
+ * so pages are filled and never split. Nothing of a deleted value reaches the copy, and no value leaves bytes in
+ * another page.
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Progress } from '@grapevine/shared/progress/progress.ts';
@@ -18,13 +19,15 @@ export type BeforeBatch = (progress: Progress, bytes: number) => Promise<void>;
 
 export const copyingStep = 'copying records';
 
-/** A transaction ends after so many bytes of records. This bounds the memory, and the time until a stop is noticed. */
+/**
+ * A transaction ends after this many bytes of records. This bounds the memory, and the time until a stop is noticed.
+ */
 const batchBytes = 1024 * 1024;
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 const fileOptions = { ...binary, maxDbs: tables.length, overlappingSync: false };
 
 /**
- * Copies the database in `folder` to the empty file `path`, and compares the two. Does not flush the copy. Throws
+ * Copies the database in `directory` to the empty file `path`, and compares the two. Does not flush the copy. Throws
  * `DATA_FORMAT_UNKNOWN` for an unknown table, and `DATA_DAMAGED` if records are missing or out of order.
  */
 export async function copyDatabase(directory: string, path: string, beforeBatch: BeforeBatch): Promise<void> {
@@ -58,7 +61,7 @@ export async function copyDatabase(directory: string, path: string, beforeBatch:
 
 function tablesIn(file: RootDatabase<Buffer, Buffer>): (readonly [Table, Records])[] {
   const known = tables.flatMap((name) => {
-    // The data of an earlier release may lack a table.
+    // The data of an earlier release may be missing a table.
     const table: Records | undefined = file.openDB<Buffer, Buffer>({ ...binary, name });
     return table === undefined ? [] : [[name, table] as const];
   });

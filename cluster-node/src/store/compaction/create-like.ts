@@ -2,8 +2,8 @@ import type { Stats } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 
 /**
- * Creates and flushes a file with the owner and mode of `model`, so that a node can use it although root has made it.
- * Throws a system error if the file exists, or if this user may not give it to that owner.
+ * Creates and flushes a file with the owner and mode of `model`, so that a node can use the file even if root has
+ * created it. Throws a system error if the file exists, or if this user may not give the file to that owner.
  */
 export async function createLike(model: Stats, path: string, content = ''): Promise<void> {
   await using file = await open(path, 'wx', 0o600);

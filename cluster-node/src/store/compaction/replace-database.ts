@@ -34,9 +34,9 @@ export async function replaceDatabase(dataDir: string): Promise<void> {
 }
 
 /**
- * Completes a compaction that has replaced the database, and removes the files of one that has not got that far:
- * erasures would not reach the texts in its copy. The caller holds the directory's lock. Throws `DATA_DIR_UNUSABLE` or
- * `DISK_FULL`.
+ * Completes a compaction that has already replaced the database. If a compaction was interrupted earlier, removes its
+ * files, because erasures would not reach the texts in its copy. The caller holds the directory's lock. Throws
+ * `DATA_DIR_UNUSABLE` or `DISK_FULL`.
  */
 export async function finishCompaction(dataDir: string): Promise<void> {
   const copy = compactCopy(dataDir);
@@ -55,7 +55,7 @@ async function passOnIdentity(dataDir: string, note: string): Promise<void> {
   const [before = '', after] = note.split(/(?<=\n)/);
   for (const path of [originDatabaseFile, votesFile].map((name) => join(dataDir, name))) {
     const recorded = readIfPresent(path);
-    // A directory that was copied before or after the replacement must still count as a copy (R4).
+    // A directory that was copied before or after the replacement must still be recognized as a copy (R4).
     if (!isOriginal(recorded, before) || !isOriginal(after, identity)) continue;
     const unfinished = `${path}.new`;
     rmSync(unfinished, { force: true });

@@ -1,14 +1,15 @@
 /**
- * An idempotency key is *spent* if its message is erased, but so young that an earlier attempt of its publish can still
- * arrive. A note then keeps what the response to that attempt needs. The index of keys leads to it, as it led to the
- * message. The notes are in the table `meta`:
+ * An idempotency key is *spent* if its message is erased, but is so recent that an earlier attempt of its publish can
+ * still arrive. A note then keeps what the response to that attempt needs. The index of keys leads to the note, as it
+ * led to the message before. The notes are in the table `meta`:
  *
  * ```
  * "spent " · origin 16 · seq u48  →  format u8 · hlc u64 · keyHash 16 · id 32 · target 8 · version u48 · topic · CRC-32
  * ```
  *
- * They take no memory. On disk, their limit is time: each replaces a message that the disk had room for, and ends with
- * `spentMs`. A limit by number would let one busy author end the guarantee for all others.
+ * The notes take no memory. On disk, they are limited by time and not by number: each note replaces a message that the
+ * disk had space for, and ends after `spentMs`. A limit by number would let one busy author end the guarantee for all
+ * other authors.
  */
 import { crc32 } from 'node:zlib';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -21,10 +22,10 @@ import { afterPrefix, keysUnder, metaKey, originKey, seqKey, seqOfKey } from '..
 
 /**
  * For how long after a message's time its key stays spent, in milliseconds. Callers are promised ten minutes; the rest
- * covers the wait for the response, and the difference between right clocks.
+ * covers the wait for the response, and the difference between correct clocks.
  */
 export const spentMs = 11 * 60_000;
-/** So many bytes of the two hashes are kept. */
+/** This many bytes of the two hashes are kept. */
 export const keyHashBytes = 16;
 export const targetBytes = 8;
 
@@ -88,7 +89,10 @@ export function forgetSpentKeys(batch: Batch, origin: string, seq: number): void
   batch.deleteRange('meta', notesFrom(origin, seq));
 }
 
-/** The keys of the notes that have ended at `nowMs`, or are corrupted. It reads only one other note of each log. */
+/**
+ * The keys of the notes that have ended at `nowMs`, or are corrupted. Stops reading each log at its first note that has
+ * not ended.
+ */
 export function* endedNotes(reader: KeyValueReader, nowMs: number): Generator<Uint8Array> {
   for (let from: Uint8Array | undefined = spentNotes.from; from !== undefined; ) {
     const notes = reader.range('meta', { ...spentNotes, from });
@@ -105,7 +109,7 @@ export function* endedNotes(reader: KeyValueReader, nowMs: number): Generator<Ui
   }
 }
 
-/** A corrupted note counts as none: no other node could repair it, and it would end within minutes anyway. */
+/** A corrupted note is treated as absent: no other node could repair it, and it would end within minutes anyway. */
 function decodeNote(key: Uint8Array, value: Uint8Array): SpentKey | undefined {
   if (value.length <= checksumBytes || value[0] !== format) return undefined;
   const fields = value.subarray(0, -checksumBytes);

@@ -3,7 +3,9 @@ import type { Change, ScannedReader, Table } from '../key-value.ts';
 import { lastKey, successor } from '../keys.ts';
 import { Stripe, stripeKey } from './stripe.ts';
 
-/** Says that all stripes are there, and in which version. Its key follows theirs. */
+/**
+ * Marks that all stripes have been built, and names their format version. Its key sorts after the keys of all stripes.
+ */
 export const completeMark: Change = { table: 'parity', key: Uint8Array.of(0xfe), value: Uint8Array.of(1) };
 
 /**
@@ -12,7 +14,10 @@ export const completeMark: Change = { table: 'parity', key: Uint8Array.of(0xfe),
  */
 const maxCached = 512;
 
-/** Whether a search wants the stripe with a key, or that with the keys just before it. */
+/**
+ * Whether a search wants the stripe that covers a key (`at`), or the stripe that covers the keys just before that key
+ * (`before`).
+ */
 export type Side = 'at' | 'before';
 
 /** Finds the stripes of a database. */
@@ -30,7 +35,10 @@ export class StoredStripes {
     return this.#database.get('parity', completeMark.key)?.[0] === completeMark.value?.[0];
   }
 
-  /** Reads all stripes. Beside a corrupted one, a write may have missed another, and left its outdated version. */
+  /**
+   * Reads all stripes, and returns whether all are intact and in order. A corrupted key can misdirect LMDB's search, so
+   * a write may have left an outdated stripe in place beside the corrupted stripe.
+   */
   areSound(): boolean {
     let previous: Uint8Array = new Uint8Array(0);
     for (const record of this.#database.scan('parity')) {
@@ -76,7 +84,7 @@ export class StoredStripes {
 
   /**
    * Removes a stripe from the cache, and reads it from the database. A write that used the cached version would not
-   * notice a corrupted key of the stored one, and would leave that version behind.
+   * notice a corrupted key of the stored version, and would leave that version behind.
    */
   take(table: Table, key: Uint8Array): Stripe | undefined {
     const cached = this.#cachedOf(table);
@@ -100,7 +108,7 @@ export class StoredStripes {
   }
 }
 
-/** Whether a search has passed this bound of a stripe when it reaches its place. */
+/** Whether a bound of a stripe lies at or before the position that the search wants. */
 function isBehind(bound: Uint8Array, key: Uint8Array, side: Side): boolean {
   const order = compareBytes(bound, key);
   return side === 'at' ? order <= 0 : order < 0;
