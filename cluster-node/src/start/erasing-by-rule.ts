@@ -7,17 +7,17 @@ import { observeRetention } from '../retention/retention-metrics.ts';
 import { removingStaleMessages } from './create-comparison.ts';
 import { pruningEntries } from './create-pruning.ts';
 import { createSweepers } from './create-sweepers.ts';
-import { erasing, type Kept } from './kept.ts';
+import { erasing, type UpkeepParts } from './upkeep-parts.ts';
 
 /**
  * Returns the tasks that erase because of a setting. They run only while most members have this node's settings. They
  * do not get the configuration, so they cannot depend on an option that the members do not compare.
  */
-export function erasingByRule(kept: Kept, metrics: Registry, onProgress: OnProgress): Task[] {
-  const { node, members } = kept;
+export function erasingByRule(parts: UpkeepParts, metrics: Registry, onProgress: OnProgress): Task[] {
+  const { node, members } = parts;
   const tasks = [
-    ...expiringMessages(kept, metrics, onProgress),
-    ...expiringRecords(kept),
+    ...expiringMessages(parts, metrics, onProgress),
+    ...expiringRecords(parts),
     // The rules say which stale messages go without a vote, and without being set aside.
     removingStaleMessages(node.comparison, node),
     pruningEntries(node.pruning),
@@ -25,11 +25,11 @@ export function erasingByRule(kept: Kept, metrics: Registry, onProgress: OnProgr
   return tasks.map((task) => onlyWhile(() => members.settings.mayErase, task));
 }
 
-function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress): Task[] {
-  const { node, queues, members } = kept;
+function expiringMessages(parts: UpkeepParts, metrics: Registry, onProgress: OnProgress): Task[] {
+  const { node, queues, members } = parts;
   const { rules } = members.settings;
   const retention = new Retention({
-    ...erasing(kept),
+    ...erasing(parts),
     rules,
     onProgress,
     work: queues?.checkedWork,
@@ -40,11 +40,11 @@ function expiringMessages(kept: Kept, metrics: Registry, onProgress: OnProgress)
   return rules.all.length > 0 ? [retention] : [];
 }
 
-function expiringRecords(kept: Kept): Task[] {
-  const { node, queues, members } = kept;
+function expiringRecords(parts: UpkeepParts): Task[] {
+  const { node, queues, members } = parts;
   const { pruneAfterSeconds } = members.settings.own;
   const grace = pruneAfterSeconds === undefined ? undefined : { ms: pruneAfterSeconds * 1_000, history: node.pruning };
   // The voters need not be asked: this node knows all groups that were waiting for a message of the common history.
   const work = queues?.work;
-  return createSweepers({ ...erasing(kept), grace, work }, members.settings.rules, queues?.records);
+  return createSweepers({ ...erasing(parts), grace, work }, members.settings.rules, queues?.records);
 }

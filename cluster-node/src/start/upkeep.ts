@@ -12,15 +12,15 @@ import { askingToVerify, refetchingBodies } from './create-comparison.ts';
 import { askingMembers } from './create-members.ts';
 import { measuringRoom } from './create-reserve.ts';
 import { erasingByRule } from './erasing-by-rule.ts';
-import { erasing, type Kept } from './kept.ts';
 import { measuringUsage } from './measure-usage.ts';
 import { reportingCatchUp } from './report-catch-up.ts';
 import type { Startup } from './startup.ts';
+import { erasing, type UpkeepParts } from './upkeep-parts.ts';
 
 /** Returns all that a node does in the background, apart from gossip and the delivery of jobs. */
-export function upkeepOf(startup: Startup, kept: Kept): Task[] {
+export function upkeepOf(startup: Startup, parts: UpkeepParts): Task[] {
   const { config, logger, metrics, progress } = startup;
-  const { data, node, members } = kept;
+  const { data, node, members } = parts;
   const { comparison } = node;
   const { store } = data;
   const { closedLogs } = store.log;
@@ -36,25 +36,25 @@ export function upkeepOf(startup: Startup, kept: Kept): Task[] {
     // In insecure mode, no member can be asked, so every round would read the same hash-only entries in vain.
     ...(config.node.gossip.insecure ? [] : [askingToVerify(comparison, node)]),
 
-    new Eraser({ ...erasing(kept), erasures: store.erasures, wipe: store.wipe }),
+    new Eraser({ ...erasing(parts), erasures: store.erasures, wipe: store.wipe }),
     versionEraser(node, store.erasedVersions),
     lateCopyEraser(node, store.erasures),
-    ...erasingByRule(kept, metrics, progress.note),
+    ...erasingByRule(parts, metrics, progress.note),
     forgettingSpentKeys(store.log, members.clock),
-    ...archiving(startup, kept),
+    ...archiving(startup, parts),
     new Packer({ store: store.log, pack: store.pack }),
     new LogCloser({ replica: node.replica, closedLogs, append: (records) => node.append(records), logger }),
   ];
 }
 
-function archiving({ config, logger, metrics, archiveExpiryPauseMs }: Startup, kept: Kept): Task[] {
-  const { data, node, queues, members } = kept;
+function archiving({ config, logger, metrics, archiveExpiryPauseMs }: Startup, parts: UpkeepParts): Task[] {
+  const { data, node, queues, members } = parts;
   if (data.archived === undefined) return [];
   const { archive, reader, broken } = data.archived;
   const isReadOnly = config.archive.servers.length > 0 && config.archive.s3 !== undefined;
   if (isReadOnly) logger.warn('the archive is read-only until its move to S3 ends with the removal of archive.servers');
   const archiver = new Archiver({
-    ...erasing(kept),
+    ...erasing(parts),
     logger,
     archive,
     broken,

@@ -54,7 +54,7 @@ export class StoredStripes {
   find(table: Table, key: Uint8Array, side: Side = 'at'): Stripe | undefined {
     const cached = this.#cachedOf(table);
     const known = cached[countBefore(cached, key, side)];
-    if (known !== undefined && isBehind(known.from, key, side)) return known;
+    if (known !== undefined && isAtOrBefore(known.from, key, side)) return known;
     const stripe = this.read(table, key, side);
     if (stripe !== undefined && !this.#isWriting) this.#remember(stripe);
     return stripe;
@@ -66,7 +66,7 @@ export class StoredStripes {
     const [record] = this.#database.range('parity', { from, to: lastKey });
     const stripe = record && Stripe.decode(record);
     if (stripe?.table !== table) return undefined;
-    return isBehind(stripe.from, key, side) && !isBehind(stripe.to, key, side) ? stripe : undefined;
+    return isAtOrBefore(stripe.from, key, side) && !isAtOrBefore(stripe.to, key, side) ? stripe : undefined;
   }
 
   /**
@@ -109,7 +109,7 @@ export class StoredStripes {
 }
 
 /** Whether a bound of a stripe lies at or before the position that the search wants. */
-function isBehind(bound: Uint8Array, key: Uint8Array, side: Side): boolean {
+function isAtOrBefore(bound: Uint8Array, key: Uint8Array, side: Side): boolean {
   const order = compareBytes(bound, key);
   return side === 'at' ? order <= 0 : order < 0;
 }
@@ -119,7 +119,7 @@ function countBefore(stripes: readonly Stripe[], key: Uint8Array, side: Side): n
   let high = stripes.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (isBehind(stripes[middle]?.to ?? lastKey, key, side)) low = middle + 1;
+    if (isAtOrBefore(stripes[middle]?.to ?? lastKey, key, side)) low = middle + 1;
     else high = middle;
   }
   return low;

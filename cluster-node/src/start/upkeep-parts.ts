@@ -6,7 +6,7 @@ import type { DataCorruption } from '../store/corruption.ts';
 import type { NodeData } from './open-data.ts';
 
 /** The parts of a node that its background work uses. */
-export interface Kept {
+export interface UpkeepParts {
   readonly data: NodeData;
   readonly node: ClusterNode;
   readonly queues: OpenQueues | undefined;
@@ -14,7 +14,7 @@ export interface Kept {
 }
 
 /** What all tasks need that destroy data. Their clock is never ahead of those of most members. */
-export function erasing({ data, node, members }: Kept) {
+export function erasing({ data, node, members }: UpkeepParts) {
   const onCorruption = (corruption: DataCorruption): void => node.suspect(corruption);
   return { store: data.store.log, hash: nodeTreeHash, clock: members.clock, onCorruption };
 }
