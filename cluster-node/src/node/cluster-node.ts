@@ -57,9 +57,9 @@ export interface Integrity {
   readonly scrubber: Scrubber;
   readonly repairs: Repairs;
   readonly forks: ForkWatch;
-  /** The copies that other nodes have of a segment. */
+  /** Fetches other nodes' replicas of a segment. */
   readonly copies: CopySource;
-  /** Of repairs, and of other long work. */
+  /** The progress of repairs, and of other long-running work. */
   readonly progress: ProgressLog;
 }
 
@@ -104,7 +104,7 @@ export class ClusterNode {
   diskUsage: DiskUsage | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #erasures: ErasureWriter;
-  /** The start on the monotonic clock. */
+  /** When the node started, on the monotonic clock. */
   readonly #startedMs: number;
 
   constructor(parts: ClusterNodeParts) {
@@ -138,8 +138,8 @@ export class ClusterNode {
   }
 
   /**
-   * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `RATE_LIMITED` if too
-   * many writes of the author wait for copies, `PAYLOAD_TOO_LARGE` for a body over the limit, `SCHEMA_MISMATCH`,
+   * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `RATE_LIMITED` if too many
+   * writes of the author wait for replicas, `PAYLOAD_TOO_LARGE` for a body over the limit, `SCHEMA_MISMATCH`,
    * `WRONG_DATE`, and `UNAVAILABLE` if the node does not accept writes.
    */
   async publish(author: string, request: Publication): Promise<PublishOutcome> {
@@ -150,10 +150,10 @@ export class ClusterNode {
     const messages = request.messages.some(namesJobAuthor)
       ? await Promise.all(request.messages.map((message) => withoutFalseAuthor(this, message)))
       : request.messages;
-    // This wait comes last, because the cluster's first schema can arrive during the others.
+    // This wait comes last, because the cluster's first schema can arrive during the other waits.
     if (this.schemas.loading !== undefined) await this.schemas.loading;
     const outcome = await this.driver.publisher.publish(author, { ...request, messages }, admission);
-    // After a pause of this machine, the reports of the copies can be the first sign that its clock is behind.
+    // After a pause of this machine, the replicas' acknowledgements can be the first sign that its clock is behind.
     const earliestMs = this.eligibility.members?.clocks.own.earliestDateMs;
     if (earliestMs !== undefined) requireRightDates(outcome, earliestMs);
     return outcome;
@@ -169,10 +169,10 @@ export class ClusterNode {
   }
 
   /**
-   * Requests that all nodes erase the messages `ids` and their copies (`Views.copiesOf`), also nodes that receive them
-   * later. Once this resolves, this node does not return them any more. Nodes that have or receive any of `versions`
-   * erase them too. If all of `ids` are erased already, it only waits for the copies of that request. Throws like
-   * `publish`.
+   * Requests that all nodes erase the messages `ids` and their duplicates (`Views.copiesOf`), including nodes that
+   * receive these messages later. Once this resolves, this node no longer returns the messages. Nodes that have or
+   * receive any of `versions` erase those versions too. If all of `ids` are erased already, the call only waits until
+   * the earlier request is replicated. Throws like `publish`.
    */
   async erase(
     requester: string,
@@ -185,14 +185,14 @@ export class ClusterNode {
   }
 
   /**
-   * Appends records of the nodes to this node's own log, all or none, in the order of the calls. Resolves with the size
-   * of the log that includes them. Rejects with `DISK_FULL` if there is no room for their `kind`.
+   * Appends internal records to this node's own log, all or none, in the order of the calls. Resolves with the size of
+   * the log that includes them. Rejects with `DISK_FULL` if there is no free space for their `kind`.
    */
   append(records: readonly EntryDraft[], kind = kindByTopic(records), window?: ClockWindow): Promise<number> {
     return this.driver.publisher.append(records, kind, window);
   }
 
-  /** Writes a schema or a revocation, and waits for its copies. Throws like `publish`. */
+  /** Writes a schema or a revocation, and waits until it is replicated. Throws like `publish`. */
   async writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
     this.#requireWritable();
     return this.driver.publisher.writeRecord(record, concern, kindByTopic([record]));
@@ -203,7 +203,9 @@ export class ClusterNode {
     return this.driver.waiters.waitFor(required, timeoutMs);
   }
 
-  /** Returns a test of whether all writes that have begun so far are on this node's disk, or have failed. */
+  /**
+   * Returns a function that tells whether all writes that have begun so far are on this node's disk, or have failed.
+   */
   watchWrites(): () => boolean {
     const { nextTicket } = this.driver.publisher;
     return () => (this.replica.oldestUnflushedTicket ?? nextTicket) >= nextTicket;
@@ -219,7 +221,7 @@ export class ClusterNode {
     return reportMembers(this.replica, this.#ownReport());
   }
 
-  /** Returns the members, and the reasons why this node cannot communicate with others. */
+  /** Returns the members, and the reasons why this node cannot communicate with other nodes. */
   membership(): MembersResponse {
     return reportMembership(this.replica, this.#ownReport(), this.#parts.clock.monotonicMs());
   }
@@ -259,7 +261,7 @@ export class ClusterNode {
     return { node: this.name, root: toHex(this.replica.flushed.root()), heads };
   }
 
-  /** Returns the newest flushed head of an origin. Undefined if this node has no entries of it. */
+  /** Returns the newest flushed head of an origin. Undefined if this node has no entries of that origin. */
   head(origin: string): SignedHead | undefined {
     return this.replica.flushed.head(origin);
   }
@@ -292,7 +294,7 @@ export class ClusterNode {
     return this.eligibility.whyIneligible('accept')?.found;
   }
 
-  /** Reports corrupted data that a read found. The node examines it, takes it out of service and repairs it. */
+  /** Reports corrupted data that a read found. The node examines the data, takes it out of service and repairs it. */
   suspect(corruption: DataCorruption): void {
     this.integrity.scrubber.suspect(corruption);
   }
@@ -306,7 +308,7 @@ export class ClusterNode {
     return this.integrity.repairs.repair(request);
   }
 
-  /** Returns every fork that this node remembers, open ones first. */
+  /** Returns every fork that this node remembers, open forks first. */
   forks(): readonly Fork[] {
     return this.integrity.forks.list();
   }
@@ -323,7 +325,7 @@ export class ClusterNode {
   #requireWritable(): void {
     const ineligible = this.eligibility.whyIneligible('accept');
     if (ineligible === undefined) return;
-    // A disk has errors of its own, and may still take revocations and erasures.
+    // Disk trouble has its own error codes. A disk that is merely full may still take revocations and erasures.
     if (ineligible.reason === 'disk-trouble') this.#requireDisk();
     else throw new GrapevineError('UNAVAILABLE', ineligible.found, { retryAfterSeconds: 1 });
   }
@@ -360,7 +362,7 @@ export class ClusterNode {
   }
 }
 
-/** How records count for the disk's reserve if their writer does not say. */
+/** The kind of write as which records are charged to the disk's reserve, if their writer names no kind. */
 function kindByTopic(records: readonly EntryDraft[]): WriteKind {
   if (records.every(({ topic }) => topic === revocationsTopic)) return 'revocation';
   return records.every(({ topic }) => topic === closedLogsTopic) ? 'upkeep' : 'new';

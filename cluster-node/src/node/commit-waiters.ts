@@ -2,8 +2,9 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 
 /**
- * Maximum number of reads that wait for this node to catch up. A further read ends the longest wait, because an
- * ordinary one takes milliseconds, and a caller whose token no node reaches must not keep the others from waiting.
+ * Maximum number of reads that wait for this node to catch up. At the limit, a new read ends the longest wait. An
+ * ordinary wait takes milliseconds, and a caller whose token no node ever reaches must not keep other reads from
+ * waiting.
  */
 const maxWaiters = 10_000;
 

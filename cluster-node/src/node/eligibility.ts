@@ -4,48 +4,64 @@ import type { Ineligibility, IneligibilityReason } from '@grapevine/shared/contr
 
 /** What a node has found by asking the other members. */
 export interface MemberFacts {
-  /** Whether it is about to compare its clock with theirs, after its start or a jump of the clock. */
+  /**
+   * Whether this node is about to compare its clock with the other members' clocks, after its start or a jump of its
+   * clock.
+   */
   readonly isComparingClock: boolean;
-  /** By how much its clock is ahead, in milliseconds; negative if it is behind. Undefined unless they contradict it. */
+  /**
+   * By how much the local clock is ahead, in milliseconds; negative if it is behind. Undefined unless the other members
+   * contradict the local clock.
+   */
   readonly clockWrongByMs: number | undefined;
-  /** Whether it waits for their first responses. */
+  /** Whether this node waits for the first responses of the other members. */
   readonly isAsking: boolean;
-  /** Whether its retention rules are those that most members have, or last had. */
+  /** Whether this node's retention rules are the rules that most members have, or last had. */
   readonly hasSharedRules: boolean;
-  /** A sentence that says why it erases nothing by rule. Undefined while most members have all its settings. */
+  /** A sentence that says why this node erases nothing by rule. Undefined while most members have all its settings. */
   readonly erasingPause: string | undefined;
-  /** Members whose voters could form a majority apart from its own. Empty if more members agree with it. */
+  /**
+   * Members whose list of voters could form a majority that does not overlap with a majority of this node's list. Empty
+   * if most members agree with this node.
+   */
   readonly otherVoters: readonly string[];
-  /** Reachable members that have had entries since their first response, which it still lacks. */
+  /** Reachable members whose first response listed entries that this node is still missing. */
   readonly ahead: readonly string[];
 }
 
 /** What a node has yet to compare with the other members. */
 export interface ComparisonFacts {
   readonly hasUnverifiedEntries: boolean;
-  /** Whether it may keep messages whose erasure it has missed. */
+  /** Whether this node may still store messages whose erasure it has missed. */
   readonly blocksOwnership: boolean;
 }
 
 /** Facts are read only as far as they are needed, so getters keep the cost for a publish small. */
 export interface EligibilityFacts {
-  /** Why it does not write to its log at all, such as that it is stopping. */
+  /** Why this node does not write to its log at all, for example because it is stopping. */
   readonly outOfService: string | undefined;
   readonly diskTrouble: string | undefined;
-  /** These two are undefined if nodes do not call each other. */
+  /** `members` and `comparison` are undefined if nodes do not call each other. */
   readonly members: MemberFacts | undefined;
   readonly comparison: ComparisonFacts | undefined;
   readonly isAtReserve: boolean;
-  /** By how much its next entry would be dated later than other nodes follow, in milliseconds. */
+  /**
+   * By how much the timestamp of this node's next entry would exceed what other nodes' clocks follow, in milliseconds.
+   */
   readonly datesAheadMs: number;
   /** See `QueueFacts.isSlow`. */
   readonly isSlow: boolean;
 }
 
-/** One node cannot tell whether the others are gone or it is cut off, so it does not advise to forget them. */
+/**
+ * A node cannot tell whether the other members are gone or it is cut off itself, so it never advises forgetting them.
+ */
 const ifAbsent = 'start the members that are down';
 
-/** Returns why a node is not eligible for a duty; undefined if it is. A node that may not accept may not own either. */
+/**
+ * Returns why a node is not eligible for a duty; undefined if it is. A node that may not accept messages may not own
+ * slots either.
+ */
 export function whyIneligible(duty: 'accept' | 'own', facts: EligibilityFacts): Ineligibility | undefined {
   const untrusted = serviceFault(facts) ?? clockFault(facts.members);
   if (duty === 'accept') return untrusted ?? diskFault(facts);
@@ -128,7 +144,7 @@ function writingFault({ isAtReserve, datesAheadMs }: EligibilityFacts): Ineligib
   return lastResort('dates-ahead', found, `wait for ${roughly(datesAheadMs / 1_000)}, until its clock has caught up`);
 }
 
-/** This covers every cause that makes an owner wait, so none of them needs a reason of its own. */
+/** This check covers every cause that makes an owner wait, so no such cause needs a separate reason. */
 function lackOfProgress({ isSlow }: EligibilityFacts): Ineligibility | undefined {
   if (!isSlow) return undefined;
   const found = 'This node takes much longer than other voters to exchange entries with a majority.';
@@ -139,7 +155,10 @@ function ineligible(reason: IneligibilityReason, found: string, remedy: string |
   return { reason, found, remedy, isLastResort: false };
 }
 
-/** Such a node decides nothing wrongly. Without another owner, it lets workers finish their jobs, which frees space. */
+/**
+ * A node that is ineligible for such a reason still makes no wrong decisions. If no voter is eligible, the node keeps
+ * its slots and lets workers finish their jobs, which frees space.
+ */
 function lastResort(reason: IneligibilityReason, found: string, remedy: string | null = null): Ineligibility {
   return { reason, found, remedy, isLastResort: true };
 }

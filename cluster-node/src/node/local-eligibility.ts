@@ -10,11 +10,14 @@ import type { QueueFacts } from './queue-facts.ts';
 import type { ReplicaDriver } from './replica-driver.ts';
 
 /**
- * For how long a disk counts as full after it has room again, in milliseconds. Retention frees a little every second,
- * and slots should not move back and forth as often.
+ * For how long a disk is still treated as full after it has free space again, in milliseconds. Retention frees a little
+ * every second, and slots should not move back and forth as often.
  */
 const reserveHoldMs = 5_000;
-/** A clock that follows those of others stays within `maxForwardMs`. The rest allows for small corrections by NTP. */
+/**
+ * A clock that follows the clocks of other nodes stays within `maxForwardMs`. The rest allows for small corrections by
+ * NTP.
+ */
 const maxLeadMs = maxForwardMs + 1_000;
 
 export interface LocalEligibilityParts {
@@ -31,8 +34,8 @@ export class LocalEligibility implements EligibilityFacts {
   readonly members: Members | undefined;
   readonly comparison: Comparison | undefined;
   /**
-   * `compared`: this node has heard from the other members, which may have changed its eligibility. `clocksDiffer`: it
-   * should ask them for their times.
+   * `compared`: this node has heard from the other members, which may have changed its eligibility. `clocksDiffer`:
+   * this node should ask the members for their times.
    */
   readonly events = new EventEmitter<{ compared: []; clocksDiffer: [] }>();
   readonly #driver: ReplicaDriver;

@@ -32,14 +32,14 @@ export interface NodeStore {
   readonly revocations: LoggedRevocations;
   /** Origins whose head or tree was corrupted and has been rebuilt. */
   readonly recovered: readonly string[];
-  /** Waits for pending commits, then releases the directory. */
+  /** Waits for pending commits, then releases the data directory. */
   close(): Promise<void>;
 }
 
 export interface OpenDatabase {
   /** Takes all reads and writes. */
   readonly data: KeyValueStore & Pick<JournaledKeyValue, 'space' | 'wipe' | 'pack'>;
-  /** Tells what takes the space. */
+  /** Reports what occupies the disk space. */
   readonly database: Pick<LmdbKeyValue, 'usedBytes' | 'reusableBytes' | 'sizes'>;
   /** Checks the records below `data`. */
   readonly parity: ParityCheck;
@@ -47,7 +47,7 @@ export interface OpenDatabase {
   release(): void;
 }
 
-/** Repairs and converts what a database has, and reads its logs. Throws like `openNodeStore`. */
+/** Repairs and converts the data in a database, and reads its logs. Throws like `openNodeStore`. */
 export async function nodeStoreOn(
   { data, database, parity, release }: OpenDatabase,
   clock: Clock,

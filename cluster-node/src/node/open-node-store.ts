@@ -18,7 +18,10 @@ import { checkSchema } from '../store/schema.ts';
 import { type StoreObserver, silentObserver } from '../store/store-observer.ts';
 import { type NodeStore, nodeStoreOn } from './node-store.ts';
 
-/** After a crash, a node cannot start without its journal. So it does not wait for a write to notice the loss. */
+/**
+ * After a crash, a node cannot start without its journal. So the node checks this often whether its files still exist,
+ * instead of waiting for a write to notice their loss.
+ */
 const checkFilesMs = 10_000;
 
 /**
@@ -62,7 +65,7 @@ async function warnOfCrash(dataDir: string, logger: Logger): Promise<void> {
   await flushLog(logger);
 }
 
-/** Gives each kind of corruption the command for this directory. */
+/** Replaces the general advice in a `DATA_DAMAGED` error by the rebuild command for this directory. */
 function withAdvice(error: unknown, dataDir: string): unknown {
   if (!(error instanceof GrapevineError) || error.code !== 'DATA_DAMAGED') return error;
   const finding = error.message.replace(` ${rebuildAdvice()}`, '');

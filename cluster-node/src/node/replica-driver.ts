@@ -26,11 +26,14 @@ interface NodeEvents {
   forkSuspected: [peer: string];
   /** See `resumeLog`. */
   logReplaced: [origin: string, adopted: readonly CheckedSegment[]];
-  /** The node has stopped writing for good, and needs a new origin. */
+  /** The node has stopped writing permanently, and needs a new origin. */
   retired: [reason: string];
 }
 
-/** Shorter times without room for copies come from bursts, and do not count as a stall, in milliseconds. */
+/**
+ * Only a longer time without free space for replicated segments is a stall, in milliseconds. Shorter times come from
+ * bursts.
+ */
 const shortestStallMs = 2_000;
 const stallReason = 'It copies no messages of other nodes until there is free space.';
 
@@ -65,7 +68,7 @@ export class ReplicaDriver {
   #stopping = false;
   #retired: string | undefined;
   #hasRoom = true;
-  /** Monotonic time since which this node has been behind without room for copies. */
+  /** Monotonic time since which this node has been behind without free space for other nodes' segments. */
   #stalledSinceMs: number | undefined;
 
   constructor(parts: ReplicaDriverParts) {
@@ -81,8 +84,8 @@ export class ReplicaDriver {
       reserve: parts.reserve,
       step: (event) => this.#step(event),
       after: (delayMs, run) => {
-        // Node keeps its list of such timers when the last one is cleared, and need not build another for the next
-        // publish.
+        // With `unref`, Node.js keeps its list of timers of this duration when the last timer is cleared, and need not
+        // build a new list for the next publish.
         const timer = clock.setTimer(run, delayMs).unref();
         return () => timer.close();
       },
@@ -115,15 +118,15 @@ export class ReplicaDriver {
   }
 
   /**
-   * Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit of it may be
-   * in progress.
+   * Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit to that log
+   * may be in progress.
    */
   resumeLog(origin: string, adopted: readonly CheckedSegment[]): void {
     this.#step({ type: 'log-replaced', origin });
     this.events.emit('logReplaced', origin, adopted);
   }
 
-  /** Stops writing to this node's log for good. Publishes are rejected with `reason`. */
+  /** Stops writing to this node's log permanently. Publishes are rejected with `reason`. */
   retire(reason: string): void {
     if (this.#retired !== undefined) return;
     this.#retired = reason;
@@ -131,7 +134,7 @@ export class ReplicaDriver {
     this.events.emit('retired', reason);
   }
 
-  /** For how long this node has been behind its peers without room to copy their logs; undefined if it is not. */
+  /** For how long this node has been behind its peers without free space to copy their logs; undefined if it is not. */
   get stalledMs(): number | undefined {
     const ms = this.#stalledSinceMs === undefined ? 0 : this.#parts.clock.monotonicMs() - this.#stalledSinceMs;
     return ms > shortestStallMs ? ms : undefined;
@@ -180,7 +183,7 @@ export class ReplicaDriver {
   }
 
   /**
-   * Sets a timer only if it is due earlier than the current one. A timer that fires too early is harmless, and a new
+   * Sets a timer only if it is due earlier than the current timer. A timer that fires too early is harmless, and a new
    * timer for every datagram would cost more than most datagrams do.
    */
   #scheduleWake(atMs: number, nowMs: number): void {

@@ -5,12 +5,12 @@ import { Counter, Histogram, type Registry } from '@prometheus-io/client';
 import type { Logger } from 'pino';
 import type { StoreObserver } from '../store/store-observer.ts';
 
-/** Seconds, from the fastest disks to one that hangs. */
+/** Histogram buckets in seconds, from the fastest disks to a disk that hangs. */
 const buckets = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5, 30];
 
 /**
- * Time after which a disk with an unfinished write counts as failed, in milliseconds. A busy disk needs far less, and
- * clients wait longer.
+ * Time after which a disk with an unfinished write is treated as failed, in milliseconds. A busy disk needs far less,
+ * and clients wait longer.
  */
 const defaultStallMs = 10_000;
 

@@ -3,9 +3,9 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import type { EntryDraft } from '../log/entry-draft.ts';
 
 export type Admitted =
-  /** All messages have room. Call `end` once they are written, or have failed. */
+  /** All messages fit within the limits. Call `end` once they are written, or their write has failed. */
   | { readonly end: () => void }
-  /** Those with the indexes `refused` have none, so nothing may be written. */
+  /** The messages with the indexes `refused` exceed a limit, so no message may be written. */
   | { readonly refused: readonly number[]; readonly error: GrapevineError };
 
 /** A new message that has passed all rules. Call `end` once it is written, or is not going to be. */
@@ -15,8 +15,8 @@ export interface AdmittedDraft {
 }
 
 /**
- * Decides whether there is room for the new messages of a publish. Both methods return undefined if they have nothing
- * to do.
+ * Decides whether the new messages of a publish fit within the limits on unsettled jobs. Both methods return undefined
+ * if they have nothing to do.
  */
 export interface Admission {
   /** Resolves when `admit` can decide about these messages. Never rejects. */

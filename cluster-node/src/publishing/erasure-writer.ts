@@ -14,7 +14,7 @@ import { type KnownEntry, knownEntry, type Publisher, type PublishOutcome, type 
 const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };
 
 /**
- * Writes the records that erase messages. It writes none for messages that are erased already, or are being erased:
+ * Writes the records that erase messages. Writes no record for messages that are erased already, or are being erased:
  * these records count against no quota, so repeated requests could otherwise grow the log without a limit.
  */
 export class ErasureWriter {
@@ -30,7 +30,10 @@ export class ErasureWriter {
     this.#agreedClock = agreedClock;
   }
 
-  /** See `ClusterNode.erase`. The results describe the records that erase the messages, be they new or old. */
+  /**
+   * See `ClusterNode.erase`. The results describe the records that erase the messages, whether this call or an earlier
+   * call wrote them.
+   */
   async erase(
     requester: string,
     ids: readonly string[],
@@ -56,7 +59,7 @@ export class ErasureWriter {
     const messages = withCopies(this.#views, ids);
     const ends = messages.flatMap(({ id }) => endRecord(this.#views, requester, id) ?? []);
     const kind = erasureKind(this.#views, messages);
-    // The erasure follows them in the same log, so every node that has it has them too.
+    // The erasure follows these records in the same log, so every node that has the erasure has these records too.
     const records = [...ends, ...versions.map(versionsRecord)];
     await Promise.all(records.map((record) => this.#publisher.writeRecord(record, onOwnDisk, kind)));
     const erasure = erasureRecords(this.#views, requester, messages, this.#agreedClock.wallMs());
@@ -65,9 +68,9 @@ export class ErasureWriter {
 }
 
 /**
- * Returns what a request to erase the messages `ids` has to name: they and their copies. A copy has the same text, and
- * would be shown as soon as the message that hides it is erased. There is at most one for each node that accepted the
- * message.
+ * Returns what a request to erase the messages `ids` has to name: these messages and their duplicates. A duplicate has
+ * the same text, and would be shown as soon as the message that hides it is erased. There is at most one duplicate per
+ * node that accepted the message.
  */
 export function withCopies(views: Views, ids: readonly string[]): ErasedMessage[] {
   const all = new Set(ids.flatMap((id) => views.copiesOf(id)));
@@ -75,8 +78,8 @@ export function withCopies(views: Views, ids: readonly string[]): ErasedMessage[
 }
 
 /**
- * Returns the records that erase `messages`. The first one is for the copies that this node does not have. A message
- * that cannot be read here has no known key, so only its id is erased.
+ * Returns the records that erase `messages`. The first record names the idempotency keys, and so covers duplicates that
+ * this node does not have. A message that cannot be read here has no known key, so only its id is erased.
  */
 function erasureRecords(
   views: Views,
@@ -91,10 +94,15 @@ function erasureRecords(
   return [keyRecord(requester, { keys, erasedAtMs: Math.floor(nowMs) }), byId];
 }
 
-/** What an erasure takes at most for each message that it names: its part of the record, a signature and indexes. */
+/**
+ * The most disk space that an erasure takes per message that it names: its part of the record, a signature and indexes.
+ */
 const bytesPerMessage = 2_048;
 
-/** Returns how an erasure counts for the disk's reserve. One that erases nothing is only more data. */
+/**
+ * Returns the kind of write as which an erasure is charged to the disk's reserve. An erasure that erases nothing is
+ * only more data.
+ */
 function erasureKind(views: Views, messages: readonly ErasedMessage[]): WriteKind {
   const stored = messages.flatMap(({ id }) => views.message(id)?.entry ?? []);
   // A late copy cannot be read, but has a known topic, and no record names it yet.

@@ -40,9 +40,9 @@ export function withoutForbiddenAuthor(identity: Identity, message: Draft): Draf
 }
 
 /**
- * Removes `grapevine-job-author` unless the message is the unchanged copy of a dead letter of its group. It is no
- * error, because workers and bridges publish messages with the headers of others. Throws `NOT_FOUND` if this node has
- * no such dead letter.
+ * Removes `grapevine-job-author` unless the message is the unchanged copy of a dead letter of its group. A false header
+ * is not an error, because workers and bridges publish messages with the headers of other messages. Throws `NOT_FOUND`
+ * if this node has no such dead letter.
  */
 export async function withoutFalseAuthor({ views, bodies }: Stored, message: Draft): Promise<Draft> {
   if (!namesJobAuthor(message)) return message;
@@ -50,7 +50,7 @@ export async function withoutFalseAuthor({ views, bodies }: Stored, message: Dra
   const group = message.headers[groupHeader];
   if (id === undefined || group === undefined || message.key !== undefined) return withoutAuthor(message);
   const stored = views.message(id);
-  // A message of another topic has to look like a missing one, because the caller may be unable to read it.
+  // A message of another topic has to look like a missing message, because the caller may be unable to read it.
   const [letter] = stored?.entry.topic === deadLetterTopic(group) ? await bodies.complete([stored]) : [];
   if (letter === undefined) {
     throw new GrapevineError('NOT_FOUND', `The dead letter ${id} was erased, or has not reached this node yet.`);
@@ -62,7 +62,7 @@ function isCopy(message: Draft, group: string, { entry }: CompleteEntry): boolea
   const { topic, headers } = redrivenCopy(group, entry);
   const hasHeader = ([name, value]: readonly [string, string]): boolean =>
     message.headers[name] === value ||
-    // If the group of the dead letters is ordered across authors, it delivers them with this key.
+    // If the group of the dead letters is ordered across authors, that group delivers the letters with this key.
     (name === jobKeyHeader && message.headers[name] === writtenKey(value));
   return (
     message.topic === topic &&

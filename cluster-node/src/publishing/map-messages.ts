@@ -2,8 +2,9 @@ import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
 /**
- * Applies a rule to each message of a publish, and throws the first refusal with the rest as its extension `others`.
- * A sender that learnt of one at a time would send the remaining messages again for each.
+ * Applies a rule to each message of a publish, and throws the first refusal with the other refusals in its extension
+ * `others`. If a sender learnt of only one refusal per request, it would send the remaining messages again for each
+ * refusal.
  */
 export function mapMessages<Message, Result>(
   messages: readonly Message[],
@@ -15,7 +16,7 @@ export function mapMessages<Message, Result>(
     try {
       results.push(rule(message, index));
     } catch (error) {
-      // After a failure of this node, the sender has to try another one with all messages, to keep their order.
+      // After a failure of this node, the sender has to try another node with all messages, to keep their order.
       if (!(error instanceof GrapevineError && error.status < 500 && 'message' in error.extensions)) throw error;
       refusals.push(error);
     }

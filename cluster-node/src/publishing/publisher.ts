@@ -39,15 +39,15 @@ interface PendingMessage {
 /** Messages that were published before, and how many nodes have them. */
 type Repeated = SettledOutcome & { readonly messages: readonly KnownEntry[] };
 
-/** What publishing the messages of a request takes. */
+/** What has to be done to publish the messages of a request. */
 interface Plan {
   /** The messages to write. */
   readonly drafts: EntryDraft[];
   /** The indexes in `drafts` by claim; see `claimOf`. */
   readonly claims: Map<string, number>;
-  /** Messages of earlier requests whose idempotency keys this one repeats. */
+  /** Messages of earlier requests whose idempotency keys this request repeats. */
   readonly earlier: (KnownEntry | PendingMessage)[];
-  /** For each message of the request, the one that its result describes. */
+  /** For each message of the request, where to find the message that its result describes. */
   readonly sources: { readonly list: 'drafts' | 'earlier'; readonly index: number; readonly duplicate: boolean }[];
 }
 
@@ -58,8 +58,8 @@ export type WriteConcern = Pick<PublishRequest, 'acks' | 'timeoutMs'>;
 /** A request that has passed `publishRequestSchema`. */
 export interface Publication extends PublishRequest {
   /**
-   * Whether a reused idempotency key may return its first message, which is in `topic`. If not, the publish fails with
-   * `FORBIDDEN`. Default: true for every topic.
+   * Whether a reused idempotency key may return the earlier message with that key, which is in `topic`. If not, the
+   * publish fails with `FORBIDDEN`. Default: true for every topic.
    */
   readonly mayRepeat?: (topic: string) => boolean;
 }
@@ -86,7 +86,10 @@ export interface PublisherParts {
     /** Returns the message with the content type under which it is stored. */
     withStoredType(message: Draft): Draft;
   };
-  /** Every entry of this node's log passes it. Absent if the store has no disk; see `DiskReserve`. */
+  /**
+   * Admits every entry of this node's log against the free disk space. Absent if the store has no disk; see
+   * `DiskReserve`.
+   */
   readonly reserve?: { admit(kind: WriteKind, lengths: readonly number[]): () => void } | undefined;
   /** Passes an event to the replica. */
   readonly step: (event: ReplicaEvent) => void;
@@ -102,17 +105,17 @@ const diskTimeoutMs = 15_000;
 
 /**
  * Longest wait for acknowledgements of another node's message that turned out to own the key, in milliseconds. Two
- * nodes already have it; the next rounds of gossip report the others.
+ * nodes already have that message; the next rounds of gossip report the other replicas.
  */
 const ownerHoldersMs = 1_000;
 
 /**
- * Writes that wait for copies on other nodes: about as many as arrive in a second. Each step of the replica checks all
- * of them.
+ * The most writes that may wait for replicas on other nodes: about as many as arrive in a second. Each step of the
+ * replica checks all of them.
  */
 const maxWaitsForCopies = 4_096;
 
-/** Accepts publishes, recognises repeated ones by their idempotency keys, and waits for the replica's results. */
+/** Accepts publishes, recognises repeated publishes by their idempotency keys, and waits for the replica's results. */
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
@@ -127,7 +130,7 @@ export class Publisher {
     this.#parts = parts;
   }
 
-  /** Writes that begin from now on get this ticket, or a higher one. */
+  /** Writes that begin from now on get this ticket, or a higher ticket. */
   get nextTicket(): number {
     return this.#nextTicket;
   }
@@ -149,7 +152,7 @@ export class Publisher {
     return { draft, end: () => admitted?.end() };
   }
 
-  /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
+  /** Writes an internal record, which is not a message, and waits for other nodes like `publish`. */
   writeRecord(record: EntryDraft, concern: WriteConcern, kind: WriteKind = 'new'): Promise<PublishOutcome> {
     return this.writeRecords(record.author, [record], concern, kind);
   }
@@ -166,8 +169,8 @@ export class Publisher {
   }
 
   /**
-   * Counts a write of `principal` as waiting for copies, until the result is disposed. Call it before anything is
-   * written, because it throws `RATE_LIMITED` or `OVERLOADED` if too many wait.
+   * Counts a write of `principal` as waiting for replicas, until the result is disposed. Call it before anything is
+   * written, because it throws `RATE_LIMITED` or `OVERLOADED` if too many writes wait.
    */
   reserveWait(principal: string, { acks }: WriteConcern): Disposable | undefined {
     return acks === 1 ? undefined : { [Symbol.dispose]: this.#waitsForCopies.take(principal) };
@@ -185,7 +188,7 @@ export class Publisher {
 
   /**
    * Appends entries to this node's own log, all or none, in the order of the calls, even if their idempotency keys are
-   * known. Resolves with the size that includes them.
+   * known. Resolves with the size of the log that includes the entries.
    */
   async append(drafts: readonly EntryDraft[], kind: WriteKind = 'new', window?: ClockWindow): Promise<number> {
     for (const draft of drafts) requirePublishable(draft);
@@ -260,7 +263,7 @@ export class Publisher {
         if (owner !== undefined) return { list: 'earlier', index: earlier.push(owner) - 1, duplicate: true };
       }
       const index = drafts.push(draftOf(message, i)) - 1;
-      // A refused message claims nothing, so that a later one with its key is checked in the same request.
+      // A refused message claims nothing, so that a later message with the same key is checked in the same request.
       if (claim !== undefined) claims.set(claim, index);
       return { list: 'drafts', index, duplicate: false };
     });
@@ -269,7 +272,7 @@ export class Publisher {
 
   /**
    * Applies the rules of this node and of the topic. An error has the message's `index`, so that the sender can leave
-   * it out.
+   * that message out.
    */
   #draftOf(author: string, message: Draft, index: number): EntryDraft {
     try {
@@ -290,7 +293,7 @@ export class Publisher {
     }
   }
 
-  /** Rejects with `DISK_FULL` if there is no room for this kind of write. */
+  /** Rejects with `DISK_FULL` if there is no free space for this kind of write. */
   #submit(
     drafts: readonly EntryDraft[],
     kind: WriteKind,
@@ -329,8 +332,8 @@ export class Publisher {
   }
 
   /**
-   * Replaces each message that has lost its idempotency key by the one that owns it. Another node may have accepted the
-   * same key at the same time; every node then shows only the first of these messages in topic order.
+   * Replaces each message that has lost its idempotency key by the message that owns the key. Another node may have
+   * accepted the same key at the same time; every node then shows only the first of these messages in topic order.
    */
   async #withOwners(
     author: string,
@@ -379,7 +382,7 @@ export class Publisher {
     return new Promise((resolve, reject) => this.#open.set(ticket, { resolve, reject }));
   }
 
-  /** Makes later publishes with the same keys wait for this one. */
+  /** Makes later publishes with the same keys wait for this publish. */
   #claim(claims: Plan['claims'], drafts: Plan['drafts'], written: Promise<SettledOutcome>): void {
     for (const [claim, index] of claims) this.#pending.set(claim, { written, index, topic: at(drafts, index).topic });
     const release = (): void => {
@@ -390,8 +393,8 @@ export class Publisher {
 
   /**
    * Publishes from two turns of the event loop reach the replica together, and so share a commit. Clients that got
-   * their responses together send their next requests together, but the first of these takes longer to handle than the
-   * others to arrive.
+   * their responses together send their next requests together, and the other requests arrive while the node handles
+   * the first.
    */
   #enqueue(order: PublishOrder): void {
     if (this.#queue.length === 0) setImmediate(() => setImmediate(() => this.#flush()));
@@ -425,7 +428,10 @@ export class Publisher {
 const nothingNew: SettledOutcome = { placements: [], heldBy: 1, acknowledged: true, keysSettled: true };
 const nothingRepeated: Repeated = { ...nothingNew, messages: [] };
 
-/** Adds the indexes that refused drafts have in their request to an error, so that the sender can leave them out. */
+/**
+ * Adds to an error the indexes that the refused messages have in their request, so that the sender can leave these
+ * messages out.
+ */
 function namingMessages(error: GrapevineError, refused: readonly number[], sources: Plan['sources']): GrapevineError {
   const { code, message, retryAfterSeconds = 1 } = error;
   const messages = sources.flatMap(({ list, index }, i) => (list === 'drafts' && refused.includes(index) ? [i] : []));

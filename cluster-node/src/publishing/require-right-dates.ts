@@ -3,8 +3,8 @@ import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { PublishOutcome } from './publisher.ts';
 
 /**
- * Throws `WRONG_DATE` if a new message is dated before `earliestMs`. The error is final, because a retry would be
- * acknowledged as a duplicate of that message.
+ * Throws `WRONG_DATE` if a new message has a timestamp before `earliestMs`. The error is final, because a retry would
+ * be acknowledged as a duplicate of that message.
  */
 export function requireRightDates({ results }: PublishOutcome, earliestMs: number): void {
   if (results.every(({ duplicate, hlc }) => duplicate || hlcHexMs(hlc) >= earliestMs)) return;

@@ -5,8 +5,8 @@ import { revocationIn } from '../views/records/revocation-record.ts';
 import { signOuts } from './sign-outs.ts';
 
 /**
- * What a node that prunes erases: sign-outs, and the revocations of operators that have been obsolete for the whole
- * grace period. A clock that is wrong by less than that loses no ban.
+ * The revocations that a node with pruning erases: sign-outs, and the revocations of operators that have been obsolete
+ * for the whole grace period. A clock that is wrong by less than the grace period loses no ban.
  */
 export function expiredRevocations(grace: GracePeriod): ExpiringRecords {
   return {

@@ -4,8 +4,8 @@ import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import { z } from 'zod';
 
 /**
- * How long a revocation lasts if the caller does not say when the tokens expire. Too short, and they would become valid
- * again.
+ * How long a revocation lasts if the caller does not say when the tokens expire. If this time were too short, the
+ * tokens would become valid again.
  */
 const defaultLifetimeMs = 365 * 24 * 3_600_000;
 /**
@@ -41,7 +41,7 @@ export function requestedRevocation(request: RevokeRequest, nowMs: number): Revo
   return { kind: 'principal', id, issuedUntilMs, expiresMs };
 }
 
-/** The signature needs no check: revoking a forged token harms no other. */
+/** The signature needs no check: revoking a forged token harms no other token. */
 function expiryOf(token: string): number {
   const payload = /^[\w-]+\.([\w-]+)\.[\w-]+=*$/.exec(token)?.[1] ?? '';
   try {

@@ -18,10 +18,11 @@ import type { LoggedRevocations, RevocationCounts } from '../views/records/logge
 import { revocationRecord } from '../views/records/revocation-record.ts';
 import { requestedRevocation } from './requested-revocation.ts';
 
-/** Revocations in one response to a gateway: 100 KB of usual ones, and less than 1 MB. */
+/** Revocations in one response to a gateway: usually 100 KB, and always less than 1 MB. */
 const pageSize = 1_000;
 /**
- * Requests that wait for revocations: one for each worker of each gateway. Further ones get their response immediately.
+ * Requests that wait for revocations: one per worker of each gateway. Additional requests get their response
+ * immediately.
  */
 const maxWaiting = 10_000;
 
@@ -29,7 +30,10 @@ interface RevocationPorts {
   /** Appends a record to the node's log. */
   write(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome>;
   members(): readonly Member[];
-  /** Whether the node may lack revocations, as it does with a new disk, or with one that has no room for copies. */
+  /**
+   * Whether the node may be missing revocations, as with a new disk, or with a disk that has no space for other nodes'
+   * segments.
+   */
   isFarBehind(): boolean;
   readonly clock: Clock;
 }
@@ -47,8 +51,8 @@ export class Revocations {
   }
 
   /**
-   * Waits a moment for the other live nodes to store it. Throws `INVALID_ARGUMENT`, `TOO_MANY_REVOCATIONS`, and like a
-   * publish.
+   * Writes a revocation, and waits a moment for the other live nodes to store it. Throws `INVALID_ARGUMENT`,
+   * `TOO_MANY_REVOCATIONS`, and the errors of a publish.
    */
   async revoke(author: string, request: RevokeRequest): Promise<RevokeResponse> {
     const atMs = this.#ports.clock.wallMs();
@@ -70,9 +74,9 @@ export class Revocations {
   }
 
   /**
-   * Returns the revocations that follow `after`. If there are none, waits for the next one, for `waitMs` or until
-   * `signal` is aborted. Throws `NOT_YET` while the node is far behind, because a gateway would take its list for the
-   * whole one.
+   * Returns the revocations that follow `after`. If there are none, waits for the next revocation, for `waitMs` or
+   * until `signal` is aborted. Throws `NOT_YET` while the node is far behind, because a gateway would mistake this
+   * node's list for the complete list.
    */
   async follow({ after, waitMs }: FollowRequest, signal: AbortSignal): Promise<FollowResponse> {
     if (this.#ports.isFarBehind()) throw new GrapevineError('NOT_YET', 'This node is catching up with the others.');
@@ -96,7 +100,10 @@ export class Revocations {
     for (const wake of this.#waiting) wake();
   }
 
-  /** Requests that run at the same time, or at several nodes, can exceed a limit by their number. */
+  /**
+   * Concurrent requests, also at several nodes, can all pass this check. So a limit can be exceeded by the number of
+   * such requests.
+   */
   #requireRoom(author: string, { kind }: Revocation, nowMs: number): void {
     if (reachedLimit(this.#logged.counts, kind, author) === undefined) return;
     this.#logged.dropObsolete(nowMs);
@@ -105,7 +112,7 @@ export class Revocations {
   }
 }
 
-/** Describes the limit that leaves no room for a further revocation; undefined if there is room. */
+/** Describes the limit that an additional revocation would exceed; undefined if there is no such limit. */
 function reachedLimit(
   { all, sessions, sessionsByAuthor }: RevocationCounts,
   kind: Revocation['kind'],

@@ -4,8 +4,8 @@ import type { ExpiringRecords } from '../retention/record-eraser.ts';
 import { revocationIn } from '../views/records/revocation-record.ts';
 
 /**
- * The revocations of sessions, which users write whenever they sign out. Those of operators are erased only with
- * pruning: they are few, and a node whose clock is wrong must not lose a ban for good.
+ * The revocations of sessions, which users write whenever they sign out. The revocations of operators are erased only
+ * with pruning: they are few, and a node whose clock is wrong must not lose a ban permanently.
  */
 export const signOuts: ExpiringRecords = {
   name: 'sign-outs',

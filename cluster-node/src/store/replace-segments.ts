@@ -1,4 +1,7 @@
-/** Every change of the table `segments` passes through here. `reconciliation/README.md` says who may ask for which. */
+/**
+ * Every change of the table `segments` passes through here. `reconciliation/README.md` says which code may make which
+ * change.
+ */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { isAllErased, isPrunedRange, type PrunedRange, type Segment, type SegmentRecord } from '../log/segment.ts';
@@ -6,14 +9,16 @@ import type { Batch } from './batch.ts';
 import { corrupted } from './corruption.ts';
 import { seqKey } from './keys.ts';
 
-/** Replaces a segment by the same one with other records. Records that stay must be the same objects as before. */
+/**
+ * Replaces a segment by a version of itself with other records. Records that stay must be the same objects as before.
+ */
 export interface Rewrite {
   readonly kind: 'archive' | 'erase' | 'fill';
   readonly before: Segment;
   readonly after: Segment;
 }
 
-/** Stores a segment or pruned range. `size` is that of the log before it. */
+/** Stores a segment or pruned range. `size` is the size of the log before the segment is appended. */
 type Arrival =
   | { readonly kind: 'append'; readonly size: number; readonly after: Segment }
   | { readonly kind: 'prune'; readonly before: readonly Segment[]; readonly after: PrunedRange }
@@ -29,8 +34,8 @@ const recordChanges: Record<Rewrite['kind'], { from: readonly SegmentRecord['kin
 
 /**
  * Stores or deletes a segment. A pruned range replaces all segments that it covers. If that would break an invariant,
- * this changes nothing and throws `DataCorruption`, because callers know how to pass over that. It never refuses to
- * quarantine, repair or cut, and it hashes no entry: callers compare those with the tree.
+ * this changes nothing and throws `DataCorruption`, because callers know how to skip corrupted data. It never refuses
+ * to quarantine, repair or cut, and it hashes no entry: callers compare the entries with the tree.
  */
 export function replaceSegments(batch: Batch, transition: Transition): void {
   if ('key' in transition) {
@@ -58,7 +63,7 @@ function brokenInvariant(batch: Batch, key: Uint8Array, transition: Rewrite | Ar
     case 'repair':
       return undefined;
     case 'append': {
-      // A pruned range may have been joined with the one that ends the log.
+      // A pruned range may have been joined with the pruned range that ends the log.
       const continues = isPrunedRange(after) ? after.firstSeq <= transition.size : after.firstSeq === transition.size;
       return continues ? undefined : `D3: the log ends at ${transition.size}`;
     }

@@ -16,20 +16,28 @@ export interface EarlyExpiryParts {
 }
 
 /**
- * Notes when messages may have expired too early on this node. When the agreed time goes back, its hash-only entries
- * are checked in the background. They are unverified, which stops its decisions, only if it has erased by a time that
- * no majority had.
+ * Detects that messages may have expired too early on this node, and has the hash-only entries checked again:
+ *
+ * - If the agreed time goes back, the entries become *unconfirmed*, and are checked in the background. For example,
+ *   most members had wrong clocks, which an operator has corrected.
+ * - If this node has erased by a time that no majority had, the entries also become *unverified*, so the node owns no
+ *   slots until a member has verified them. For example, its clock ran ahead while it was cut off.
+ *
+ * Each case needs its own high-water mark of the agreed time, because different events reset the two marks.
  */
 export class EarlyExpiry {
-  /** Retention must not rest for ever on a node that hears no member after its start. */
+  /**
+   * Whether retention uses the local clock alone. This becomes true if no member has reported its time within
+   * `forgetAfterMs` after the start, because retention must not pause forever.
+   */
   followsOwnClock = false;
   readonly #store: EarlyExpiryParts['store'];
   readonly #stopWaitingMs: number;
-  /** The latest agreed time since the hash-only entries were last made unconfirmed. */
+  /** For the first case: the highest agreed time since the hash-only entries were last marked as unconfirmed. */
   #latestMs = 0;
-  /** The agreed time when most members last showed it. */
+  /** The agreed time when a majority of the clocks last agreed with the local clock. */
   #confirmedMs = 0;
-  /** The latest agreed time since `#confirmedMs`. */
+  /** For the second case: the highest agreed time since `#confirmedMs`. No majority has confirmed this time. */
   #reachedMs = 0;
   #hasRunAhead = false;
 
@@ -38,7 +46,7 @@ export class EarlyExpiry {
     this.#stopWaitingMs = clock.monotonicMs() + forgetAfterMs;
   }
 
-  /** Notes the time that counts as right after a comparison with other members. */
+  /** Call this after comparing clocks, with the time that the comparison has found to be correct. */
   noteRightTime(rightMs: number): void {
     if (this.#reachedMs <= Math.max(rightMs, this.#confirmedMs) + maxDifferenceMs) return;
     this.#hasRunAhead = true;
@@ -51,8 +59,8 @@ export class EarlyExpiry {
   }
 
   /**
-   * Whether the next `review` will mark the hash-only entries as unverified. A member with another time could not
-   * verify them.
+   * Whether the next `review` will mark the hash-only entries as unverified. After erasing by the local clock alone,
+   * this waits for a member with the same time, because no other member could verify the entries.
    */
   isAboutToMarkUnverified(clock: AgreedClock): boolean {
     return this.#hasRunAhead || (clock.agreesWithAny && hasUnconfirmedClock(this.#store.flushed));
@@ -66,7 +74,8 @@ export class EarlyExpiry {
     this.#hasRunAhead = false;
     const nowMs = clock.wallMs();
     if (nowMs > 0) {
-      // Of two nodes, the agreed time also follows a wrong clock back.
+      // With two nodes, the agreed time also goes back if only the peer's clock does. So a confirmed local clock is
+      // used instead.
       const goesBack = (own.isConfirmed ? own.rightMs : nowMs) < this.#latestMs - maxDifferenceMs;
       if (goesBack) await store.maintain((batch) => unconfirmedEntries.addAll(batch));
       this.#latestMs = goesBack ? nowMs : Math.max(this.#latestMs, nowMs);

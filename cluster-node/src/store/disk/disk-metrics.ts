@@ -3,8 +3,8 @@ import type { Registry } from '@prometheus-io/client';
 import type { DiskSpace } from './disk-room.ts';
 
 /**
- * Exposes the space in the file system of the data directory. Each scrape measures it for the next one, so that a disk
- * that hangs delays none.
+ * Exposes the space in the file system of the data directory. Each scrape starts the measurement that the next scrape
+ * reports, so that a disk that hangs delays no scrape.
  */
 export async function observeDiskSpace(
   registry: Registry,

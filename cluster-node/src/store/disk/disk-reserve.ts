@@ -11,7 +11,7 @@ const leastReserveBytes = 16 * mebibyte;
 const mostReserveBytes = 1024 * mebibyte;
 /**
  * The share of the reserve into which the last write of new messages may reach. Otherwise a node that refuses messages
- * would still report room, and no alert would fire.
+ * would still report free space, and no alert would fire.
  */
 const lastWriteShare = 1 / 8;
 
@@ -33,13 +33,13 @@ interface Measurement extends MeasuredSpace {
   readonly reserveBytes: number;
   /** Free pages that were too scattered for a write; see `recovered`. */
   readonly scatteredBytes: number;
-  /** `WrittenSpace.appliedBytes` when it was taken. Later writes are not included in the measurement. */
+  /** `WrittenSpace.appliedBytes` at the time of the measurement. Later writes are not included in the measurement. */
   readonly appliedBytes: number;
 }
 
 /**
- * Keeps the end of a disk for the writes that a node needs to stay safe and to free space; see `reserveShares`. Writes
- * count from their admission on, so a burst cannot outrun the measurements.
+ * Reserves the last free space of a disk for the writes that a node needs to stay safe and to free space; see
+ * `reserveShares`. A write is charged as soon as it is admitted, so a burst cannot outrun the measurements.
  */
 export class DiskReserve {
   /** Bytes that new messages may still take, at the last measurement; undefined if that is unknown. */
@@ -64,7 +64,7 @@ export class DiskReserve {
     const { appliedBytes } = this.#ports.written;
     const space = await this.#ports.measure();
     this.#isMeasuring = false;
-    // Pages that have been used since are no longer scattered free ones.
+    // Scattered free pages that have been used since the last measurement no longer count as scattered.
     if (space !== undefined) this.#scatteredBytes = Math.min(this.#scatteredBytes, space.reusableBytes);
     const wasFull = this.roomBytes === 0;
     const measured = space && {
@@ -82,7 +82,8 @@ export class DiskReserve {
 
   /**
    * Call it when the store has recovered from a failed write. If the file could not grow, its free pages were of no use
-   * for that write. They no longer count, or the node would repeat the write for ever instead of making room.
+   * for that write. These pages then no longer count as free space. Otherwise the node would repeat the write forever
+   * instead of freeing space.
    */
   recovered(): void {
     const measured = this.#measured;
@@ -105,7 +106,8 @@ export class DiskReserve {
   }
 
   /**
-   * Reserves room for entries of these lengths in bytes, or throws `DISK_FULL`. Returns a function that releases it.
+   * Reserves space for entries of these lengths in bytes, or throws `DISK_FULL`. Returns a function that releases the
+   * space.
    */
   admit(kind: WriteKind, lengths: readonly number[]): () => void {
     const bytes = lengths.reduce((sum, length) => sum + spaceFor(length), 0);
@@ -119,9 +121,9 @@ export class DiskReserve {
   }
 
   /**
-   * Whether the node has to stop copying the segments of others, of which `unwrittenBytes` are on their way to the
-   * store. A disk without room for any transaction does not count: there the store refuses all writes, and reports that
-   * as its failure.
+   * Whether the node has to stop copying the segments of other nodes, of which `unwrittenBytes` are on their way to the
+   * store. False if the disk has no space for any transaction at all: the store then refuses all writes, and reports
+   * that as its failure.
    */
   stopsCopies(unwrittenBytes: number): boolean {
     const measured = this.#measured;
@@ -148,9 +150,9 @@ function roomAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, shar
 function roomIn(space: Measurement, kind: WriteKind): number {
   const room = roomAbove(space, reserveShares[kind]);
   if (kind !== 'new' && kind !== 'copy') return room;
-  // Large values need consecutive free pages. Unless this part of the database's file is free, there may be none, and
-  // the file grows. The same part of the reserve then has to be free outside the file. For segments of other nodes the
-  // part is smaller, because they bring the erasures.
+  // Large values need consecutive free pages. Unless the fraction `part` of the database's file is free, there may be
+  // no such pages, and the file grows. The same fraction of the reserve then has to be free outside the file. For
+  // segments of other nodes the fraction is smaller, because these segments bring the erasures.
   const part = kind === 'new' ? 1 / 4 : 1 / 8;
   const { freeBytes, reusableBytes, usedBytes, reserveBytes, scatteredBytes } = space;
   const inside = reusableBytes - Math.max(part * (reusableBytes + usedBytes), scatteredBytes + part * reserveBytes);

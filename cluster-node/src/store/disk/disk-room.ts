@@ -6,7 +6,7 @@ import type { Change } from '../key-value.ts';
 export const overheadBytes = 1024 * 1024;
 /**
  * Space beyond the overhead that wiping and the journal leave free, in bytes. Each of the two makes the file grow a
- * little after it has asked for room, and the other must still be able to finish.
+ * little after it has asked for space, and the other must still be able to finish.
  */
 export const marginBytes = overheadBytes / 2;
 /** A page of the database on most systems. */
@@ -17,15 +17,18 @@ export interface DiskSpace {
   readonly totalBytes: number;
 }
 
-/** The space for a value of `length` bytes. Short ones share pages that may be half empty; long ones have their own. */
+/**
+ * The space for a value of `length` bytes. Short values share pages that may be half empty; long values have their own
+ * pages.
+ */
 export function spaceFor(length: number): number {
   return length + Math.min(length, pageBytes);
 }
 
 /**
- * The space that a transaction needs. Bookkeeping, such as deleting the fillers of a wipe or noting the journal's
- * position, changes few pages. It gets a smaller overhead, so that it still fits after others have filled the disk.
- * A build of the parity can wait, so it leaves the margin to other writes.
+ * The space that a transaction needs. Bookkeeping, such as deleting the fillers of a wipe or recording the journal's
+ * position, changes few pages. Such a transaction gets a smaller overhead, so that it still fits after other writes
+ * have filled the disk. A build of the parity can wait, so it leaves the margin to other writes.
  */
 export function transactionSpace(changes: readonly Change[]): number {
   const isBuild = changes.length > 0 && changes.every(({ table }) => table === 'parity');

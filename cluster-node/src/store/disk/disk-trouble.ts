@@ -7,8 +7,8 @@ const fullCodes = ['ENOSPC', 'EDQUOT', 'EFBIG'] as const;
 const fullWords = /no space left|quota exceeded|file too large/i;
 
 /**
- * Converts a failed write to the store into an error for its caller, with what to do about it. Clients see its message,
- * so only its cause has paths.
+ * Converts a failed write to the store into an error for its caller, with what to do about it. Clients see the error's
+ * message, so paths appear only in its `cause`.
  */
 export function diskTrouble(cause: unknown): GrapevineError {
   if (cause instanceof GrapevineError) return cause;

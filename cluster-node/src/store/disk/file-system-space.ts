@@ -3,21 +3,23 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { DiskSpace } from './disk-room.ts';
 
 /**
- * Returns the space in the file system of `folder`; undefined if it does not report it, like some network file systems.
+ * Returns the space in the file system of `directory`. Undefined if the file system does not report its space, like
+ * some network file systems.
  */
 export async function diskSpace(directory: string): Promise<DiskSpace | undefined> {
   const found = await statfs(directory).catch(() => undefined);
   if (found === undefined || found.blocks === 0) return undefined;
-  // `bsize` is only the preferred size of a transfer, which can be far larger. Older Node versions lack `frsize`.
+  // `bsize` is only the preferred size of a transfer, which can be far larger. Older Node versions do not have
+  // `frsize`.
   const blockBytes = found.frsize || found.bsize;
   // `bfree` includes the blocks that are reserved for root. The root of a container may be unable to use them.
   return { freeBytes: found.bavail * blockBytes, totalBytes: found.blocks * blockBytes };
 }
 
 /**
- * Throws `DISK_FULL` unless there is room for a transaction that takes `needed` bytes: in the file system of `folder`,
- * and in the free pages of the database, which `reusableBytes` returns. Resolves with the free space that is left for
- * the changes of the next transaction if this one reuses no page; infinite if the space is unknown.
+ * Throws `DISK_FULL` unless there is space for a transaction that takes `needed` bytes: in the file system of
+ * `directory`, and in the free pages of the database, which `reusableBytes` returns. Resolves with the free space that
+ * is left for the changes of the next transaction if this transaction reuses no page; infinite if the space is unknown.
  */
 export async function requireRoom(directory: string, needed: number, reusableBytes = (): number => 0): Promise<number> {
   const free = (await diskSpace(directory))?.freeBytes ?? Number.POSITIVE_INFINITY;

@@ -1,5 +1,6 @@
 /**
- * Notes about erased messages whose bodies may still be in the archive. They stay in `meta` until it has been cleaned:
+ * Notes about erased messages whose bodies may still be in the archive. The notes stay in `meta` until the archive has
+ * been cleaned:
  *
  * ```
  * "archive used"                                 marks the data of nodes that have an archive; others need no notes
@@ -40,15 +41,17 @@ export const archiveNotes = keysUnder(metaKey('archive '));
 const urgentKinds = { large: new Uint8Array(0), requested: Uint8Array.of(0), both: Uint8Array.of(1) };
 
 export interface UrgentNote extends LogPosition {
-  /** Whether the message may have an object of its own. Once it is erased, its length is not known any more. */
+  /**
+   * Whether the message may have an object of its own. Once the message is erased, its length is not known any more.
+   */
   readonly mayBeLarge: boolean;
-  /** Whether its erasure was requested. Otherwise it may only have expired. */
+  /** Whether the message's erasure was requested. Otherwise the message may only have expired. */
   readonly isRequested: boolean;
 }
 
 /** `seq` is the start of the block. */
 export interface ExpiryNote extends LogPosition {
-  /** How often `markLookedAt` was called for it. */
+  /** How often `markLookedAt` was called for the block. */
   readonly looks: number;
   /** Whether no message of the block was erased since the last such call. */
   readonly isQuiet: boolean;
@@ -64,23 +67,23 @@ const prunedSchema = z.object({
 /** Objects that have only entries from `firstSeq` up to, not including, `endSeq`. */
 export type PrunedNote = LogPosition & Omit<z.infer<typeof prunedSchema>, 'version'>;
 
-/** Makes the node note from now on which messages it erases. */
+/** Makes the node record from now on which messages it erases. */
 export function useArchive(batch: Batch): void {
   if (!usesArchive(batch)) batch.put('meta', mark, new Uint8Array(0));
 }
 
-/** Notes that a message is being erased from `segment`, for whatever reason. */
+/** Records that a message is being erased from `segment`, for whatever reason. */
 export function noteArchived(batch: Batch, segment: Segment): void {
   if (usesArchive(batch)) noteErased(batch, { origin: segment.origin, seq: segment.firstSeq }, isLarge(segment));
 }
 
-/** Notes an object that still has bodies which this node has erased, so that a later pass returns to it. */
+/** Records that an object still has bodies which this node has erased, so that a later pass returns to the object. */
 export function noteStayingBodies(batch: Batch, object: ArchivedObject): void {
   const [first] = object.segments;
   if (first !== undefined) noteErased(batch, { origin: first.origin, seq: first.firstSeq }, isOfLargeMessage(object));
 }
 
-/** Notes that the erasure of a message was requested, also of one that has expired before. */
+/** Records that the erasure of a message was requested, even if the message has expired before. */
 export function noteUrgent(batch: Batch, place: LogPosition): void {
   if (!usesArchive(batch)) return;
   const kind = urgentAt(batch, place)?.mayBeLarge ? 'both' : 'requested';
@@ -88,8 +91,8 @@ export function noteUrgent(batch: Batch, place: LogPosition): void {
 }
 
 /**
- * Notes the objects that are named after an erased segment, which is about to be pruned although the archive may not be
- * clean yet. The log cannot tell their names afterwards.
+ * Records the names of the objects that are named after an erased segment, which is about to be pruned although the
+ * archive may not be clean yet. The log cannot tell these names afterwards.
  */
 export function notePruned(batch: Batch, segment: Segment): void {
   if (isPrunedRange(segment) || !usesArchive(batch)) return;
@@ -100,7 +103,7 @@ export function notePruned(batch: Batch, segment: Segment): void {
   let firstSeq = place.seq;
   if (endSeq >= start + blockEntries) {
     names.push(blockNameOf(segment));
-    // The last segment of the block before may reach into this one.
+    // The last segment of the previous block may reach into this block.
     const first = unlessCorrupted(() => segmentAt(batch, place.origin, start));
     firstSeq = first !== undefined && first.firstSeq < start ? first.head.size : start;
   }
@@ -176,7 +179,7 @@ export function forgetExpiry(batch: Batch, done: readonly LogPosition[]): void {
 
 /** Whether the archive may still have erased messages of the block that starts at `seq`. */
 export function hasNotes(reader: KeyValueReader, { origin, seq }: LogPosition): boolean {
-  // The last segment of a block can reach far into the next one.
+  // The last segment of a block can reach far into the next block.
   const to = keyOf(urgentPrefix, { origin, seq: seq + 2 * blockEntries });
   const [urgent] = reader.range('meta', { from: keyOf(urgentPrefix, { origin, seq }), to });
   return urgent !== undefined || reader.get('meta', keyOf(expiryPrefix, { origin, seq })) !== undefined;
@@ -194,7 +197,7 @@ export function usesArchive(batch: Batch): boolean {
 }
 
 function noteErased(batch: Batch, place: LogPosition, hasOwnObject: boolean): void {
-  // A large message shares its object with no other, so waiting would save no request.
+  // A large message shares its object with no other message, so waiting would save no request.
   if (hasOwnObject) {
     batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[isRequested(batch, place) ? 'both' : 'large']);
     return;

@@ -14,7 +14,10 @@ import { noteKey } from './pruning-notes.ts';
 
 const key = noteKey('confirmed settings');
 
-/** Returns the digest in hex; undefined if no majority has confirmed any, or most members have given them up. */
+/**
+ * Returns the digest in hex; undefined if no majority has confirmed any settings, or most members have other settings
+ * now.
+ */
 export function confirmedSettings(reader: KeyValueReader): string | undefined {
   const digest = reader.get('meta', key);
   return digest && toHex(digest);

@@ -16,14 +16,19 @@ import { decodeNote, encodeNote, noteKey } from './pruning-notes.ts';
 
 /** The key of a note with the number of entries that were pruned since the last full merge began. */
 const deadKey = noteKey('dead');
-/** A full merge reads all records of the indexes, so it waits until this share of them belongs to pruned entries. */
+/**
+ * A full merge reads all records of the indexes, so it waits until this share of the records belongs to pruned entries.
+ */
 const deadShare = 0.5;
 
 export function countDeadRecords(batch: Batch, entries: number): void {
   batch.put('meta', deadKey, encodeNote(decodeNote(batch.get('meta', deadKey)) + entries));
 }
 
-/** Does some milliseconds of a full merge, if one is due. Returns whether it did. Throws `DataCorruption`. */
+/**
+ * Works on a full merge for some milliseconds, if a merge is due. Returns whether it did any work. Throws
+ * `DataCorruption`.
+ */
 export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
   if (unfinished !== undefined) {
@@ -42,7 +47,10 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   return true;
 }
 
-/** Pruning can come before the end of a spent idempotency key, whose note only the index finds. */
+/**
+ * An entry can be pruned while its idempotency key is still spent. Only the index leads to the note of that key, so the
+ * index record must stay.
+ */
 function isSpent(reader: KeyValueReader, { ordinal, seq }: StoredPlace): boolean {
   const origin = reader.get('origins', ordinalKey(ordinal))?.toHex();
   return origin !== undefined && spentKeyAt(reader, origin, seq) !== undefined;
@@ -57,7 +65,7 @@ function isDue(reader: KeyValueReader): boolean {
 
 /**
  * Returns a function that tells whether an entry is not pruned. It remembers pruned ranges, so it is valid only while
- * the data of `reader` does not change. An entry whose place cannot be read counts as not pruned.
+ * the data of `reader` does not change. An entry whose position cannot be read is treated as not pruned.
  */
 function isUnprunedIn(reader: KeyValueReader): (place: StoredPlace) => boolean {
   const lastPrunedRanges = new Map<number, PrunedRange>();

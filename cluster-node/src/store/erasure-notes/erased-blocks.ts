@@ -38,22 +38,22 @@ export function setPruning(batch: Batch, isOn: boolean): void {
   if (isOn !== isPruning(batch)) batch.add({ table: 'meta', key: mark, value: isOn ? new Uint8Array(0) : undefined });
 }
 
-/** Notes that the segment which starts at `firstSeq` has new erased entries. */
+/** Records that the segment which starts at `firstSeq` has new erased entries. */
 export function noteErasure(batch: Batch, origin: string, firstSeq: number): void {
   const start = blockStart(firstSeq);
   if (isPruning(batch)) batch.put('meta', queueKey({ origin, start, sinceMs: 0 }), encodeNote(start));
 }
 
 /**
- * Whether the block is in the queue with a time. A time in the future does not count: it comes from a clock that has
- * been corrected since.
+ * Whether the block is in the queue with a time. A time in the future does not count: such a time comes from a clock
+ * that has been corrected since.
  */
 export function isQueued(reader: KeyValueReader, block: Pick<ErasedBlock, 'origin' | 'start'>, nowMs: number): boolean {
   const sinceMs = decodeNote(reader.get('meta', blockKey(block)));
   return sinceMs > 0 && sinceMs <= nowMs;
 }
 
-/** The block that has waited longest. Those without a time come first. */
+/** The block that has waited longest. Blocks without a time come first. */
 export function firstErasedBlock(reader: KeyValueReader): ErasedBlock | undefined {
   const [pair] = reader.range('meta', keysUnder(queuePrefix));
   if (pair === undefined) return undefined;
@@ -64,7 +64,7 @@ export function firstErasedBlock(reader: KeyValueReader): ErasedBlock | undefine
   return { origin, start, sinceMs, next: Math.max(start, decodeNote(pair[1])) };
 }
 
-/** Moves a block to another place in the queue, or notes how far it has been pruned. */
+/** Moves a block to another position in the queue, or records how far it has been pruned. */
 export function requeue(
   batch: Batch,
   block: ErasedBlock,

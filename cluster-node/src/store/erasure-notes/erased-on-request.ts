@@ -1,6 +1,6 @@
 /**
- * Marks the entries that this node has erased on request, until they are pruned. The record of an erasure can go before
- * that, and its hash-only entry must never be taken for a mistake.
+ * Marks the entries that this node has erased on request, until they are pruned. The record of an erasure can be erased
+ * before that, and the hash-only entry must never be mistaken for an entry that was erased by accident.
  *
  * ```
  * "pruning requested " · origin 16 · seq u48

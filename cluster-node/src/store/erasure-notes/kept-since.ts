@@ -14,15 +14,15 @@ export function keptSinceMs(reader: KeyValueReader): number {
   return decodeNote(reader.get('meta', key));
 }
 
-/** Whether pruning has ever been on at this node, or at one whose pruned ranges it has. */
+/** Whether pruning has ever been on at this node, or at a node whose pruned ranges this node has copied. */
 export function hasEverPruned(reader: KeyValueReader): boolean {
   return keptSinceMs(reader) > 0 || mayHavePrunedRanges(reader);
 }
 
 /**
  * Advances the stored time, and returns it. Entries from before `nowMs - periodMs` are due for pruning, so the stored
- * time must be later than that. It is set half a period later, and set again when less than a quarter is left, so that
- * it is seldom written.
+ * time must be later than that. To write seldom, the stored time is set half a period later, and is set again when less
+ * than a quarter of a period is left.
  */
 export async function advanceKeptSince(
   store: Pick<LogStore, 'flushed' | 'maintain'>,

@@ -15,8 +15,8 @@ import { type Rewrite, replaceSegments } from '../replace-segments.ts';
 import { decodeNote, encodeNote } from './pruning-notes.ts';
 
 /**
- * Entries in one block. Smaller blocks would waste space, because packing leaves about two pages of each partly empty.
- * Larger ones would delay commits: packing this many segments of one entry takes some milliseconds.
+ * Entries in one block. Smaller blocks would waste space, because packing leaves about two pages per block partly
+ * empty. Larger blocks would delay commits: packing this many segments of one entry takes some milliseconds.
  */
 const blockEntries = 1_024;
 /** Packing writes a whole block again, so it waits until that frees four pages. */

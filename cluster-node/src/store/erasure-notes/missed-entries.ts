@@ -1,6 +1,7 @@
 /**
- * Notes that this node has received entries only as erased or pruned. If they are old enough, they may have been
- * erasures or deletions of keys, and this node may still show what those removed.
+ * Records that this node has received some entries only as hashes, or inside a pruned range. If those entries are old
+ * enough, they may have been erasures or deletions of keys, and this node may still show the messages that they
+ * removed.
  *
  * ```
  * "pruning missed"     →  the time of the oldest such entry in milliseconds, u48; 0 for a pruned range or a repair
@@ -19,13 +20,16 @@ import { markUnverified } from './unconfirmed-entries.ts';
 const missedKey = noteKey('missed');
 const comparingKey = noteKey('comparing');
 
-/** Notes a received segment with erased entries. They may be missed erasures, or messages erased by mistake. */
+/**
+ * Call this for a received segment with erased entries. These entries may be missed erasures, or messages erased by
+ * mistake.
+ */
 export function noteMissed(batch: Batch, segment: Segment): void {
   noteMissedAt(batch, isPrunedRange(segment) ? 0 : hlcMs(segmentFirstHlc(segment)));
   markUnverified(batch, segment);
 }
 
-/** A comparison passes over corrupted entries, so their repair calls for another one. */
+/** A comparison skips corrupted entries, so their repair calls for another comparison. */
 export function noteRepaired(batch: Batch): void {
   if (hasEverPruned(batch)) noteMissedAt(batch, 0);
 }
@@ -35,7 +39,7 @@ function noteMissedAt(batch: Batch, timeMs: number): void {
   if (note === undefined || timeMs < decodeNote(note)) batch.put('meta', missedKey, encodeNote(timeMs));
 }
 
-/** Whether this node may lack the effect of an entry that was written at `untilMs` or before. */
+/** Whether this node may be missing the effect of an entry that was written at `untilMs` or before. */
 export function hasMissed(reader: KeyValueReader, untilMs: number): boolean {
   const note = reader.get('meta', missedKey);
   return (note !== undefined && decodeNote(note) <= untilMs) || reader.get('meta', comparingKey) !== undefined;

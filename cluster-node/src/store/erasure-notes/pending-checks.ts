@@ -1,5 +1,5 @@
 /**
- * Notes which hash-only entries still need one kind of check. Each log has one range with such hash-only entries:
+ * Records which hash-only entries still need one kind of check. Each log has one range with such hash-only entries:
  *
  * ```
  * "pruning KIND listed"               the notes below are complete; without this mark, every hash-only entry needs the
@@ -27,12 +27,12 @@ export class PendingChecks {
     this.#taken = noteKey(`${kind} taken `);
   }
 
-  /** Notes that the hash-only entries of a segment need the check. */
+  /** Records that the hash-only entries of a segment need the check. */
   add(batch: Batch, { origin, firstSeq, head }: Segment): void {
     widen(batch, this.#new, { origin, firstSeq, endSeq: head.size });
   }
 
-  /** Notes that all hash-only entries need the check. */
+  /** Records that all hash-only entries need the check. */
   addAll(batch: Batch): void {
     if (this.isListed(batch)) batch.delete('meta', this.#mark);
   }
@@ -61,17 +61,17 @@ export class PendingChecks {
     return !this.isListed(reader) || all(reader, this.#new).length > 0;
   }
 
-  /** Whether some range is noted, whether or not its check has begun. */
+  /** Whether some range is recorded, whether or not its check has begun. */
   hasRanges(reader: KeyValueReader): boolean {
     return all(reader, this.#new).length > 0 || this.taken(reader).length > 0;
   }
 
-  /** Whether only the noted ranges need the check. False before the first `take`, and after `addAll`. */
+  /** Whether only the recorded ranges need the check. False before the first `take`, and after `addAll`. */
   isListed(reader: KeyValueReader): boolean {
     return reader.get('meta', this.#mark) !== undefined;
   }
 
-  /** Begins the check of new hash-only entries. Those that are added from now on need another one. */
+  /** Begins the check of new hash-only entries. Entries that are added from now on need another check. */
   take(batch: Batch): void {
     const logs = this.isListed(batch) ? [] : readHeads(batch).map(({ head }) => head);
     const whole = logs.map(({ origin, size }) => ({ origin, firstSeq: 0, endSeq: size }));
@@ -92,7 +92,7 @@ export class PendingChecks {
   }
 }
 
-/** The shortest range that contains both. */
+/** The shortest range that contains both ranges. */
 export function spanning(one: EntryRange, other: EntryRange = one): EntryRange {
   const firstSeq = Math.min(one.firstSeq, other.firstSeq);
   const endSeq = Math.max(one.endSeq, other.endSeq);

@@ -1,6 +1,6 @@
 /**
- * The places of erased messages whose text may still be in unused parts of the node's files. They are stored in `meta`
- * as `"remains " · origin 16 · seq u48` until the files have been wiped.
+ * The positions of erased messages whose text may still be in unused parts of the node's files. They are stored in
+ * `meta` as `"remains " · origin 16 · seq u48` until the files have been wiped.
  */
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader, TableKey } from '../key-value.ts';
@@ -11,14 +11,14 @@ import { markRequested } from './erased-on-request.ts';
 const prefix = metaKey('remains ');
 export const remainsNotes = keysUnder(prefix);
 
-/** Notes an erasure on request, whose text has to leave the node's files and the archive within seconds. */
+/** Records an erasure on request, whose text has to leave the node's files and the archive within seconds. */
 export function noteRemains(batch: Batch, origin: string, seq: number): void {
   markRequested(batch, origin, seq);
   noteUrgent(batch, { origin, seq });
   noteOwnRemains(batch, origin, seq);
 }
 
-/** Notes only that a text has to leave this node's files. Other members may still need it in the archive. */
+/** Records only that a text has to leave this node's files. Other members may still need the text in the archive. */
 export function noteOwnRemains(batch: Batch, origin: string, seq: number): void {
   batch.put('meta', Buffer.concat([prefix, seqKey(origin, seq)]), new Uint8Array(0));
 }
@@ -28,7 +28,7 @@ export function hasRemains(reader: KeyValueReader, origin: string, seq: number):
   return reader.get('meta', Buffer.concat([prefix, seqKey(origin, seq)])) !== undefined;
 }
 
-/** The places that the erased texts had, in both tables that contain texts. */
+/** The keys under which the erased texts were stored, in both tables that contain texts. */
 export function remains(reader: KeyValueReader): TableKey[] {
   return Array.from(reader.range('meta', remainsNotes), ([key]) => key.slice(prefix.length)).flatMap((key) => [
     { table: 'segments', key },

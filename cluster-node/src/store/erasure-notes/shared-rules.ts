@@ -5,7 +5,8 @@
  * "pruning shared rules"   →  digest 32
  * ```
  *
- * They stay in force until a majority has others, so a rolling change or a lost node leaves no time without them.
+ * These rules stay in force until a majority has other rules, so there are shared rules even during a rolling change,
+ * or after a node is lost.
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../batch.ts';

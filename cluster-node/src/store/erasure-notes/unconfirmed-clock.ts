@@ -1,12 +1,12 @@
 /**
- * Notes that this node erases by a clock that no other member has confirmed:
+ * Records that this node erases by a clock that no other member has confirmed:
  *
  * ```
  * "pruning unconfirmed clock"     no member has shown the same time since
  * ```
  *
- * Its hash-only entries are unverified only once a member is back. Until then, no node could verify them, and the only
- * voter of two nodes would decide nothing for as long as the other one is lost.
+ * The node marks its hash-only entries as unverified only once a member is back. Before that, no node could verify the
+ * entries. For example, the only voter of two nodes would own no slots for as long as the other node is lost.
  */
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';

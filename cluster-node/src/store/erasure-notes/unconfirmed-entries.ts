@@ -11,19 +11,19 @@ export const unconfirmedEntries = new PendingChecks('holes');
 
 /**
  * An unconfirmed hash-only entry is also *unverified* until one other member has verified that its message is rightly
- * gone. Meanwhile, the node decides nothing for the cluster. Verification is quicker than the whole check, which waits
- * for absent members. Hash-only entries from earlier rules that most members had need no verification, or a rolling
- * change would leave no node to decide.
+ * gone. Meanwhile, the node owns no slots. Verification is quicker than the whole check, which waits for absent
+ * members. Hash-only entries from earlier rules that most members had need no verification, or a rolling change would
+ * leave no node that may own slots.
  */
 export const unverifiedEntries = new PendingChecks('doubts');
 
-/** Notes a segment whose hash-only entries may come from a mistake of the node that it was copied from. */
+/** Marks the hash-only entries of a segment, which may come from a mistake of the node that sent the segment. */
 export function markUnverified(batch: Batch, segment: Segment): void {
   unconfirmedEntries.add(batch, segment);
   unverifiedEntries.add(batch, segment);
 }
 
-/** Notes that this node may have erased any message by mistake. */
+/** Records that this node may have erased any message by mistake. */
 export function markAllUnverified(batch: Batch): void {
   unconfirmedEntries.addAll(batch);
   unverifiedEntries.addAll(batch);

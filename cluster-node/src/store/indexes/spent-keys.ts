@@ -109,7 +109,10 @@ export function* endedNotes(reader: KeyValueReader, nowMs: number): Generator<Ui
   }
 }
 
-/** A corrupted note is treated as absent: no other node could repair it, and it would end within minutes anyway. */
+/**
+ * A corrupted note is treated as absent: no other node could repair it, and it would end within minutes anyway. The
+ * checksum is part of the stored format, which release 0.7.0 reads too.
+ */
 function decodeNote(key: Uint8Array, value: Uint8Array): SpentKey | undefined {
   if (value.length <= checksumBytes || value[0] !== format) return undefined;
   const fields = value.subarray(0, -checksumBytes);

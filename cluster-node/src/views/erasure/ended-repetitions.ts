@@ -1,6 +1,6 @@
 /**
- * A repeated message stops repeating when a newer message has its key. If the newer one is erased, nothing would show
- * that any more, so a record takes its place. These records are in the topic of the erasures.
+ * A repeated message stops repeating when a newer message has its key. If the newer message is erased, nothing would
+ * show that the repetition has ended, so a record preserves that fact. These records are in the topic of the erasures.
  */
 import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
@@ -15,7 +15,10 @@ import type { StoredEntry } from '../stored-entry.ts';
 
 /** The second byte of the record. It is 1 in records that erase messages. */
 const kind = 2;
-/** The most earlier messages of a key that one erasure reads. It reads on only past those that are for one group. */
+/**
+ * The most earlier messages of a key that one erasure reads. The search continues only past messages that are addressed
+ * to a single group.
+ */
 const maxEarlier = 100;
 const everyGroup = '';
 
@@ -25,8 +28,8 @@ interface KeyViews {
 }
 
 /**
- * Returns the record that has to be written before the message `id` is erased; undefined if it has replaced no repeated
- * message. Its body is `0xff · 2 · group u16 length + text`, and for each replaced message `id 32`.
+ * Returns the record that has to be written before the message `id` is erased; undefined if that message has replaced
+ * no repeated message. Its body is `0xff · 2 · group u16 length + text`, and for each replaced message `id 32`.
  */
 export function endRecord(views: KeyViews, requester: string, id: string): EntryDraft | undefined {
   const replacement = views.message(id)?.entry;
@@ -37,7 +40,8 @@ export function endRecord(views: KeyViews, requester: string, id: string): Entry
   unlessCorrupted(() => {
     for (const earlier of views.earlierOfKey(key, replacement).take(maxEarlier)) {
       if (repetitionOf(earlier.entry.headers) !== undefined) ended.push(earlier.id);
-      // A message for all groups replaces all before it. If it is erased too, it gets a record of its own.
+      // A message for all groups replaces all earlier messages of the key. If that message is erased too, it gets its
+      // own record.
       if (earlier.entry.headers[groupHeader] === undefined) break;
     }
   });

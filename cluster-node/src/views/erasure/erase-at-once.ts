@@ -14,7 +14,7 @@ import { eraseEntries } from './erasure.ts';
 import { erasedBy, type RequestedErasures } from './requested-erasures.ts';
 
 /**
- * Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and publishes wait
+ * The most messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and publishes wait
  * meanwhile.
  */
 const maxMessages = 16;
@@ -24,15 +24,15 @@ export interface ErasureParts {
   readonly batch: Batch;
   readonly indexes: Indexes;
   readonly hash: TreeHash;
-  /** It knows the new segments as being written. */
+  /** Already includes the erasures in the new segments, as being written. */
   readonly erasures: Pick<RequestedErasures, 'isRequested' | 'keys'>;
 }
 
 /**
  * Erases the messages that new records name, in the same transaction that stores the records. The digests of their
- * topics change with it, so caches stop showing them. A hidden duplicate of such a message also becomes visible at that
- * moment. If it did so later, a reader that passed both in between would never get either. Messages that arrive later,
- * or cannot be read now, are left to `Eraser`.
+ * topics change with it, so caches stop showing the messages. A hidden duplicate of such a message also becomes visible
+ * at that moment. If the duplicate became visible later, a reader that passed both positions in between would get
+ * neither message. Messages that arrive later, or cannot be read now, are left to `Eraser`.
  */
 export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegment[]): void {
   const { batch, indexes, erasures } = parts;
@@ -57,8 +57,8 @@ export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegme
 }
 
 /**
- * Erases the message that owns the entry's idempotency key, if its erasure was requested and it has a duplicate. The
- * duplicate then owns the key, and is checked in the same way.
+ * Erases the message that owns the entry's idempotency key, if the erasure of that message was requested and the
+ * message has a duplicate. The duplicate then owns the key, and is checked in the same way.
  */
 function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
   const { batch, indexes, erasures } = parts;
@@ -79,7 +79,7 @@ function releaseKey(parts: ErasureParts, entry: LocalEntry | undefined): void {
   });
 }
 
-/** Throws `DataCorruption` without any change if its segment cannot be read. */
+/** Throws `DataCorruption` without any change if the entry's segment cannot be read. */
 function erase({ batch, indexes, hash }: ErasureParts, { origin, seq }: Pick<LocalEntry, 'origin' | 'seq'>): void {
   const segment = segmentAt(batch, origin, seq);
   if (segment === undefined || entryIn(segment, seq) === undefined) return;

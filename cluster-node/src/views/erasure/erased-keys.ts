@@ -16,8 +16,9 @@ export interface ErasedKey {
   /** The principal that has erased the message. */
   readonly requester: string;
   /**
-   * The clock value from which a message with the key is a new one: after the erasure, and once the key is no longer
-   * spent. For example, if a message of 12:00 is erased at 12:03, that is 12:11; if it is erased at 15:00, 15:00.
+   * The clock value from which a message with the key is a new message: after the erasure, and once the key is no
+   * longer spent. For example, if a message of 12:00 is erased at 12:03, that is 12:11; if it is erased at 15:00,
+   * 15:00.
    */
   readonly endHlc: bigint;
 }
@@ -26,12 +27,16 @@ export interface ErasedKey {
  * The idempotency keys of the messages whose erasure was requested. A retry can have stored such a message at another
  * node too, and that *late copy* is erased whenever it arrives (decision 96).
  *
- * Memory has only where the records are, about 100 bytes for each key. A record is read when its key is used again.
+ * Only the positions of the records are kept in memory, about 100 bytes per key. A record is read when its key is used
+ * again.
  */
 export class ErasedKeys {
-  /** By `nameOf` the key's hash. After a failed write, a place can have another entry, or none. */
+  /**
+   * The positions of the records, by `nameOf` the key's hash. After a failed write, a position can hold another entry,
+   * or no entry.
+   */
   readonly #places = new Map<string, readonly LogPosition[]>();
-  /** No late copy has this clock value or a higher one. */
+  /** No late copy has this clock value or a higher value. */
   #endHlc = 0n;
 
   get size(): number {
@@ -57,7 +62,7 @@ export class ErasedKeys {
     }
   }
 
-  /** Returns the erasures of messages with this `hashOfKey`. A corrupted record counts again once it is repaired. */
+  /** Returns the erasures of messages with this `hashOfKey`. A corrupted record is skipped until it is repaired. */
   find(reader: KeyValueReader, keyHash: Uint8Array): ErasedKey[] {
     if (this.#places.size === 0) return [];
     return (this.#places.get(nameOf(keyHash)) ?? []).flatMap(({ origin, seq }) => {
@@ -67,7 +72,7 @@ export class ErasedKeys {
     });
   }
 
-  /** Returns the erasure that covers a message as one of its copies, if there is one. */
+  /** Returns the erasure that covers `entry` as a late copy of the erased message, if there is such an erasure. */
   covering(reader: KeyValueReader, entry: LocalEntry): ErasedKey | undefined {
     // Most messages are too new for any erasure, and need no hash of their key.
     if (entry.idempotencyKey === undefined || entry.hlc >= this.#endHlc) return undefined;
@@ -80,7 +85,7 @@ export class ErasedKeys {
   }
 }
 
-/** None if the entry is not a record of erased keys. */
+/** Returns the keys that a record erases; an empty list if the entry is not a record of erased keys. */
 export function erasedKeysIn(record: LocalEntry): ErasedKey[] {
   const { keys = [], erasedAtMs = 0 } = keyErasureIn(record) ?? {};
   return keys.map((key) => {
@@ -89,7 +94,7 @@ export function erasedKeysIn(record: LocalEntry): ErasedKey[] {
   });
 }
 
-/** The stored copies that an erasure covers, without the message that it names. Throws `DataCorruption`. */
+/** The stored copies that an erasure covers, without the message that the erasure names. Throws `DataCorruption`. */
 export function storedCopiesOf(reader: KeyValueReader, indexes: Indexes, erased: ErasedKey): LocalEntry[] {
   const { key } = erased;
   return indexes.keys.find(reader, key.keyHash).flatMap((place) => {
@@ -105,7 +110,7 @@ function covers(erased: ErasedKey, { topic, hlc, author, idempotencyKey }: Local
   return equalBytes(erased.key.keyHash, hashOfKey(author, idempotencyKey).subarray(0, keyHashBytes));
 }
 
-/** One character for each byte takes half the memory of hexadecimal digits. */
+/** One character per byte takes half the memory of hexadecimal digits. */
 function nameOf(keyHash: Uint8Array): string {
   return String.fromCharCode(...keyHash.subarray(0, keyHashBytes));
 }

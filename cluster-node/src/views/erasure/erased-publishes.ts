@@ -14,7 +14,10 @@ import type { StoredEntry } from '../stored-entry.ts';
 /** The highest number that a note can hold. A plain publish can have any number in the header of the version. */
 const maxVersion = 2 ** 48 - 1;
 
-/** Returns what has to outlast a message that is erased at the wall-clock time `nowMs`, if anything. */
+/**
+ * Returns the note that keeps a message's idempotency key spent if the message is erased at the wall-clock time
+ * `nowMs`. Undefined if no note is needed.
+ */
 export function spentKeyOf({ id, entry }: StoredEntry, nowMs: number): SpentKey | undefined {
   const { origin, seq, hlc, topic, author, idempotencyKey, key, headers } = entry;
   if (idempotencyKey === undefined || isInternalTopic(topic) || !isStillSpent(hlc, nowMs)) return undefined;
@@ -23,7 +26,7 @@ export function spentKeyOf({ id, entry }: StoredEntry, nowMs: number): SpentKey 
   return { origin, seq, hlc, keyHash, id, topic, target: targetOf(idempotencyKey, key), version };
 }
 
-/** Of the notes at `places` that have this hash and have not ended, the first one in topic order. */
+/** Returns the first note in topic order, among the notes at `places` that have this hash and have not ended. */
 export function firstSpentKey(
   reader: KeyValueReader,
   places: readonly StoredPlace[],
@@ -44,7 +47,10 @@ export function hadKey({ target }: SpentKey, idempotencyKey: string, key: string
   return equalBytes(target, targetOf(idempotencyKey, key));
 }
 
-/** Keys are often easy to guess, such as a user's name. So the hash confirms one only with the idempotency key. */
+/**
+ * Keys are often easy to guess, such as a user's name. So the hash includes the idempotency key, without which nobody
+ * can confirm a guess.
+ */
 function targetOf(idempotencyKey: string, key: string | undefined): Uint8Array {
   return sha256(JSON.stringify([idempotencyKey, key])).subarray(0, targetBytes);
 }

@@ -1,6 +1,7 @@
 /**
- * A message can be erased with its earlier versions, and some of them may be on other nodes only. So a record describes
- * them. These records are in the topic of the erasures.
+ * A message can be erased with its earlier versions, and some of these versions may be only on other nodes. So a record
+ * describes the versions by key and position, instead of listing their ids. These records are in the topic of the
+ * erasures.
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
@@ -19,11 +20,11 @@ const ownKind = 3;
 /** The kind of a record that erases the versions of all authors. */
 const anyAuthorKind = 4;
 
-/** The messages that have one key and come before a place. */
+/** The messages that have one key and come before a position in the topic. */
 export interface Versions {
-  /** The principal that erases them. */
+  /** The principal that erases the versions. */
   readonly author: string;
-  /** If true, the messages of all authors are included. If false or absent, only those of `author` are. */
+  /** If true, the messages of all authors are included. If false or absent, only the messages of `author` are. */
   readonly ofAnyAuthor?: boolean;
   readonly key: KeyOfTopic;
   readonly before: TopicPlace;
@@ -63,9 +64,12 @@ export function versionsIn({ topic, author, body }: LocalEntry): Versions | unde
   return { author, ...(ofAnyAuthor && { ofAnyAuthor }), key: { hash, topic: reader.utf8(reader.remaining) }, before };
 }
 
-/** The versions that were erased. It notices those that this node still has, and `versionEraser` erases them. */
+/**
+ * The versions that were erased. This class notices which of them this node still stores, and `versionEraser` erases
+ * them.
+ */
 export class ErasedVersions {
-  /** Versions of which this node may have some, by `nameOf`. */
+  /** Erasures of which this node may still store some versions, by `nameOf`. */
   readonly due = new Map<string, Versions>();
   /** Called when versions became due. */
   onDue: () => void = () => {};
@@ -95,7 +99,7 @@ export class ErasedVersions {
     this.#check(versions);
   }
 
-  /** Undoes `add` for records that were erased, unless another one reaches further. */
+  /** Undoes `add` for records that were erased, unless another record covers more versions. */
   forget(records: readonly LocalEntry[]): void {
     for (const versions of records.flatMap((record) => versionsIn(record) ?? [])) {
       const name = nameOf(versions);
@@ -104,12 +108,15 @@ export class ErasedVersions {
     }
   }
 
-  /** Notes a segment that was committed: it may contain records, and versions that were erased before they arrived. */
+  /**
+   * Call this for each committed segment. The segment may contain records, and versions that were erased before they
+   * arrived.
+   */
   committed({ entries }: Pick<CheckedSegment, 'entries'>): void {
     for (const entry of entries) {
       if (entry === undefined) continue;
       this.add(entry);
-      // Nearly all messages are newer than every erased one, and need no hash of their key.
+      // Nearly all messages are newer than every erased version, and need no hash of their key.
       const versions = entry.hlc <= this.#newestHlc ? versionsBefore(entry) : undefined;
       if (versions === undefined) continue;
       for (const name of [nameOf(versions), nameOf({ ...versions, ofAnyAuthor: true })]) {
@@ -121,7 +128,7 @@ export class ErasedVersions {
 
   #check(versions: Versions): void {
     const earlier = walkKey(this.#reader, versions.key, { forward: false, from: versions.before });
-    // If the index is corrupted, the versions count as due, and the eraser tries until it is repaired.
+    // If the index is corrupted, the versions are treated as due, and the eraser retries until the index is repaired.
     if (unlessCorrupted(() => earlier.some(() => true)) === false) return;
     this.due.set(nameOf(versions), versions);
     this.onDue();

@@ -37,12 +37,12 @@ export interface ErasedEntry {
 }
 
 /**
- * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. The
- * next message with the same idempotency key, which was hidden so far, is shown instead. Throws `DataCorruption` if an
- * entry does not match the tree or the views; `batch` must then be discarded.
+ * Erases the entries `seqs`, in ascending order, of a stored segment. Skips entries that are already erased. The next
+ * message with the same idempotency key, which was hidden so far, is shown instead. Throws `DataCorruption` if an entry
+ * does not match the tree or the views; `batch` must then be discarded.
  *
- * Their idempotency keys are noted as spent. A wall-clock time `nowMs` that is not ahead of most members saves the
- * notes that would have ended already.
+ * The idempotency keys of the entries are recorded as spent. Passing the wall-clock time `nowMs` skips the notes that
+ * would have ended already. That time must not be ahead of most members.
  */
 export function eraseEntries(
   batch: Batch,
@@ -68,8 +68,7 @@ export function eraseEntries(
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
     const hasUsersText = !isInternalTopic(topic) || topic === resultsTopic || topic === plansTopic;
-    // Other records of the nodes may stay in the archive, unless they will be pruned: nothing could find them
-    // afterwards.
+    // Other internal records may stay in the archive, unless they will be pruned: nothing could find them afterwards.
     if (hasUsersText || isPruning(batch)) noteArchived(batch, segment);
     const bytes = entryLength(segment, seq);
     erased.push({ topic, bytes });
@@ -98,9 +97,9 @@ export function eraseEntries(
 }
 
 /**
- * Removes entries from the views after a repair: those that the lost segment had, but that are erased in its copy
- * `segment`. Their topics and keys are unknown, so this checks every topic and every hidden duplicate. That is slow but
- * rare, since it takes both corruption and retention.
+ * Removes entries from the views after a repair: the entries that the lost segment had, but that are erased in its
+ * replacement `segment`. Their topics and keys are unknown, so this checks every topic and every hidden duplicate. That
+ * is slow but rare, since it takes both corruption and retention.
  */
 export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): void {
   const { origin, firstSeq, head } = segment;

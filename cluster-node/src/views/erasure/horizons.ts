@@ -1,12 +1,12 @@
 /**
  * A horizon is the size of a log after the last entry that readers can no longer get. A reader whose token ends before
- * it may have missed something. Horizons are in the table `meta`, one for each of `historyKinds`:
+ * the horizon may have missed something. Horizons are in the table `meta`, one for each of `historyKinds`:
  *
  * ```
  * "horizon " · origin 16 · bucket u8  →  messages u48 · states u48 · erasures u48 · CRC-32
  * ```
  *
- * A record for each topic would grow with history. So topics share buckets by their names up to the first slash, which
+ * One record per topic would grow with history. So topics share buckets by their names up to the first slash, which
  * usually decides their retention too. A log has at most 256 records.
  */
 import { crc32 } from 'node:zlib';
@@ -26,14 +26,17 @@ import { erasedBy } from './requested-erasures.ts';
 
 const prefix = metaKey('horizon ');
 const topicBuckets = 254;
-/** The bucket of entries whose topics this node does not know. They count for every reader. */
+/** The bucket of entries whose topics this node does not know. Its horizons apply to every reader. */
 const unknownBucket = 254;
-/** This bucket has the highest horizons of all others, so that a reader who is up to date costs one lookup. */
+/** This bucket has the highest horizons of all other buckets, so that a reader who is up to date costs one lookup. */
 const anyBucket = 255;
 const sizeBytes = 6;
 const recordBytes = historyKinds.length * sizeBytes;
 
-/** Notes a visible entry that is being erased. Call it while the state of its topic still has it. */
+/**
+ * Raises the horizons for a visible entry that is being erased. Call it while the state of the entry's topic still
+ * includes the entry.
+ */
 export function noteExpired(batch: Batch, entry: LocalEntry): void {
   const { topic, origin, seq, key, body } = entry;
   const end = { origin, size: seq + 1 };
@@ -45,16 +48,19 @@ export function noteExpired(batch: Batch, entry: LocalEntry): void {
   raise(batch, end, bucketOf(topic), isNewestOfKey(batch, entry) ? ['messages', 'states'] : ['messages']);
 }
 
-/** Notes a segment from another node. Its erased entries, or those of a pruned range, could have been anything. */
+/**
+ * Raises the horizons for a segment from another node. The segment's erased entries, or the entries of a pruned range,
+ * could have been in any topic.
+ */
 export function noteUnseen(batch: Batch, { origin, firstSeq, records, head }: Segment): void {
   const size = records.length === 0 ? head.size : firstSeq + records.findLastIndex(({ kind }) => kind === 'erased') + 1;
   if (size > firstSeq) raise(batch, { origin, size }, unknownBucket, historyKinds);
 }
 
 /**
- * Call this before the end of a log is cut off, and call the function that it returns with the remaining size. That
- * restores the earlier horizons, because the removed entries have not expired. It limits them to the new size, or even
- * the newest token would count as expired.
+ * Call this before the end of a log is cut off, and call the function that it returns with the remaining size. The
+ * returned function restores the earlier horizons, because the removed entries have not expired. It limits the horizons
+ * to the new size, or even the newest token would be treated as expired.
  */
 export function keepHorizons(batch: Batch, origin: string): (size: number) => void {
   const range = { from: keyOf(origin, 0), to: successor(keyOf(origin, anyBucket)) };
@@ -103,7 +109,9 @@ function update(batch: Batch, key: Uint8Array, kinds: readonly HistoryKind[], ne
   if (!record.equals(old)) batch.put('meta', key, withChecksum(record));
 }
 
-/** A corrupted record counts as none: a horizon beyond the end of its log would make readers start again for ever. */
+/**
+ * A corrupted record is treated as absent: a horizon beyond the end of its log would make readers start again forever.
+ */
 function readRecord(reader: KeyValueReader, key: Uint8Array): Buffer {
   const stored = reader.get('meta', key);
   const record = stored && Buffer.from(stored.subarray(0, recordBytes));

@@ -1,7 +1,7 @@
 /**
- * The record that extends an erasure to all copies of its messages, also those that its writer does not have. It names
- * their idempotency keys, by hash. It is in the topic of the erasures, and its body is `0xff · 5 · JSON`. Nodes of
- * release 0.7.0 skip it.
+ * The record that extends an erasure to all copies of its messages, including copies that the record's writer does not
+ * have. The record names the messages' idempotency keys, by hash. It is in the topic of the erasures, and its body is
+ * `0xff · 5 · JSON`. Nodes of release 0.7.0 skip it.
  */
 import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';

@@ -17,7 +17,7 @@ export interface LateCopyParts {
   readonly erasures: RequestedErasures;
 }
 
-/** Call this for each committed segment. The copy can arrive after the erasure, or before it. */
+/** Call this for each committed segment. A late copy can arrive before or after the erasure. */
 export function hideLateCopiesIn(parts: LateCopyParts, { entries, leafHashes }: CheckedSegment): void {
   const { reader, erasures } = parts;
   if (!erasures.any) return;

@@ -15,7 +15,7 @@ const textEncoder = new TextEncoder();
 const maxItemBytes = hashLength + 1 + 255;
 
 /**
- * Returns a record that erases messages. Its body is `0xff · version u8 = 1`, and for each
+ * Returns a record that erases messages. Its body is `0xff · version u8 = 1`, and for each message
  * `id 32 · topic u8 length + text`.
  */
 export function erasureRecord(requester: string, messages: readonly ErasedMessage[]): EntryDraft {
@@ -39,7 +39,10 @@ export function erasedBy({ topic, body }: LocalEntry): ErasedMessage[] {
 
 export interface DueErasure {
   readonly id: string;
-  /** Whether the request arrived since the start. The text may then be in the files even if the store has no body. */
+  /**
+   * Whether the request arrived since the node started. The text may then be in the files even if the store has no
+   * body.
+   */
   readonly isNew: boolean;
 }
 
@@ -64,7 +67,7 @@ interface Requester {
 
 /**
  * The messages whose erasure was requested. Reads leave them out as soon as the request is flushed. `Eraser` then
- * removes their bodies, also of those that arrive later, for example from a node that was away.
+ * removes their bodies, including the bodies of messages that arrive later, for example from a node that was away.
  */
 export class RequestedErasures {
   /** By the id of the message. */
@@ -72,9 +75,12 @@ export class RequestedErasures {
   readonly #requesters = new Map<string, Requester>();
   /** Ids in requests that are being written. */
   readonly #unflushed = new Set<string>();
-  /** Messages whose bodies may be in the store, by id. Each start and each repair adds all of them. */
+  /** Messages whose bodies may be in the store, by id. Each start and each repair adds all requested messages. */
   readonly #due = new Map<string, DueErasure>();
-  /** By id. Limited by the messages that are erased, of which each node has accepted one copy at most. */
+  /**
+   * By id. The size is limited by the number of erased messages: each node has accepted at most one copy of each
+   * message.
+   */
   readonly #lateCopies = new Map<string, LateCopy>();
   readonly endedRepetitions = new EndedRepetitions();
   readonly keys = new ErasedKeys();
@@ -120,7 +126,7 @@ export class RequestedErasures {
     return this.has(id) || this.#unflushed.has(id);
   }
 
-  /** Notes entries that are being written. */
+  /** Records the erasures in entries that are being written. */
   writing(entries: CheckedSegment['entries']): void {
     for (const entry of entries) {
       if (entry?.topic !== erasuresTopic) continue;
@@ -139,12 +145,12 @@ export class RequestedErasures {
     return this.#requests.get(id)?.topic || this.#lateCopies.get(id)?.topic;
   }
 
-  /** Returns the place of a record that requests the erasure of the message. */
+  /** Returns the position of a record that requests the erasure of the message. */
   recordOf(id: string): LogPosition | undefined {
     return this.#requests.get(id)?.record;
   }
 
-  /** Call it before all records are added again: after a fork, other entries can be in their places. */
+  /** Call it before all records are added again: after a fork, other entries can be at the records' positions. */
   forgetPlaces(): void {
     for (const request of this.#requests.values()) request.record = undefined;
   }
@@ -173,7 +179,10 @@ export class RequestedErasures {
     }
   }
 
-  /** Hides a message until a record names its id. Its body stays until then, so that the next start finds it again. */
+  /**
+   * Hides a message until an erasure record names its id. The body stays until then, so that the next start finds the
+   * message again.
+   */
   addLateCopy(id: string, { key, requester }: ErasedKey): void {
     if (this.has(id)) return;
     this.#lateCopies.set(id, { id, topic: key.topic, requester });
@@ -182,7 +191,7 @@ export class RequestedErasures {
 
   /**
    * Undoes `add` for records that were erased. Nothing is left of their messages, so other records that name the same
-   * ones do not matter.
+   * messages do not matter.
    */
   forget(records: readonly LocalEntry[]): void {
     for (const record of records) {
@@ -198,8 +207,8 @@ export class RequestedErasures {
   }
 
   /**
-   * Notes a segment that was committed: it may contain erasure records, messages that were erased before they arrived,
-   * and their results.
+   * Call this for each committed segment. The segment may contain erasure records, messages that were erased before
+   * they arrived, and their results.
    */
   committed({ entries, leafHashes }: Pick<CheckedSegment, 'entries' | 'leafHashes'>): void {
     for (const [i, entry] of entries.entries()) {
@@ -213,7 +222,7 @@ export class RequestedErasures {
     }
   }
 
-  /** Returns at most `limit` messages that are due, and forgets that they are. */
+  /** Removes at most `limit` messages from the list of due messages, and returns them. */
   takeDue(limit: number): DueErasure[] {
     const due = this.#due.values().take(limit).toArray();
     for (const { id } of due) this.#due.delete(id);
