@@ -9,7 +9,7 @@ import { type ReadableViews, readableViews } from '../views/reading/readable-vie
 
 /**
  * Returns the identity of a caller whose identity header passes `verifier` and that, over TLS, has a certificate of the
- * configured authority. Throws `UNAUTHENTICATED` for others.
+ * configured authority. Throws `UNAUTHENTICATED` for any other caller.
  */
 export function verifyCaller(verifier: IdentityVerifier, { socket, headers }: IncomingMessage): Identity {
   const problem = certificateProblem(socket);
@@ -29,7 +29,7 @@ export function requireAllTopics(identity: Identity): void {
   throw new GrapevineError('FORBIDDEN', 'This requires the scope messages:read for all topics.');
 }
 
-/** Returns the views as the caller may see them: without the topics that it may not read. */
+/** Returns the views as the caller may see them: without the topics that the caller may not read. */
 export function viewsFor(identity: Identity, { views }: Pick<ClusterNode, 'views'>): ReadableViews {
   return readableViews(views, topicAccess(identity, 'messages:read'));
 }

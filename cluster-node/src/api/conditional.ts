@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 
 /**
  * Sets the entity tag and responds with 304 if the client already has this version (RFC 9110, section 13.1.2). Returns
- * whether it did. Call it before building the response, which is the work that it saves.
+ * whether it has responded. Call it before building the response, because that is the work which a 304 saves.
  */
 export function isUnchanged(request: IncomingMessage, response: ServerResponse, etag: string): boolean {
   response.setHeader('etag', etag);

@@ -53,8 +53,8 @@ function notYet(service: ClusterNode, waitMs: number): GrapevineError {
 }
 
 /**
- * Waits until this node has what the reader of a state has received from another one. Otherwise, it could take an older
- * message for the newest of its key, and the reader would keep that.
+ * Waits until this node has what the reader of a state has received from another node. Otherwise this node could
+ * mistake an older message for the newest of its key, and the reader would keep the older message.
  */
 export async function awaitPlace(service: ClusterNode, since: Vector): Promise<void> {
   await service.waitFor(since, stateWaitMs);
@@ -62,11 +62,11 @@ export async function awaitPlace(service: ClusterNode, since: Vector): Promise<v
 
 /**
  * Returns the vector from which the reader with this `token` continues. Origins that this node does not know are kept,
- * because another node may have reported them. Their number is limited, so that the next token still has room for all
- * origins of this node. Only a forged token exceeds that limit.
+ * because another node may have reported these origins. Their number is limited, so that the next token still has space
+ * for all origins of this node. Only a forged token exceeds that limit.
  *
- * Waits until this node knows which logs the token summarises, because it would send their messages again. Throws
- * `NOT_YET` if that takes too long.
+ * Waits until this node knows which logs the token summarises, because otherwise the node would send the messages of
+ * those logs again. Throws `NOT_YET` if that takes too long.
  */
 export async function resumeVector(service: ClusterNode, token: string | undefined): Promise<Vector | undefined> {
   if (token === undefined) return undefined;

@@ -30,7 +30,7 @@ import { resource, sendJson } from './routing.ts';
 
 /**
  * Limit for all request bodies in memory, according to their `Content-Length`: twice the default queue, or a dozen
- * requests of maximum size. A body counts until its response has ended. It takes more memory once it is parsed.
+ * requests of maximum size. A body counts until its response has ended. A body takes more memory once it is parsed.
  */
 const maxBodiesBytes = 64 * 1024 * 1024;
 
@@ -76,8 +76,8 @@ export interface DispatcherOptions {
 const noQuery = z.strictObject({});
 
 /**
- * Adds a route for each operation that has a handler. It checks the caller, decodes the request, calls the handler and
- * sends its result.
+ * Adds a route for each operation that has a handler. The route checks the caller, decodes the request, calls the
+ * handler and sends its result.
  */
 export function routeOperations(
   router: Router,
@@ -96,7 +96,7 @@ export function routeOperations(
   const serve = (name: OperationName, handle: AnyHandler): RequestHandler => {
     const operation: Operation = operations[name];
     const scopes = scopesOf(name);
-    // A call to an owner waits for the decisions before it, which are this node's own work.
+    // A call to an owner waits for the decisions before that call, which are this node's own work.
     const isReported = bottleneckOf(name) !== 'majority';
     const writer = bottleneckOf(name) === 'disk' ? service : undefined;
     return async (request, response) => {
@@ -115,7 +115,8 @@ export function routeOperations(
       const requireCaller = (): void => {
         if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       };
-      // The socket is read again between these two turns. Only that shows a close that came along with the request.
+      // The socket is read again between these two turns of the event loop. Only that read reveals a close that arrived
+      // together with the request.
       if ('overwrites' in operation) await nextTurn().then(nextTurn).then(requireCaller);
       try {
         const result = await handle(decoded, { identity, request, response, clock, random, requireCaller });
@@ -157,9 +158,9 @@ function hasConsistency(request: Partial<Consistency>): request is Consistency {
 }
 
 /**
- * Returns the maximum size of a request with messages, in bytes. It has room for one message of maximum size with all
- * bytes escaped (6 bytes each in JSON) and all its headers, and for full batches of ordinary messages. Beyond 32 MiB,
- * parsing would block the node for too long.
+ * Returns the maximum size of a request with messages, in bytes. The size allows for one message of maximum size with
+ * all bytes escaped (6 bytes each in JSON) and all its headers, and for full batches of ordinary messages. Beyond 32
+ * MiB, parsing would block the node for too long.
  */
 function maxRequestBytes(maxBodyBytes: number): number {
   return Math.min(32 * 1024 * 1024, 1024 * 1024 + 16 * maxBodyBytes);

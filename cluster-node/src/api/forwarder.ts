@@ -35,11 +35,11 @@ interface Refused {
   readonly response: ServerResponse;
 }
 
-/** Passes requests on to the owners of their groups and topics, for BFFs that cannot reach these. */
+/** Passes requests on to the owners of their groups and topics, for BFFs that cannot reach these owners. */
 export class Forwarder {
   readonly #node: Pick<ClusterNode, 'members'>;
   readonly #fetch: PeerFetch;
-  /** The requests in progress, with the names of their owners if they end when that node fails. */
+  /** The requests in progress. A request that is to be aborted when its owner fails has that owner's name. */
   readonly #open = new Map<AbortController, string | undefined>();
   readonly #clock: Clock;
   #timer: Pick<Timer, 'close'> | undefined;
@@ -51,7 +51,7 @@ export class Forwarder {
   }
 
   /**
-   * Sends the owner's response if `error` is `NOT_OWNER` and names the node that the caller cannot reach. Otherwise it
+   * Sends the owner's response if `error` is `NOT_OWNER` and names the node that the caller cannot reach. Otherwise
    * throws `error`, from which the caller learns of a new owner. Throws `UPSTREAM_FAILED` if the outcome is unknown.
    */
   async forward(error: unknown, refused: Refused): Promise<void> {
@@ -63,7 +63,8 @@ export class Forwarder {
     if (owner === undefined || this.#open.size >= maxOpen || !request.socket.writable) throw error;
     const call = new AbortController();
     const abort = (): void => call.abort();
-    // An owner that has only paused could still carry out the others, after their repetition.
+    // Only reads and repeatable requests are aborted when the owner fails. An owner that has only paused could still
+    // carry out any other request, after the caller has repeated it.
     this.#open.set(call, operation.method === 'GET' || operation.repeatable === true ? owner.name : undefined);
     this.#timer ??= repeat(this.#clock, () => this.#check(), checkMs);
     response.once('close', abort);
@@ -82,7 +83,7 @@ export class Forwarder {
     }
   }
 
-  /** Ends all requests, because those of workers can wait for long. */
+  /** Ends all requests, because the requests of workers can wait for long. */
   close(): void {
     for (const call of this.#open.keys()) call.abort();
   }
@@ -94,7 +95,10 @@ export class Forwarder {
     this.#timer = undefined;
   }
 
-  /** Another node replaces an owner that hangs long before the time of a call is up. */
+  /**
+   * Aborts the calls to owners that are no longer alive. Another node replaces an owner that hangs, long before such a
+   * call would time out.
+   */
   #check(): void {
     const alive = new Set(this.#alive().map(({ name }) => name));
     for (const [call, name] of this.#open) if (name !== undefined && !alive.has(name)) call.abort();
@@ -107,7 +111,7 @@ export class Forwarder {
 
 async function relay({ status, headers, body }: StreamedResponse, response: ServerResponse): Promise<void> {
   response.writeHead(status, picked(headers, responseHeaders));
-  // A failure closes the caller's connection, which tells it all there is to know.
+  // A failure closes the caller's connection, and the caller needs no other signal.
   await pipeline(body, response).catch(() => undefined);
 }
 

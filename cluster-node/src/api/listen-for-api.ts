@@ -7,8 +7,8 @@ import { PacedRequests } from '@grapevine/shared/run-service/paced-requests.ts';
 import type { Registry } from '@prometheus-io/client';
 
 /**
- * Timeout for idle connections, in milliseconds. It must exceed that of all callers' pools (4 s). Otherwise a caller
- * could send a request on a connection that is being closed.
+ * Timeout for idle connections, in milliseconds. It must exceed the idle timeout of all callers' pools (4 s). Otherwise
+ * a caller could send a request on a connection that is being closed.
  */
 const keepAliveTimeoutMs = 65_000;
 /** Time limit for receiving a whole request, in milliseconds. */

@@ -7,7 +7,7 @@ import type { ClusterNode } from '../node/cluster-node.ts';
 type Field = 'consistency' | 'since' | 'after' | 'before';
 
 /**
- * The fields in which clients say where they are, besides `consistency`. Elsewhere, `after` is a name, and `since`
+ * The fields in which clients send their positions, besides `consistency`. Elsewhere, `after` is a name, and `since`
  * comes from a node.
  */
 const placeFields: Partial<Record<OperationName, readonly Field[]>> = {
@@ -27,8 +27,8 @@ const noOrigin = /^(0+|f+)$/;
 
 /**
  * Throws `INVALID_CURSOR` for a consistency token or cursor that names only logs of which this node has never heard. A
- * read would otherwise wait for them in vain, or continue at a place that means nothing here. Throws `NOT_YET`
- * instead while this node may lack logs of its own cell.
+ * read would otherwise wait for those logs in vain, or continue at a position that means nothing here. Throws `NOT_YET`
+ * instead while this node may be missing logs of its own cell.
  */
 export async function rejectOtherCells(
   service: ClusterNode,
@@ -66,7 +66,7 @@ function vectorOfCursor(cursor: string): Vector {
   return new Map(noOrigin.test(origin) ? [] : [[origin, seq + 1]]);
 }
 
-/** For example, a node that has started with an empty directory lacks even the log of its own earlier origin. */
+/** For example, a node that has started with an empty directory is missing even the log of its own earlier origin. */
 function mayLackLogs(service: ClusterNode): boolean {
   const self = service.members().find(({ name }) => name === service.name);
   return service.unready() !== undefined || service.catchUp() !== null || self?.catchingUp === true;

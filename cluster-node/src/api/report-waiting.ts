@@ -2,15 +2,16 @@ import type { ServerResponse } from 'node:http';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 
-/** Milliseconds after which an open request counts as waiting. Nearly all requests have ended by then. */
+/** Milliseconds after which an open request is treated as waiting. Nearly all requests have ended by then. */
 const waitingAfterMs = 100;
 
 /**
- * Sends `102 Processing` once a request only waits: for copies, a consistency token or the archive. A BFF has a limited
- * number of places for the requests that a node works on, and gives this request's place to the next one.
+ * Sends `102 Processing` once a request only waits: for replicas, a consistency token or the archive. A BFF limits how
+ * many requests a node works on at once. After this response, the request no longer counts towards that limit, and the
+ * BFF sends the next request.
  *
- * With `writer`, the request keeps its place until that node has flushed the writes before it. So the disk sets the
- * pace of an import. Dispose of the result when the wait has ended.
+ * With `writer`, the request keeps counting until that node has flushed the earlier writes. So the disk sets the pace
+ * of an import. Dispose of the result when the wait has ended.
  */
 export function reportWaiting(
   response: ServerResponse,

@@ -11,7 +11,7 @@ export interface RequestBatchOptions {
   readonly verifier: IdentityVerifier;
   readonly failures: Failures;
   readonly clock: Clock;
-  /** Each request of a batch counts as one by itself. */
+  /** Each request of a batch is measured as a separate request. */
   readonly requestSeconds: Histogram<'method' | 'route' | 'status'>;
 }
 
@@ -24,7 +24,7 @@ interface BatchedRequest {
 
 type BatchResponse = PublishBatchResponse['responses'][number];
 
-/** Requests of one caller that are served as one, which takes hardly longer than a single one. */
+/** Requests of one caller that are served together, which takes hardly longer than serving a single request. */
 export type Run<Decoded> = readonly [Decoded, ...Decoded[]];
 
 /** The response to a request, or what was thrown for it. */
@@ -36,22 +36,22 @@ export interface BatchRoute<Request, Decoded> {
   readonly path: string;
   /** Throws if the request is invalid or forbidden. */
   decode(identity: Identity, request: Request): Decoded;
-  /** Whether the next request of the same caller can join a run. Default: each is served by itself. */
+  /** Whether the next request of the same caller can join a run. Default: each request is served by itself. */
   canJoin?(run: Run<Decoded>, next: Decoded): boolean;
-  /** Resolves with the outcome of each request. A rejection applies to all. */
+  /** Resolves with the outcome of each request. A rejection applies to all requests of the run. */
   serve(identity: Identity, run: Run<Decoded>): Promise<readonly RequestOutcome[]>;
 }
 
 interface PlacedRun<Decoded> {
   readonly identity: Identity;
-  /** The index of its first request. The others follow without a gap. */
+  /** The index of the run's first request. The run's other requests follow directly. */
   readonly start: number;
   readonly run: [Decoded, ...Decoded[]];
 }
 
 /**
- * Responds to each request of a batch as if it had been sent by itself. Resolves once all of them have their responses,
- * which are in the same order.
+ * Responds to each request of a batch as if it had been sent by itself. Resolves once all requests have their
+ * responses, which are in the same order.
  */
 export async function respondToEach<Request extends BatchedRequest, Decoded>(
   { verifier, failures, clock, requestSeconds }: RequestBatchOptions,

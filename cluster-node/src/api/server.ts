@@ -51,8 +51,8 @@ export interface NodeHttpOptions extends DispatcherOptions, CompareOptions, Omit
 }
 
 /**
- * Serves the node API by `serve`. Its server has to end all streams when it stops, because some never end by themselves
- * and others take long.
+ * Serves the node API by `serve`. The server has to end all streams when it stops, because some streams never end by
+ * themselves and others take long.
  */
 export async function startNodeHttp<Server>(
   options: NodeHttpOptions,
@@ -82,8 +82,8 @@ export async function startNodeHttp<Server>(
 }
 
 /**
- * A router without an app, which would replace the prototypes of every request and response. So these have only Node's
- * own members.
+ * A router without an Express app, because an app would replace the prototypes of every request and response. So
+ * requests and responses have only the members that Node.js gives them.
  */
 function nodeApi(options: NodeHttpOptions, streams: Streams, forwarder: Forwarder): RequestListener {
   const { service, queues, conditional, treeHash, metrics } = options;
@@ -135,7 +135,10 @@ function routeHealth(router: Router, service: ClusterNode, metrics: Registry, qu
   resource(router, '/metrics', { GET: (request, response) => serveMetrics(metrics, request, response) });
 }
 
-/** Sets the header `Date` from the node's clock. It comes before the check of the caller, which a wrong clock fails. */
+/**
+ * Sets the header `Date` from the node's clock. This step comes before the caller is verified, because a wrong clock
+ * makes that verification fail.
+ */
 function tellTime(clock: Pick<Clock, 'wallMs'>): RequestHandler {
   return (_request, response, next) => {
     response.setHeader('date', new Date(clock.wallMs()).toUTCString());

@@ -69,8 +69,8 @@ export async function assembleNode(config: Config, ports: NodePorts): Promise<As
 }
 
 /**
- * All state of a process belongs to its origin, so a restart is the simplest way to a new one. Resolves with the reason
- * for it.
+ * All state of a process belongs to its origin, so a restart is the simplest way to a new origin. Resolves with the
+ * reason for the restart.
  */
 function endWhenRetired({ directory, logger }: Startup, node: ClusterNode): Promise<string> {
   return new Promise((end) => {

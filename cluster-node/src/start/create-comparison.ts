@@ -17,7 +17,7 @@ import type { Startup } from './startup.ts';
 /** Pause after each part of a log, in milliseconds: about as long as reading it takes. */
 const pauseMs = 2;
 
-/** Creates what compares this node's messages with those of the other members. */
+/** Creates the `Comparison`, which compares this node's messages with the messages of the other members. */
 export function createComparison(
   { directory, clock, logger, metrics }: Omit<Startup, 'config'>,
   { store, reserve, archived }: NodeData,
@@ -68,8 +68,8 @@ export function askingToVerify(comparison: Comparison, node: ClusterNode): Task 
 }
 
 /**
- * `round` resolves with whether it has left something undecided. One begins `soonMs` after the start, after a change of
- * the members, and after the arrival of hash-only entries.
+ * `round` resolves with whether it has left something undecided. A round begins `soonMs` after the start, after a
+ * change of the members, and after the arrival of hash-only entries.
  */
 function inRounds(
   name: string,

@@ -18,7 +18,9 @@ interface DrivenParts {
   readonly schemas: MessageSchemas;
 }
 
-/** Creates what connects the replica to the store, the network and the clock. Gossip begins with `start`. */
+/**
+ * Creates the driver, which connects the replica to the store, the network and the clock. Gossip begins with `start`.
+ */
 export function createDriver(
   { config, directory, verifier, clock, logger, metrics }: Startup,
   { store, signer, disk, reserve }: NodeData,

@@ -20,12 +20,12 @@ import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
 /**
- * Time without a response after which the comparison of all logs with those of one peer ends, in milliseconds. It is
+ * Time without a response after which the comparison of all logs with the logs of one peer ends, in milliseconds. It is
  * retried later.
  */
 const comparisonMs = 30_000;
 
-/** Creates what finds and repairs corruption and forks. `stopping` ends its requests. */
+/** Creates the parts that find and repair corruption and forks. `stopping` ends their requests. */
 export function createIntegrity(
   { config, directory, clock, random, logger, progress }: Startup,
   { store, bodies, signer }: NodeData,
@@ -95,7 +95,7 @@ export function createIntegrity(
     },
     directory,
     ownOrigin: signer.origin,
-    // These records keep bans and erasures in force, so a full disk takes them like a revocation.
+    // These records keep bans and erasures in force, so a full disk admits them like revocations.
     write: (record) => driver.publisher.writeRecord(record, { acks: 1, timeoutMs: 0 }, 'revocation'),
   };
   const repairs = new Repairs({

@@ -15,8 +15,8 @@ import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
 /**
- * Time limit for one request to another member, in milliseconds. It reads for some milliseconds to respond. Segments
- * can take longer while they keep arriving.
+ * Time limit for one request to another member, in milliseconds. The member reads for some milliseconds to respond.
+ * Segments can take longer while they keep arriving.
  */
 const requestMs = 5_000;
 /** Time between two looks at the members that gossip lists, in milliseconds. Retention runs as often. */
@@ -24,7 +24,10 @@ const everyMs = 1_000;
 /** Members that change within this time are asked in one status poll, in milliseconds. */
 const gatherMs = 20;
 
-/** Creates what follows the other members, their clocks and their rules. `stopping` ends all requests to them. */
+/**
+ * Creates the `Members`, which track the other members, their clocks and their rules. `stopping` ends all requests to
+ * them.
+ */
 export function createMembers(
   { config, clock }: Startup,
   { store }: NodeData,
@@ -62,8 +65,8 @@ export function safeTimeMs({ clocks: { own, agreed } }: Members, { membership }:
 }
 
 /**
- * A datagram can prove that this node's clock is wrong. An entry or a signed request shows only that some clock is, so
- * the node asks the members, and continues meanwhile.
+ * A datagram can prove that this node's clock is wrong. An entry or a signed request shows only that some clock is
+ * wrong, so the node asks the members, and continues meanwhile.
  */
 export function listenForTimes({ clocks }: Members, { transport, verifier }: NodeNetwork, node: ClusterNode): void {
   const { driver, eligibility, replica } = node;

@@ -5,7 +5,7 @@ import type { StoreHealth } from '../node/store-health.ts';
 import { DiskReserve, type MeasuredSpace } from '../store/disk/disk-reserve.ts';
 import type { Startup } from './startup.ts';
 
-/** Measures the room for new messages whenever the database has been written. */
+/** Measures the free space for new messages whenever the database has been written. */
 export async function createReserve(
   { config, directory, logger, metrics }: Startup,
   store: NodeStore,

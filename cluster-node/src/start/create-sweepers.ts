@@ -11,7 +11,7 @@ import { signOuts } from '../revocations/sign-outs.ts';
 
 type AnySweeper = Task & Pick<Sweeper<unknown>, 'run'>;
 
-/** Returns the tasks that erase the project's own records. */
+/** Returns the tasks that erase obsolete internal records. */
 export function createSweepers(
   parts: SweeperParts,
   rules: RetentionRules,

@@ -33,7 +33,8 @@ function expiringMessages(parts: UpkeepParts, metrics: Registry, onProgress: OnP
     rules,
     onProgress,
     work: queues?.checkedWork,
-    // A comparison needs the node to catch up first, for which only these rules may be able to make room.
+    // Before a comparison, the node has to catch up, and only the rules by size and key may be able to free the space
+    // for that. So these rules keep running while the node is stalled.
     mayHaveStaleMessages: (reader) => node.driver.stalledMs === undefined && node.comparison.suspendsRetention(reader),
   });
   observeRetention(metrics, retention);

@@ -8,7 +8,7 @@ import type { Network } from './node-ports.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
-/** The network, with what this node proves and checks on it. */
+/** The network, with the keys by which this node proves its identity and verifies its callers. */
 export interface NodeNetwork extends Network {
   readonly transport: SealedTransport;
   readonly access: PeerAccess;
@@ -37,8 +37,8 @@ export async function joinNetwork(startup: Startup, { signer, bootEpoch }: NodeD
 }
 
 /**
- * Without seals, anyone can claim that an address belongs to a member. A request would send it a header with this
- * node's identity.
+ * Without seals, anyone can claim that an address belongs to a member. A request would send that address a header with
+ * this node's identity.
  */
 const rejectCalls: PeerFetch = async () => {
   throw new Error('nodes do not call each other in insecure mode');

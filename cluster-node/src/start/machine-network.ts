@@ -17,7 +17,7 @@ import type { Network, NodePorts } from './node-ports.ts';
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
 /**
- * Time in which callers learn that this node is stopping, in milliseconds. They still use idle connections in this
+ * Time in which callers learn that this node is stopping, in milliseconds. Callers still use idle connections in this
  * time.
  */
 const idleGraceMs = 2_000;

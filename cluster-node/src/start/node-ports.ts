@@ -23,7 +23,7 @@ import type { StoreObserver } from '../store/store-observer.ts';
 /** The node calls each function once, in this order, and closes what they return. */
 export interface NodePorts {
   readonly clock: Clock;
-  /** Its monotonic time also counts while the machine is suspended. Ownership of groups depends on that. */
+  /** A clock whose monotonic time also counts while the machine is suspended. Ownership of groups depends on that. */
   readonly lastingClock: Clock;
   readonly random: Random;
   readonly cpu: Cpu;
@@ -36,7 +36,9 @@ export interface NodePorts {
   readonly archiveExpiryPauseMs?: number | undefined;
   /** Opens the database, for this process only. */
   openStore(observer: StoreObserver, onProgress: OnProgress): Promise<NodeStore>;
-  /** Completes what commands and earlier releases have left in the directory. It is repeated after `DISK_FULL`. */
+  /**
+   * Completes what commands and earlier releases have left in the directory. The call is repeated after `DISK_FULL`.
+   */
   finishLeftWork(log: LogStore): Promise<void>;
   /** Resolves with undefined if there is no archive. */
   openArchive(): Promise<Archive | undefined>;
@@ -45,17 +47,19 @@ export interface NodePorts {
 
 /** How a node reaches other processes, and how they reach it. */
 export interface Network extends AsyncDisposable {
-  /** The host under which other nodes reach this one. */
+  /** The host under which other nodes reach this node. */
   readonly host: string;
   readonly registry: Pick<PeerRegistry, 'peers' | 'onChange'>;
   readonly datagrams: Transport & { readonly counts: UdpCounts };
-  /** The largest datagram that passes it whole. */
+  /** The largest datagram that passes the network without fragmentation. */
   readonly maxDatagramBytes: number;
   /** Returns what seals and opens this start's datagrams with the cluster's keys. */
   seal(origin: string, bootEpoch: number): Promise<{ readonly sealer: Sealer; readonly opener: Opener }>;
   readonly identityKeys: IdentityKeys;
   readonly fetch: PeerFetch;
-  /** Passes requests to `api` until the result is stopped. That calls `endStreams`, and lets open requests finish. */
+  /**
+   * Passes requests to `api` until the result is stopped. Stopping calls `endStreams`, and lets open requests finish.
+   */
   serve(api: RequestListener, endStreams: () => void): Promise<{ readonly port: number; stop(): Promise<void> }>;
   /** Checks keys and certificates for changes immediately. */
   reload(): Promise<void>;

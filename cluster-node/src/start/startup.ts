@@ -6,6 +6,6 @@ import type { NodePorts } from './node-ports.ts';
 export interface Startup extends NodePorts {
   readonly config: Config;
   readonly progress: ProgressLog;
-  /** Steps add what they open. It is closed in reverse order when the node stops or a later step fails. */
+  /** Steps add what they open. Everything is closed in reverse order when the node stops or a later step fails. */
   readonly opened: AsyncDisposableStack;
 }

@@ -13,7 +13,7 @@ export interface UpkeepParts {
   readonly members: Members;
 }
 
-/** What all tasks need that destroy data. Their clock is never ahead of those of most members. */
+/** What every task that destroys data needs. The clock is never ahead of the clocks of most members. */
 export function erasing({ data, node, members }: UpkeepParts) {
   const onCorruption = (corruption: DataCorruption): void => node.suspect(corruption);
   return { store: data.store.log, hash: nodeTreeHash, clock: members.clock, onCorruption };

@@ -1,9 +1,9 @@
 /**
  * How the segments of a log are stored in the archive. A *block* consists of the segments that start among 256
- * consecutive entries, from a multiple of 256 on. Its object contains them as `segment-frames.ts` describes. A segment
- * with one large message has an object of its own, which limits the size of the others. An object is named after the
- * log, its first entry, and the root that the origin has signed at its end. So all nodes give one name to the same
- * content, even when they do not have all bodies.
+ * consecutive entries, from a multiple of 256 on. The block's object contains these segments as `segment-frames.ts`
+ * describes. A segment with one large message has an object of its own, which limits the size of the other objects. An
+ * object is named after the log, its first entry, and the root that the origin has signed at its end. So all nodes give
+ * one name to the same content, even when they do not have all bodies.
  */
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
@@ -51,7 +51,7 @@ export function objectsOf(reader: KeyValueReader, origin: string, start: number)
     : [{ name, segments: shared, isIncomplete: isIncomplete(reader, start, segments), tree }, ...large];
 }
 
-/** The start of the block after the one at `start`, leaving out those that lie within a pruned range. */
+/** The start of the block after the block at `start`, skipping blocks that lie within a pruned range. */
 export function nextBlock(reader: KeyValueReader, origin: string, start: number): number {
   const next = start + blockEntries;
   return blockStart(prunedRangeAt(reader, origin, next)?.head.size ?? next);
@@ -91,13 +91,14 @@ export function largeNameAt(reader: KeyValueReader, origin: string, seq: number)
  * entry is pruned: nodes with an archive prune that entry last. Throws `DataCorruption`.
  */
 export function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
-  // Segments have at most as many entries as a block, so the one with its last entry starts in it.
+  // Segments have at most as many entries as a block, so the segment with the block's last entry starts inside the
+  // block.
   const last = segmentAt(reader, origin, start + blockEntries - 1);
   return last === undefined || isPrunedRange(last) ? undefined : blockNameOf(last);
 }
 
 /**
- * The starts of the segments in a peer's pruned range whose archived bodies may not be found once `stretch` is pruned.
+ * The starts of the segments in a peer's pruned range whose archived bodies may not be found once `range` is pruned.
  */
 export function archivedNamedBy(reader: KeyValueReader, range: EntryRange, prunedRange: PrunedRange): number[] {
   const { origin, firstSeq, endSeq } = range;
@@ -117,7 +118,7 @@ export function isLarge(segment: Segment): boolean {
   return segment.records.length === 1 && entryLength(segment, segment.firstSeq) > maxSharedRecordBytes;
 }
 
-/** Whether it is the object of one large message, even if this node has erased that. */
+/** Whether this is the object of one large message, even if this node has erased that message. */
 export function isOfLargeMessage({ name, segments: [first] }: ArchivedObject): boolean {
   return first !== undefined && name === largeName(first);
 }
@@ -125,7 +126,7 @@ export function isOfLargeMessage({ name, segments: [first] }: ArchivedObject): b
 function isIncomplete(reader: KeyValueReader, start: number, segments: readonly Segment[]): boolean {
   return segments.some(({ origin, firstSeq }, i) => {
     if (i > 0) return firstSeq !== segments[i - 1]?.head.size;
-    // The last segment of the block before may reach into this one.
+    // The last segment of the previous block may reach into this block.
     return firstSeq > start && unlessCorrupted(() => segmentAt(reader, origin, start))?.head.size !== firstSeq;
   });
 }

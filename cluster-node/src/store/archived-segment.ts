@@ -21,7 +21,7 @@ const endBytes = 4 + 4;
 /** Bytes that an archived record takes in addition to the fields of its entry. */
 export const archivedRecordBytes = 1 + 32 + recordHeaderBytes;
 
-/** Whether `bytes` are a stored segment that lacks archived bodies. */
+/** Whether `bytes` are a stored segment whose bodies, or some of them, are only in the archive. */
 export function lacksBodies(bytes: Uint8Array): boolean {
   return bytes[0] === version;
 }

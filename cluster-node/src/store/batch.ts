@@ -63,7 +63,7 @@ export class Batch implements KeyValueReader {
     return this.#changes.size === 0;
   }
 
-  /** Replaces the base. The new one must contain the same data as the old one. */
+  /** Replaces the base. The new base must contain the same data as the old base. */
   rebase(base: KeyValueReader): void {
     this.#base = base;
   }

@@ -3,7 +3,7 @@ import { compareBytes, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change } from './key-value.ts';
 
 /**
- * The hash has a random seed, because clients choose parts of keys and must not know which ones collide. Neither the
+ * The hash has a random seed, because clients choose parts of keys and must not know which keys collide. Neither the
  * results nor their order depend on the seed.
  */
 const seed = randomInt(2 ** 30);

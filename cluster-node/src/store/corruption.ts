@@ -7,9 +7,12 @@ export interface CorruptedPlace {
   readonly seq?: number;
 }
 
-/** Stored data differs from what this node wrote. Report it with its place, so that the scrub checks and repairs it. */
+/**
+ * Stored data differs from what this node wrote. Report it with its position, so that the scrub checks and repairs the
+ * data.
+ */
 export class DataCorruption extends GrapevineError {
-  /** The place in the logs; undefined if the corruption is in data derived from them. */
+  /** The position in the logs; undefined if the corruption is in data derived from them. */
   readonly place: CorruptedPlace | undefined;
 
   constructor(message: string, place?: CorruptedPlace, cause?: unknown) {

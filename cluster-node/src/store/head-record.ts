@@ -50,8 +50,8 @@ export function sizeOf(reader: KeyValueReader, origin: string): number {
 }
 
 /**
- * The origin whose log has the entry at `place`. Returns undefined if none has it, for example while its commit is
- * under way.
+ * The origin whose log has the entry at `place`. Returns undefined if no log has that entry, for example while its
+ * commit is under way.
  */
 export function originAt(reader: KeyValueReader, { ordinal, seq }: StoredPlace): string | undefined {
   const key = reader.get('origins', ordinalKey(ordinal));
@@ -85,7 +85,7 @@ function decodeHeadRecord(origin: string, bytes: Uint8Array): HeadRecord {
   });
 }
 
-/** The number of entries in all logs, including erased and pruned ones. */
+/** The number of entries in all logs, including erased and pruned entries. */
 export function entriesIn(reader: KeyValueReader): number {
   return readHeads(reader).reduce((sum, { head }) => sum + head.size, 0);
 }

@@ -71,8 +71,9 @@ export interface Database extends KeyValueStore {
    */
   reopen(): Promise<void>;
   /**
-   * Overwrites what deleted and replaced values left in the file. `places` are those of the values. Calls `inTurn` with
-   * one short transaction after another, and waits for each. Rejects with the reason of `stop`.
+   * Overwrites what deleted and replaced values left in the file. `places` are the tables and keys of these values.
+   * Calls `inTurn` with one short transaction after another, and waits for each transaction. Rejects with the reason of
+   * `stop`.
    */
   wipe(
     places: readonly TableKey[],
@@ -80,8 +81,8 @@ export interface Database extends KeyValueStore {
     stop: AbortSignal,
   ): Promise<void>;
   /**
-   * Frees the space that values of a short range left when shorter ones replaced them. Calls `inTurn` with one
-   * transaction, which changes no content. Throws `DISK_FULL` outside of it.
+   * Frees the space that values of a short range left when shorter values replaced them. Calls `inTurn` with one
+   * transaction, which changes no content. Throws `DISK_FULL` outside of that transaction.
    */
   pack(table: Table, range: KeyRange, inTurn: (write: () => Promise<void>) => Promise<void>): Promise<void>;
 }
@@ -100,7 +101,7 @@ export interface ScannedReader extends KeyValueReader {
 export interface RawDatabase extends Database, ScannedReader {
   /**
    * Rewrites a table in one transaction, with the records of `scan` that `keeps` accepts. No write may be under way.
-   * Rejects with `DISK_FULL` if there is no room for a second copy of them.
+   * Rejects with `DISK_FULL` if there is no space for a second copy of these records.
    */
   rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void>;
 }

@@ -27,7 +27,7 @@ export const lastKey = new Uint8Array(64).fill(0xff);
 export const firstKey = Uint8Array.of(0);
 export const everything: KeyRange = { from: firstKey, to: lastKey };
 
-/** The longest keys are those of postings. */
+/** The longest keys are the keys of postings. */
 const maxKeyBytes = 200 + 1 + 8 + 16 + 6;
 /** Greater than every sequence number. */
 export const seqLimit = 2 ** 48 - 1;
@@ -101,7 +101,8 @@ export function topicOfKey(key: Uint8Array): string {
 }
 
 /**
- * The topic of a key of the table `topics`. Undefined if corruption has left no valid name; the scrub removes these.
+ * The topic of a key of the table `topics`. Undefined if corruption has left no valid name; the scrub removes such
+ * keys.
  */
 export function listedTopic(key: Uint8Array): string | undefined {
   const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
@@ -131,7 +132,7 @@ export function postingOfKey(key: Uint8Array): PostingPlace {
   return { hlc: reader.u64(), origin: toHex(reader.bytes(16)), firstSeq: reader.u48() };
 }
 
-/** Whether `key` has room for a topic, and the byte 0 where the topic must end. */
+/** Whether `key` is long enough for a topic, and the byte 0 where the topic must end. */
 export function isPostingKey(key: Uint8Array): boolean {
   const topicBytes = key.length - postingPlaceBytes - 1;
   return topicBytes > 0 && key[topicBytes] === 0;

@@ -21,9 +21,9 @@ export interface CheckedSegment {
 }
 
 /**
- * A change to stored data, for retention and repair. It reads and changes `batch` synchronously and without I/O. It
- * must be quick, because commits wait for it. Roots and heads must not change, and the views must still match the logs
- * afterwards.
+ * A change to stored data, for retention and repair. The function reads and changes `batch` synchronously and without
+ * I/O. It must be quick, because commits wait for it. Roots and heads must not change, and the views must still match
+ * the logs afterwards.
  */
 export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
 
@@ -51,9 +51,9 @@ export interface LogStore {
    */
   maintain<Result>(change: Maintenance<Result>): Promise<Result>;
   /**
-   * The stored bytes of segments of `origin`, from the one that contains entry `seq`. Stops before exceeding
+   * The stored bytes of segments of `origin`, from the segment that contains entry `seq`. Stops before exceeding
    * `maxBytes`, but returns at least one segment if there is one. Stops before a segment with corruption that can be
-   * detected without hashing, and before one whose bodies are in the archive, unless `restoreWith` provides them.
+   * detected without hashing, and before a segment whose bodies are in the archive, unless `restoreWith` provides them.
    */
   segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[];
   /** The logs of nodes that are gone, according to the flushed records. */
@@ -69,6 +69,6 @@ export interface LogStore {
   restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void;
   /** Call it when a repair has added a missing id to the index, because an erasure may have missed that message. */
   reindexed(id: string): void;
-  /** Sets the listener for segments that `segmentsFrom` could not read. There is only one. */
+  /** Sets the listener for segments that `segmentsFrom` could not read. There is only one listener. */
   onCorruption(listener: (corruption: DataCorruption) => void): void;
 }

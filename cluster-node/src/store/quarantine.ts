@@ -1,7 +1,7 @@
 /**
- * The table `quarantine`: ranges of logs that were found corrupted. While a range is in quarantine, its segment is
- * not in the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went
- * wrong on a disk. A record that cannot be read counts as missing: the scrub finds its range again.
+ * The table `quarantine`: ranges of logs that were found corrupted. While a range is in quarantine, its segment is not
+ * in the log, so it cannot be served. After the repair, the record is kept for a while, to show operators what went
+ * wrong on a disk. A record that cannot be read is treated as missing: the scrub finds its range again.
  *
  * ```
  * key    origin 16 · firstSeq u48
@@ -34,15 +34,16 @@ export interface Quarantined extends EntryRange {
   readonly repairedMs: number | undefined;
   readonly reason: string;
   /**
-   * The corrupted bytes, or their beginning. Empty if nothing was stored, or if enough other places have theirs kept.
+   * The corrupted bytes, or their beginning. Empty if nothing was stored, or if the bytes of `maxKept` other ranges are
+   * already kept.
    */
   readonly bytes: Uint8Array;
 }
 
-/** Bytes kept of one place. Only segments with a single large message are longer. */
+/** Bytes kept per range. Only segments with a single large message are longer. */
 const maxKeptBytes = 64 * 1024;
 /**
- * Limit for places whose bytes are kept, and for repaired places. The resulting 4 MiB are enough to understand what a
+ * Limit for ranges whose bytes are kept, and for repaired ranges. The resulting 4 MiB are enough to understand what a
  * disk does.
  */
 const maxKept = 64;
@@ -81,7 +82,7 @@ export function nextQuarantined(reader: KeyValueReader, origin: string, seq: num
   return undefined;
 }
 
-/** Every record, or those of a range, by origin and position. */
+/** Every record, or the records in a key range, by origin and position. */
 export function* listQuarantined(reader: KeyValueReader, range: KeyRange = everything): Generator<Quarantined> {
   for (const pair of reader.range('quarantine', range)) {
     const record = decode(pair);
@@ -89,7 +90,7 @@ export function* listQuarantined(reader: KeyValueReader, range: KeyRange = every
   }
 }
 
-/** Stores or updates the record of a range, and deletes old ones beyond the limit. */
+/** Stores or updates the record of a range, and deletes old records beyond the limit. */
 export function putQuarantined(batch: Batch, record: Quarantined): void {
   let withBytes = 0;
   let repaired: Quarantined[] = [];
@@ -115,7 +116,7 @@ export function forgetCorruptedBytes(batch: Batch, origin: string, seq: number):
   return holders.length > 0;
 }
 
-/** A segment whose key was corrupted can be kept under any place. Only its own header tells which entries it has. */
+/** A segment whose key was corrupted can be kept under any position. Only its own header tells which entries it has. */
 function mayHold(record: Quarantined, origin: string, seq: number): boolean {
   const { bytes } = record;
   if (record.origin === origin && contains(record, seq)) return bytes.length > 0;

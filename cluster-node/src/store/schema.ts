@@ -12,8 +12,8 @@ const versionWithPrunedRanges = 2;
 const schemaKey = metaKey('schema');
 
 /**
- * Written with the first pruned range. Releases before 0.4.0 would take pruned ranges for corruption, and this makes
- * them refuse the data.
+ * Written with the first pruned range. Releases before 0.4.0 would mistake pruned ranges for corruption, and this mark
+ * makes those releases refuse the data.
  */
 export const prunedRangesMark: Change = {
   table: 'meta',
@@ -25,11 +25,11 @@ export function mayHavePrunedRanges(data: KeyValueReader): boolean {
   return data.get('meta', schemaKey)?.[1] === versionWithPrunedRanges;
 }
 
-/** Version of the views that data of release 0.1.0 lacks. `migrations/build-states.ts` builds them. */
+/** Version of the views that data of release 0.1.0 does not have. `migrations/build-states.ts` builds them. */
 const laterViewsVersion = 1;
 const laterViewsKey = metaKey('later views');
 
-/** Marks the views that release 0.1.0 lacks as incomplete, so that the next start builds them again. */
+/** Marks the views that release 0.1.0 does not have as incomplete, so that the next start builds them again. */
 export const outdatedViews: Change = { table: 'meta', key: laterViewsKey, value: undefined };
 /** Marks the same views as complete. */
 export const completeViews: Change = { ...outdatedViews, value: Uint8Array.of(laterViewsVersion) };
@@ -38,7 +38,7 @@ export function hasLaterViews(data: KeyValueReader): boolean {
   return data.get('meta', laterViewsKey)?.[0] === laterViewsVersion;
 }
 
-/** Checks that `data` has this program's layout. Marks empty data with it. */
+/** Checks that `data` has this program's layout. Marks empty data with that layout. */
 export async function requireSchema(data: KeyValueStore): Promise<void> {
   if (checkSchema(data)) return;
   await data.write([{ table: 'meta', key: schemaKey, value: Uint8Array.of(0, schemaVersion) }]);

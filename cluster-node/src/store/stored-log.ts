@@ -82,7 +82,7 @@ export function withCheckedClock(segment: Segment): Segment {
   throw corrupted(`Segment ${origin}/${firstSeq}: the time in its head is not signed.`, { origin, seq: firstSeq });
 }
 
-/** The pruned range that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */
+/** The pruned range that contains entry `seq`. Undefined if the entry is not pruned, or its segment cannot be read. */
 export function prunedRangeAt(reader: KeyValueReader, origin: string, seq: number): PrunedRange | undefined {
   const segment = mayHavePrunedRanges(reader) ? unlessCorrupted(() => segmentAt(reader, origin, seq)) : undefined;
   return isPrunedRange(segment) ? segment : undefined;
@@ -96,8 +96,8 @@ export function segmentFrom(reader: KeyValueReader, origin: string, firstSeq: nu
 }
 
 /**
- * The bytes of segments, starting with the one that contains entry `seq`. Stops at the end of the log or at a missing
- * segment.
+ * The bytes of segments, starting with the segment that contains entry `seq`. Stops at the end of the log or at a
+ * missing segment.
  */
 export function* segmentBytesFrom(reader: KeyValueReader, origin: string, seq: number): Generator<Uint8Array> {
   let next = segmentAt(reader, origin, seq)?.firstSeq;
@@ -130,14 +130,14 @@ export function entriesLeftIn(segment: Segment): LocalEntry[] {
 
 /**
  * The complete tree nodes of `origin`. Use the result immediately, because it caches tiles of the snapshot that it
- * reads first. It throws `PRUNED` for a node that a pruned range has replaced, and `DataCorruption` for any other that
- * is missing.
+ * reads first. It throws `PRUNED` for a node that a pruned range has replaced, and `DataCorruption` for any other node
+ * that is missing.
  */
 export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   const tiles = new TileReader((group, tile) => reader.get('tiles', tileKey(origin, group, tile)));
   return {
     node(level, index) {
-      // Attribute corruption of the last entry under the node, whose segment completed it.
+      // Attribute corruption to the last entry under the node, because that entry's segment completed the node.
       const place = { origin, seq: (index + 1) * 2 ** level - 1 };
       try {
         return readStored(`Tree of ${origin}`, () => tiles.node(level, index), place);
@@ -157,7 +157,7 @@ function prunedError(reader: KeyValueReader, origin: string, { level, index }: N
   return new GrapevineError('PRUNED', `The entries ${entries} of origin ${origin} have been pruned.`);
 }
 
-/** The id of an entry of the log, also of an erased one. Undefined if it is pruned. Throws `DataCorruption`. */
+/** The id of an entry of the log, even if the entry is erased. Undefined if it is pruned. Throws `DataCorruption`. */
 export function idAt(reader: KeyValueReader, origin: string, seq: number): Uint8Array | undefined {
   return prunedRangeAt(reader, origin, seq) === undefined ? treeOf(reader, origin).node(0, seq) : undefined;
 }
@@ -171,7 +171,7 @@ export function checkedIdAt(reader: KeyValueReader, { origin, seq }: LogPosition
   throw leafMismatch({ origin, seq });
 }
 
-/** The leaves that the stored tree has in a range, with their sequence numbers. Takes no time for pruned ones. */
+/** The leaves that the stored tree has in a range, with their sequence numbers. Pruned entries cost no time. */
 export function* storedLeaves(
   reader: KeyValueReader,
   { origin, firstSeq, endSeq }: EntryRange,
@@ -206,14 +206,20 @@ export interface FoundEntry {
   readonly segment: Segment;
 }
 
-/** Returns an entry with its segment, or undefined if the log is shorter or it is erased. Throws `DataCorruption`. */
+/**
+ * Returns an entry with its segment, or undefined if the log is shorter or the entry is erased. Throws
+ * `DataCorruption`.
+ */
 export function findEntry(reader: KeyValueReader, origin: string, seq: number): FoundEntry | undefined {
   const segment = segmentAt(reader, origin, seq);
   const entry = segment && entryIn(segment, seq);
   return entry && segment && { entry, segment };
 }
 
-/** Returns a reader of entries that decodes a segment only once while the places that it gets stay in it. */
+/**
+ * Returns a reader of entries that decodes a segment only once as long as consecutive calls ask for entries of that
+ * segment.
+ */
 export function entryReader(
   reader: KeyValueReader,
 ): (place: LogPosition & Pick<Segment, 'firstSeq'>) => LocalEntry | undefined {

@@ -21,7 +21,9 @@ export function writeNodes(batch: Batch, origin: string, runs: readonly NodeRun[
   }
 }
 
-/** Removes the nodes that a pruned range replaces. The tiles at its ends stay, with zeros in their places. */
+/**
+ * Removes the nodes that a pruned range replaces. The tiles at its ends stay, with zeros in place of the removed nodes.
+ */
 export function pruneTiles(batch: Batch, { origin, firstSeq: from, head: { size: to } }: PrunedRange): void {
   const size = sizeOf(batch, origin);
   for (let group = 0; tileWidth ** group <= to; group++) {

@@ -1,11 +1,11 @@
 import { Batch } from './batch.ts';
 import type { KeyValueStore } from './key-value.ts';
 
-/** Maximum bytes of segments in one transaction. In larger ones, the first write would wait for the last. */
+/** Maximum bytes of segments in one transaction. In larger transactions, the first write would wait for the last. */
 const maxGroupBytes = 2 * 1024 * 1024;
 /**
- * Pending transactions: the next one is prepared while one is being flushed. With more, fewer writes would share a
- * sync.
+ * The most pending transactions: the next transaction is prepared while one is being flushed. With more transactions,
+ * fewer writes would share a sync.
  */
 const maxUnderWay = 2;
 
@@ -16,7 +16,10 @@ const maxUnderWay = 2;
 export type Project = (batch: Batch) => () => void;
 
 export interface WriteQueueHooks {
-  /** Called when a transaction is complete. After the flush, its result runs before the callbacks of the writes. */
+  /**
+   * Called when a transaction is complete. After the flush, the returned function runs before the callbacks of the
+   * writes.
+   */
   projected(batch: Batch): () => void;
   /**
    * Resets all state in memory to the flushed data, because the pending transactions were lost. Throws if that is
@@ -40,9 +43,10 @@ interface Transaction {
 }
 
 /**
- * Groups writes into transactions. Writes of the same turn of the event loop share one, and so do writes that arrive
- * while the maximum number of transactions is pending. Each transaction builds on the pending ones before it, and is
- * visible to reads once it is flushed. If one fails, all that build on it fail too.
+ * Groups writes into transactions. Writes of the same turn of the event loop share a transaction, and so do writes that
+ * arrive while the maximum number of transactions is pending. Each transaction builds on the pending transactions
+ * before it, and is visible to reads once it is flushed. If a transaction fails, all transactions that build on it fail
+ * too.
  */
 export class WriteQueue {
   readonly #data: KeyValueStore;
@@ -109,7 +113,7 @@ export class WriteQueue {
       this.#fail(writes, error);
       return;
     }
-    // A write without changes still waits for the earlier ones.
+    // A write without changes still waits for the earlier writes.
     const written = batch.isEmpty ? (before?.written ?? Promise.resolve()) : this.#data.write(batch.changes());
     this.#underWay.push({ batch, writes, settles: [this.#hooks.projected(batch), ...settles], written });
     written.then(
@@ -121,13 +125,13 @@ export class WriteQueue {
   /** The oldest transaction is flushed. */
   #flushed(): void {
     const { settles = [] } = this.#underWay.shift() ?? {};
-    // The next transaction was based on this one, whose changes are in the store now.
+    // The next transaction was based on this transaction, whose changes are in the store now.
     this.#underWay[0]?.batch.rebase(this.#data);
     for (const settle of settles) settle();
     this.#begin();
   }
 
-  /** Rejects `writes`, which were not stored, and all waiting ones, which would build on them. */
+  /** Rejects `writes`, which were not stored, and all waiting writes, which would build on them. */
   #fail(writes: readonly Write[], error: unknown): void {
     this.#failure ??= asError(error);
     const refused = [...writes, ...this.#waiting.splice(0)];

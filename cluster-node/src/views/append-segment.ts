@@ -19,14 +19,14 @@ import { projectSegment } from './projection.ts';
 import { settlePrunedRange } from './stored-pruned-ranges.ts';
 
 /**
- * Appends a segment to its log, and updates the tree and the views. Throws `UNAVAILABLE` if there is no room for a new
- * origin.
+ * Appends a segment to its log, and updates the tree and the views. Throws `UNAVAILABLE` if no ordinal is left for a
+ * new origin.
  */
 export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment): void {
   const { segment, nodes } = checked;
   const { origin, firstSeq, head } = segment;
-  // The tree can keep the leaf at each end of a pruned range. At the next start, the index of ids gets those two like
-  // any other.
+  // The tree can keep the leaf at each end of a pruned range. At the next start, the index of ids gets these two leaves
+  // like any other id.
   indexes.reserve(batch, isPrunedRange(segment) ? 2 : segment.records.length);
   const last = readHead(batch, origin);
   // A peer sends a segment without its bodies if the archive has lost them.
@@ -62,7 +62,7 @@ function appendNodes(batch: Batch, { segment: { origin }, nodes }: CheckedSegmen
 
 /**
  * Returns `segments` as they have to be appended: a pruned range that starts inside the last pruned range of its log is
- * joined with that one. Returns an error if any other segment does not start at the end of its log (invariant D3).
+ * joined with that range. Returns an error if any other segment does not start at the end of its log (invariant D3).
  */
 export function fitToLogs(
   batch: Batch,

@@ -8,9 +8,9 @@ import { type FoundEntry, findEntry } from '../store/stored-log.ts';
 import { compareMessages } from './postings.ts';
 
 /**
- * The message that owns an author's idempotency key: the first one in topic order that has it. All nodes with the same
- * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataCorruption` if
- * one of them cannot be read.
+ * The message that owns an author's idempotency key: the first message in topic order that has the key. All nodes with
+ * the same messages agree on it, whatever the order of arrival. The other messages with the key are hidden as
+ * duplicates. Throws `DataCorruption` if one of these messages cannot be read.
  */
 export function ownerOf(
   reader: KeyValueReader,
@@ -20,7 +20,7 @@ export function ownerOf(
 ): FoundEntry | undefined {
   const owner = firstOf(carriersOf(reader, indexes, author, idempotencyKey, rethrow));
   if (owner === undefined || !isHidden(reader, owner.entry)) return owner;
-  // The message that hid this one was not found: after a restart, the keys of quarantined entries are not indexed.
+  // The message that hid this message was not found: after a restart, the keys of quarantined entries are not indexed.
   throw corrupted(`The first message of ${author} with the idempotency key ${idempotencyKey} cannot be read now.`);
 }
 

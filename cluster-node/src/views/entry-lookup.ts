@@ -4,9 +4,9 @@ import type { Reuse, SegmentCache } from './reading/segment-cache.ts';
 import type { StoredEntry } from './stored-entry.ts';
 
 /**
- * Finds an entry by its place. It is *stored* until it is erased. It is *readable* if clients may see it too: nobody
- * has requested its erasure, and it is no record of the nodes. A caller that knows `firstSeq`, the start of the entry's
- * segment, saves the search for it.
+ * Finds an entry by its position. An entry is *stored* until it is erased. It is *readable* if clients may see it too:
+ * nobody has requested its erasure, and it is not an internal record. A caller that knows `firstSeq`, the start of the
+ * entry's segment, saves the search for that segment.
  */
 export class EntryLookup {
   readonly #segments: SegmentCache;

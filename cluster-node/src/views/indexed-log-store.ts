@@ -68,7 +68,7 @@ export class IndexedLogStore implements LogStore {
     this.views = new Views(data, this.#indexes, this.#segments, this.erasures, this.closedLogs, heads);
     this.#writes = new WriteQueue(data, {
       projected: (batch) => {
-        // An empty batch counts as flushed even while the database is closed, when the reads below would throw.
+        // An empty batch is treated as flushed even while the database is closed, when the reads below would throw.
         if (batch.isEmpty) return () => undefined;
         const { flushes } = this.#indexes;
         const headsFlushed = heads.changing(batch);
@@ -112,7 +112,7 @@ export class IndexedLogStore implements LogStore {
       return () => {
         for (const key of rewritten) this.#segments.forget(key);
         for (const checked of fitted) {
-          // A pruned range may have replaced a shorter one that is still cached.
+          // A pruned range may have replaced a shorter pruned range that is still cached.
           if (isPrunedRange(checked.segment))
             this.#segments.forget(seqKey(checked.segment.origin, checked.segment.firstSeq));
           this.erasures.committed(checked);
@@ -134,7 +134,7 @@ export class IndexedLogStore implements LogStore {
 
   maintain<Result>(change: Maintenance<Result>): Promise<Result> {
     return this.#enqueue<Result>(0, (batch, { resolve, reject }) => {
-      // Use a separate batch: if `change` throws, none of its changes may be written with the others.
+      // Use a separate batch: if `change` throws, none of its changes may be written with the changes of other writes.
       const own = new Batch(batch);
       const { flushes } = this.#indexes;
       try {
@@ -145,7 +145,8 @@ export class IndexedLogStore implements LogStore {
         return () => {
           for (const memory of [this.erasures, this.erasedVersions]) memory.forget(forgotten);
           for (const { table, key } of changes) if (table === 'segments') this.#segments.forget(key);
-          // A repaired segment may contain records that could not be read before, and a log that was cut has lost some.
+          // A repaired segment may contain records that could not be read before, and a log that was cut has lost some
+          // records.
           if (changes.some(({ table }) => table === 'quarantine' || table === 'heads')) this.#loadRecords();
           resolve(result);
         };
@@ -236,7 +237,7 @@ export class IndexedLogStore implements LogStore {
   }
 }
 
-/** Returns the entries of `topic` that `change` erases from `before`. Those of a log that is cut do not count. */
+/** Returns the entries of `topic` that `change` erases from `before`. The entries of a log that is cut do not count. */
 function erasedRecords(topic: string, before: KeyValueReader, change: Batch): LocalEntry[] {
   const prefix = Uint8Array.of(...topicKey(topic), 0);
   return [...change.changesTo('postings')]

@@ -21,14 +21,17 @@ import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { postingPlaceOf } from './topic-postings.ts';
 
-/** A part of what a reader lacks. */
+/** A part of the entries that a reader is missing. */
 export interface EntriesSince {
   readonly items: StoredEntry[];
   readonly vector: Vector;
   readonly more: boolean;
 }
 
-/** Finds what a reader lacks whose position is a vector, such as a stream or a client that syncs. */
+/**
+ * Finds the entries that a reader is missing, if the reader's position is a vector. Streams and clients that sync are
+ * such readers.
+ */
 export class LogSync {
   readonly #reader: KeyValueReader;
   readonly #segments: SegmentCache;
@@ -51,9 +54,10 @@ export class LogSync {
   }
 
   /**
-   * Entries that the vector `since` does not cover, if `isWanted` accepts them. An empty set of `topics` means all that
-   * `access` allows. `vector` covers everything up to the returned items, including skipped entries. With `more`, call
-   * again at once. Each origin's items are in order. After the closed logs, those of one call are in topic order.
+   * Entries that the vector `since` does not cover, if `isWanted` accepts them. An empty set of `topics` means all
+   * topics that `access` allows. `vector` covers everything up to the returned items, including skipped entries. With
+   * `more`, call again at once. Each origin's items are in order. After the closed logs, the items of one call are in
+   * topic order.
    */
   entriesSince(
     since: Vector,
@@ -168,7 +172,7 @@ export class LogSync {
   }
 
   /**
-   * Sequence numbers of the segment's visible entries in any of `topics`, ascending. An empty set means all that
+   * Sequence numbers of the segment's visible entries in any of `topics`, ascending. An empty set means all topics that
    * `access` allows.
    */
   #visibleIn(segment: Segment, topics: ReadonlySet<string>, access: TopicAccess): number[] {

@@ -27,7 +27,7 @@ export interface PostedMessage extends TopicPlace {
   readonly firstSeq: number;
 }
 
-/** Maximum distance between the clock values of a segment's first record and its others. */
+/** Maximum distance between the clock values of a segment's first record and its other records. */
 const window = BigInt(maxSegmentRecords - 1);
 const maxHlc = 2n ** 64n - 1n;
 
@@ -44,7 +44,7 @@ export function* walkForward(reader: KeyValueReader, topic: string, after?: Topi
   let open: PostedMessage[] = [];
   for (const [key, records] of reader.range('postings', postingsBetween(topic, from, maxHlc, false))) {
     const posting = postingOfKey(key);
-    // All further messages come after the start of this segment.
+    // All later messages come after the start of this segment.
     yield* open.filter(({ hlc }) => hlc < posting.hlc).sort(compareMessages);
     open = open.filter(({ hlc }) => hlc >= posting.hlc);
     for (const message of messagesOf(posting, records)) {
@@ -60,7 +60,7 @@ export function* walkBackward(reader: KeyValueReader, topic: string, before?: To
   for (const [key, records] of reader.range('postings', postingsBetween(topic, 0n, before?.hlc ?? maxHlc, true))) {
     const posting = postingOfKey(key);
     const reach = posting.hlc + window;
-    // All further messages come before the end of the longest segment that could start here.
+    // All remaining messages come before the end of the longest segment that could start here.
     yield* open.filter(({ hlc }) => hlc > reach).sort((a, b) => compareMessages(b, a));
     open = open.filter(({ hlc }) => hlc <= reach);
     for (const message of messagesOf(posting, records)) {

@@ -53,7 +53,7 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
   const { author, idempotencyKey, origin, seq } = entry;
   if (idempotencyKey === undefined) return true;
   // If the first message with the key cannot be read now, its duplicate stays visible until the repair: see
-  // `settleDuplicates`. If the index cannot be read, the scrub hides it later.
+  // `settleDuplicates`. If the index cannot be read, the scrub hides the duplicate later.
   const carriers =
     unlessCorrupted(() => [...carriersOf(batch, indexes, author, idempotencyKey, () => undefined)]) ?? [];
   // After a fork, the index can have a record of the rejected branch that leads to this very entry.
@@ -69,8 +69,8 @@ function showEntry(batch: Batch, indexes: Indexes, entry: LocalEntry, ordinal: n
 }
 
 /**
- * Updates the views for a stored segment whose entries, or some of them, have come back from a peer. It must be in the
- * log of the origin with this `ordinal`.
+ * Updates the views for a stored segment whose entries, or some of them, have come back from a peer. The segment must
+ * be in the log of the origin with this `ordinal`.
  */
 export function projectReturned(
   batch: Batch,
@@ -86,9 +86,9 @@ export function projectReturned(
 }
 
 /**
- * Checks again which messages own the idempotency keys of `entries`, after these could not be read for a while. Shows
- * and hides messages accordingly. The entries must be in the log of the origin with this `ordinal`. Returns how many
- * keys had to be added to the index.
+ * Checks again which messages own the idempotency keys of `entries`, after these entries could not be read for a while.
+ * Shows and hides messages accordingly. The entries must be in the log of the origin with this `ordinal`. Returns how
+ * many keys had to be added to the index.
  */
 function settleDuplicates(batch: Batch, indexes: Indexes, entries: Iterable<LocalEntry>, ordinal: number): number {
   let added = 0;
@@ -116,15 +116,15 @@ export function showReturned(batch: Batch, { segment, entries }: Pick<CheckedSeg
     const isShown = isPosted(batch, entry.topic, place, record);
     if (isShown || entry.idempotencyKey === undefined) {
       if (!isShown) addToPosting(batch, entry.topic, place, postingOfOne(batch, { entry, segment }));
-      // After a rebuild of the views, the state lacks messages that could not be read.
+      // After a rebuild of the views, the state is missing messages that could not be read.
       addToState(batch, entry, segment.firstSeq);
     } else batch.put('hidden', seqKey(entry.origin, entry.seq), hiddenMark);
   });
 }
 
 /**
- * Shows the first message with an idempotency key and hides the others. While one of them cannot be read, no hidden
- * message is shown, because the unreadable one may be the first.
+ * Shows the first message with an idempotency key and hides the other messages with that key. While one of these
+ * messages cannot be read, no hidden message is shown, because the unreadable message may be the first.
  */
 export function settleKey(batch: Batch, indexes: Indexes, author: string, idempotencyKey: string): void {
   let isComplete = true;

@@ -22,7 +22,7 @@ export type ViewFinding =
   | { readonly kind: 'index'; readonly index: 'ids' | 'keys'; readonly hash: Uint8Array; readonly place: StoredPlace }
   /** An entry is wrongly marked as hidden, or wrongly not marked. `isHidden` is the correct state. */
   | { readonly kind: 'mark'; readonly seq: number; readonly isHidden: boolean }
-  /** The posting of a topic is missing or wrong; `posting` is the correct one. */
+  /** The posting of a topic is missing or wrong; `posting` is the correct posting. */
   | { readonly kind: 'posting'; readonly topic: string; readonly place: PostingPlace; readonly posting: Uint8Array }
   /** The state of the entry's topic has missing or wrong records about it. */
   | { readonly kind: 'state'; readonly entry: LocalEntry; readonly firstSeq: number };
@@ -44,9 +44,9 @@ export interface SegmentViews {
 }
 
 /**
- * Compares the views with a sound segment of the origin with this ordinal. Without `indexes`, it skips lookups, which
- * take most of the time, and assumes that the marks for hidden entries are correct. It also trusts the mark of an entry
- * if the owner of its idempotency key is unknown, because another message with the key cannot be read.
+ * Compares the views with a sound segment of the origin with this ordinal. Without `indexes`, skips lookups, which take
+ * most of the time, and assumes that the marks for hidden entries are correct. Also trusts the mark of an entry if the
+ * owner of its idempotency key is unknown, because another message with the key cannot be read.
  */
 export function checkSegmentViews(
   reader: KeyValueReader,
@@ -61,7 +61,7 @@ export function checkSegmentViews(
   const marks = { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) };
   const marked = new Set(Array.from(reader.range('hidden', marks), ([key]) => seqOfKey(key)));
   let hidden = 0;
-  /** Returns whether the index has other places for the hash. */
+  /** Returns whether the index has other positions for the hash. */
   const requireIndexed = (index: 'ids' | 'keys', hash: Uint8Array, place: StoredPlace): boolean => {
     if (indexes === undefined) return false;
     const found = indexes[index].find(reader, hash, place);
@@ -75,7 +75,8 @@ export function checkSegmentViews(
     if (indexes === undefined) return undefined;
     const isShared = requireIndexed('keys', hashOfKey(entry.author, entry.idempotencyKey), place);
     const losesKey = isShared && losesItsKey(reader, indexes, entry, entry.idempotencyKey);
-    // After a restart, the keys of quarantined entries are not indexed, so one of those may have hidden this entry.
+    // After a restart, the keys of quarantined entries are not indexed, so one of those entries may have hidden this
+    // entry.
     return losesKey === false && marked.has(place.seq) && hasQuarantine(reader) ? undefined : losesKey;
   };
   for (const [i, entry] of entries.entries()) {
@@ -102,7 +103,7 @@ export function checkSegmentViews(
 
 /**
  * Corrects the findings of `checkSegmentViews` in the same state of the store. Does not change the totals of topics,
- * because only a recount shows whether they were computed from correct or wrong records (see `topic-count.ts`).
+ * because only a recount shows whether the totals were computed from correct or wrong records (see `topic-count.ts`).
  */
 export function repairSegmentViews(
   batch: Batch,

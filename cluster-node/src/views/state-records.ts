@@ -150,14 +150,14 @@ export function decodeNewest(value: Uint8Array): KeyedMessage {
   });
 }
 
-/** The value of a record of kind 2 or 3, whose key already has the message's place. */
+/** The value of a record of kind 2 or 3, whose key already has the message's position. */
 export function encodeRest(message: KeyedMessage): Uint8Array {
   writer.reset();
   writeRest(message);
   return writer.finishPooled();
 }
 
-/** Decodes a record whose key ends with the message's place. */
+/** Decodes a record whose key ends with the message's position. */
 export function decodePlaced(key: Uint8Array, value: Uint8Array): KeyedMessage {
   return readStored('Message with a key', () => {
     const place = new ByteReader(key.subarray(-placeBytes));

@@ -13,7 +13,8 @@ export interface CompleteEntry extends StoredEntry {
 }
 
 /**
- * Returns an entry by its place and the start of its segment; undefined if it has been erased. Throws `DataCorruption`.
+ * Returns an entry by its position and the start of its segment; undefined if it has been erased. Throws
+ * `DataCorruption`.
  */
 export type EntryReader = (origin: string, firstSeq: number, seq: number) => LocalEntry | undefined;
 

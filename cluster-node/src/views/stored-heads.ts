@@ -13,8 +13,8 @@ import type { Clocks } from './reading/read-progress.ts';
 export type LogEnd = Pick<SignedHead, 'origin' | 'size' | 'hlc'>;
 
 /**
- * A cursor has watermarks for the `maxWatermarks` logs with the highest clock values, and one value for all others. It
- * can also take over as many older watermarks from the cursor before it.
+ * A cursor has watermarks for the `maxWatermarks` logs with the highest clock values, and one value for all other logs.
+ * A cursor can also take over as many older watermarks from the previous cursor.
  */
 const clocksInCursors = 2 * maxWatermarks + 1;
 
@@ -37,7 +37,7 @@ export class StoredHeads {
   readonly #changing = new Map<string, number>();
   /** The changes to heads of each of these transactions. */
   readonly #unflushed = new Set<readonly Change[]>();
-  /** Logs that have not changed since they were closed, the one with the newest entry first. */
+  /** Logs that have not changed since they were closed, the log with the newest entry first. */
   #closed: readonly LogEnd[] = [];
   #closing: NewestClosing | undefined;
 
@@ -48,7 +48,7 @@ export class StoredHeads {
     for (const { head } of readHeads(reader)) this.#set(head.origin, head);
   }
 
-  /** Notes the changes of a transaction before it is written. Returns a callback to run once it is flushed. */
+  /** Records the changes of a transaction before it is written. Returns a callback to run once it is flushed. */
   changing(batch: Batch): () => void {
     const changes = [...batch.changesTo('heads')];
     const origins = changes.map(({ key }) => toHex(key));
@@ -87,7 +87,7 @@ export class StoredHeads {
     return this.#messages;
   }
 
-  /** The sizes of all logs, with one entry for the closed ones. */
+  /** The sizes of all logs, with one entry for the closed logs. */
   vector(): Vector {
     this.#refresh();
     return new Map(this.#sizes.summary());
@@ -112,7 +112,7 @@ export class StoredHeads {
     return this.#endsOf(this.#origins);
   }
 
-  /** Returns all logs with entries after this clock value, and some others. */
+  /** Returns all logs with entries after this clock value, and perhaps some other logs. */
   *after(hlc: bigint): Generator<LogEnd> {
     yield* this.open();
     for (const end of this.#closedNow()) {

@@ -1,4 +1,4 @@
-/** Makes pruned ranges from this node's own tree, and puts them in the place of segments. */
+/** Makes pruned ranges from this node's own tree, and stores them instead of segments. */
 
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { prunedRangeOf } from '../log/pruned-range.ts';
@@ -31,8 +31,8 @@ export function provenPrunedRange(
 }
 
 /**
- * Removes the tree nodes and notes that a newly stored pruned range makes needless. The tree must have its hashes, and
- * the views none of its entries.
+ * Removes the tree nodes and notes that a newly stored pruned range makes needless. The tree must have the range's
+ * hashes, and the views must list none of the range's entries.
  */
 export function settlePrunedRange(batch: Batch, prunedRange: PrunedRange): void {
   const { origin, firstSeq, head } = prunedRange;

@@ -10,7 +10,10 @@ import { newestHlc, postedBytes, postedRecords, postingsOf } from './postings.ts
 import { readTopic, writeTopic } from './topic-postings.ts';
 import { addToDigest, decodeTopicRecord, digestBytes, emptyTopic, subtractFromDigest } from './topic-record.ts';
 
-/** The totals of the postings minus those of the stored record. Numbers may be negative; the digest is modulo 2^256. */
+/**
+ * The totals of the postings minus the totals of the stored record. Numbers may be negative; the digest is modulo
+ * 2^256.
+ */
 export interface TopicDifference {
   readonly count: number;
   readonly bytes: number;

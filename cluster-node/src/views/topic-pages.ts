@@ -64,8 +64,8 @@ export class TopicPages {
    *
    * With a filter for author or headers, a page may have fewer items than requested, or none, and then has `stop`.
    * `hasNext` and `hasPrevious` consider only the filter's key and time range. With `progress`, a page may also end
-   * early with `stop`, if the unread messages are scattered among very many read ones. So may any page while some of
-   * its messages wait for their erasure.
+   * early with `stop`, if the unread messages are scattered among very many read messages. Any page may end early while
+   * some of its messages wait for their erasure.
    */
   read(query: PageQuery): Page {
     if (isInternalTopic(query.topic)) return { items: [], hasNext: false, hasPrevious: false };
@@ -82,7 +82,7 @@ export class TopicPages {
     );
     const { found, more, stop } = take(this.#walk(query, forward, from), limit, inWindow, scan);
     const behind = from !== undefined && this.#walk(query, !forward, found[0] ?? bound).some(() => true);
-    // Many read the end of a topic, but few scroll back to the same place.
+    // Many clients read the end of a topic, but few scroll back to the same position.
     const reuse = query.before === undefined ? 'likely' : 'unlikely';
     const items = found.flatMap(
       ({ origin, firstSeq, seq }) => this.#entries.readable(origin, seq, firstSeq, reuse) ?? [],
@@ -113,7 +113,7 @@ export class TopicPages {
 }
 
 /**
- * The first messages of a walk that match the filter and are accepted by `inWindow`. `more` tells whether others
+ * The first messages of a walk that match the filter and are accepted by `inWindow`. `more` tells whether more messages
  * follow in the window, and `stop` where the budget was used up.
  */
 function take(

@@ -25,7 +25,7 @@ export class Posting {
   /** Total length of the entries. */
   bytes = 0;
 
-  /** Adds the entry at position `record`, which must be greater than the previous ones. */
+  /** Adds the entry at position `record`, which must be greater than the previous positions. */
   add(record: number, id: Uint8Array, bytes: number): void {
     this.records.push(record);
     addToDigest(this.digest, id);
@@ -49,7 +49,7 @@ export function postingPlaceOf(segment: Segment): PostingPlace {
 }
 
 /**
- * The place of a stored entry's posting. If the time in its segment's head is corrupted, the entry's own time counts.
+ * The key of a stored entry's posting. If the time in its segment's head is corrupted, the entry's own time is used.
  */
 export function postingPlaceOfOne({ entry, segment }: FoundEntry): PostingPlace {
   const place = postingPlaceOf(segment);
@@ -109,7 +109,8 @@ function countIn(batch: Batch, topic: string, place: PostingPlace, posting: Post
 }
 
 /**
- * A corrupted record counts as missing, because it must not block commits and erasures. The scrub recounts the topic.
+ * A corrupted record is treated as missing, because it must not block commits and erasures. The scrub recounts the
+ * topic.
  */
 export function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRecord {
   const bytes = batch.get('topics', key);
@@ -117,8 +118,8 @@ export function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRe
 }
 
 /**
- * Deletes the record of a topic without visible messages, so that it equals that of a node where the topic never had
- * any.
+ * Deletes the record of a topic without visible messages, so that the table equals the table of a node where the topic
+ * never had messages.
  */
 export function writeTopic(batch: Batch, key: Uint8Array, record: TopicRecord): void {
   if (record.count <= 0) batch.delete('topics', key);

@@ -1,10 +1,10 @@
 /**
  * The state of a topic: the newest message of each key, by topic order. A message with a key and an empty body ends the
- * key, so that it is not part of the state until another message has it. Only visible messages count. So nodes with the
- * same messages have the same state, whatever the order in which these arrived.
+ * key, so that the key is not part of the state until another message has that key. Only visible messages count. So
+ * nodes with the same messages have the same state, whatever the order in which the messages arrived.
  *
- * The view also lists the older messages of each key: readers get its history from them, one of them becomes the newest
- * if the newest is erased, and retention can find what newer messages replaced.
+ * The view also lists the older messages of each key: readers get the key's history from these messages, one of them
+ * becomes the newest message if the newest is erased, and retention finds the replaced messages there.
  */
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
@@ -35,8 +35,8 @@ import {
 const maxHlc = 2n ** 64n - 1n;
 
 /**
- * Adds a message that became visible. Does nothing if it is already there, or has no key. `firstSeq` is that of its
- * segment.
+ * Adds a message that became visible. Does nothing if it is already there, or has no key. `firstSeq` is the start of
+ * the message's segment.
  */
 export function addToState(batch: Batch, entry: LocalEntry, firstSeq: number): void {
   if (entry.key !== undefined) addKeyed(batch, keyOfTopic(entry.topic, entry.key), keyedMessage(entry, firstSeq));
@@ -58,7 +58,9 @@ export function addKeyed(batch: Batch, key: KeyOfTopic, message: KeyedMessage): 
   putNewest(batch, key, message);
 }
 
-/** Removes a message that is no longer visible. If it was the newest of its key, the next older one takes its place. */
+/**
+ * Removes a message that is no longer visible. If it was the newest of its key, the next older message takes its place.
+ */
 export function removeFromState(batch: Batch, entry: LocalEntry): void {
   if (entry.key !== undefined) removeKeyed(batch, keyOfTopic(entry.topic, entry.key), entry);
 }
@@ -127,7 +129,7 @@ export interface Walk {
   readonly from?: TopicPlace | undefined;
 }
 
-/** The history of a key: all its visible messages, also those that end it. */
+/** The history of a key: all its visible messages, including messages that delete the key. */
 export function* walkKey(reader: KeyValueReader, key: KeyOfTopic, walk: Walk): Generator<KeyedMessage> {
   const newest = readNewest(reader, key);
   if (newest === undefined) return;
@@ -153,7 +155,7 @@ function* walkRecords(reader: KeyValueReader, range: KeyRange, walk: Walk): Gene
 /** The lowest and the highest clock value that a walk can reach. */
 function clocksOf({ forward, from }: Walk): [bigint, bigint] {
   if (from === undefined) return [0n, maxHlc];
-  // The place before all messages has a negative clock value.
+  // The position before all messages has a negative clock value.
   const hlc = from.hlc < 0n ? 0n : from.hlc;
   return forward ? [hlc, maxHlc] : [0n, hlc];
 }

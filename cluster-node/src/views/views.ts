@@ -70,8 +70,8 @@ export class Views {
   }
 
   /**
-   * The vector, if `onTopics` has reported all that it covers. Two writes can be flushed together, and reads then see
-   * the second one while the first is reported.
+   * The vector, if `onTopics` has reported all writes that the vector covers. Two writes can be flushed together, and
+   * reads then see the second write while the first is reported.
    */
   reportedVector(): Vector | undefined {
     return this.#heads.isAhead ? undefined : this.#heads.vector();
@@ -82,7 +82,7 @@ export class Views {
     return { vector: this.#heads.vector(), clocks: this.#heads.clocks() };
   }
 
-  /** Returns a vector that names each log, also the closed ones. */
+  /** Returns a vector that names each log, including the closed logs. */
   expand(vector: Vector): Vector {
     return this.#closedLogs.expand(vector);
   }
@@ -122,8 +122,8 @@ export class Views {
   }
 
   /**
-   * How many messages of a topic a reader has not read. `read` is what it has: the progress of a cursor, or the vector
-   * of a token.
+   * How many messages of a topic a reader has not read. `read` is what the reader has read: the progress of a cursor,
+   * or the vector of a token.
    */
   unread(topic: string, read: ReadProgress | Vector): MessageCount {
     if (isInternalTopic(topic)) return { count: 0, exact: true };
@@ -133,8 +133,8 @@ export class Views {
   }
 
   /**
-   * The messages of a topic that `since` does not cover, newest first; see `walkUnread`. One that waits for its erasure
-   * is undefined. Read them without an `await` in between. Throws `DataCorruption`.
+   * The messages of a topic that `since` does not cover, newest first; see `walkUnread`. A message that waits for its
+   * erasure is undefined. Read the messages without an `await` in between. Throws `DataCorruption`.
    */
   *newestSince(topic: string, since: Vector): Iterable<StoredEntry | undefined | 'read' | 'gave up'> {
     if (isInternalTopic(topic)) return;
@@ -165,7 +165,7 @@ export class Views {
     return place && this.#entries.stored(place.origin, place.seq);
   }
 
-  /** Whether the id is that of a record of the nodes, such as a revocation. Proofs show such ids to clients. */
+  /** Whether the id is the id of an internal record, such as a revocation. Proofs show such ids to clients. */
   isRecord(id: string): boolean {
     const place = this.locate(id);
     const entry = place && this.#entries.stored(place.origin, place.seq)?.entry;
@@ -180,9 +180,9 @@ export class Views {
   }
 
   /**
-   * All readable messages in this message's topic that have its author and idempotency key, hidden ones too, in topic
-   * order: two nodes can store one message when a client retries. Empty if the index knows no second one. Throws
-   * `DataCorruption` if a copy is corrupted.
+   * All readable messages in this message's topic that have its author and idempotency key, including hidden
+   * duplicates, in topic order: two nodes can store one message when a client retries. Empty if the index knows no
+   * second message. Throws `DataCorruption` if a copy is corrupted.
    */
   copiesOfEntry({ topic, author, idempotencyKey }: LocalEntry): StoredEntry[] {
     if (idempotencyKey === undefined) return [];
@@ -197,8 +197,8 @@ export class Views {
   }
 
   /**
-   * The messages of a key, newest first: those that come before a place, or else all. Read them without an `await` in
-   * between. Throws `DataCorruption`.
+   * The messages of a key, newest first: the messages before the position `before`, or else all messages. Read them
+   * without an `await` in between. Throws `DataCorruption`.
    */
   *earlierOfKey(key: KeyOfTopic, before?: TopicPlace): Generator<StoredEntry> {
     for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, { forward: false, from: before })) {
@@ -217,7 +217,7 @@ export class Views {
     return this.#erasures.endedRepetitions.has(id, group);
   }
 
-  /** The entry in a place, if clients may read it: see `EntryLookup`. */
+  /** The entry at a position, if clients may read it: see `EntryLookup`. */
   entry(origin: string, seq: number): StoredEntry | undefined {
     return this.#entries.readable(origin, seq);
   }
@@ -227,15 +227,16 @@ export class Views {
     return this.#entries.readable(origin, seq, firstSeq);
   }
 
-  /** Like `entryInSegment`, but also finds what clients may not read, such as the records of the nodes. */
+  /** Like `entryInSegment`, but also finds what clients may not read, such as internal records. */
   internalEntry(origin: string, firstSeq: number, seq: number): LocalEntry | undefined {
     return this.#entries.stored(origin, seq, firstSeq)?.entry;
   }
 
   /**
-   * What a publish with this author and idempotency key would repeat: the message that owns the key, which is the one
-   * with the smallest `(hlc, origin, seq)`, or else the note of one that is erased. Undefined if the key is free.
-   * `agreedClock` says when a spent key ends, so it must not be ahead of most members. Throws `DataCorruption`.
+   * What a publish with this author and idempotency key would repeat: the message that owns the key, which is the
+   * message with the smallest `(hlc, origin, seq)`, or else the note of an erased message with that key. Undefined if
+   * the key is free. `agreedClock` says when a spent key ends, so it must not be ahead of most members. Throws
+   * `DataCorruption`.
    */
   earlierPublish(author: string, key: string, agreedClock: Clock): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);
@@ -259,8 +260,8 @@ export class Views {
   }
 
   /**
-   * Like `since`, but only messages that are the newest of their key now, including those that end it. A reader that
-   * applies them in this order to the state of the topics gets their current state.
+   * Like `since`, but only messages that are the newest of their key now, including messages that delete their key. A
+   * reader that applies them in this order to the state of the topics gets their current state.
    */
   stateSince(...[since, topics, limit, access, isWanted]: Parameters<Views['since']>): EntriesSince {
     const isWantedState = (entry: LocalEntry): boolean =>

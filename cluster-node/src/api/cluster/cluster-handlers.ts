@@ -13,7 +13,7 @@ export function clusterHandlers(
     members: () => service.membership(),
     forks: () => ({ forks: [...service.forks()] }),
     compare: ({ peer }) => compareWith(requireMember(service, peer), options),
-    // Other nodes ask these two before they destroy anything, and when they compare their messages.
+    // Other nodes call these two operations before they destroy anything, and when they compare their messages.
     pruningState: () => service.comparison.state(),
     holdings: ({ id: origin, from }) => service.comparison.holdings(origin, from),
     repair(request) {

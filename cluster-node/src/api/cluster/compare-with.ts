@@ -24,7 +24,7 @@ export interface CompareOptions {
  * Maximum number of forks that one comparison locates. Each takes up to nine requests, and there is usually only one.
  */
 const maxLocated = 8;
-/** Time limit for a comparison, in milliseconds. A slower peer counts as unreachable. */
+/** Time limit for a comparison, in milliseconds. A slower peer is treated as unreachable. */
 const deadlineMs = 5_000;
 
 /** Compares this node (`a`) with `member` (`b`) by their signed heads. */
@@ -55,7 +55,7 @@ export async function compareWith(
   return { ...comparison, origins };
 }
 
-/** Throws if a head is not signed by its origin, because it proves nothing. */
+/** Throws if a head is not signed by its origin, because such a head proves nothing. */
 function requireSigned(head: SignedHeadJson, member: Member, verifier: HeadVerifier): void {
   if (verifier.verify(headFromJson(head))) return;
   throw new GrapevineError(

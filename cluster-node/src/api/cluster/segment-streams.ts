@@ -16,7 +16,10 @@ import { DataCorruption } from '../../store/corruption.ts';
 const maxStreams = 8;
 /** Number of bytes that are read at once. Between two reads, publishes, gossip and other streams get their turn. */
 const chunkBytes = 256 * 1024;
-/** Time in milliseconds after which a requester that reads nothing is disconnected, because others may be waiting. */
+/**
+ * Time in milliseconds after which a requester that reads nothing is disconnected, because other requesters may be
+ * waiting.
+ */
 const stallMs = 30_000;
 
 /** Selects the segments that are sent. */
@@ -99,7 +102,10 @@ export class SegmentStreams {
     }
   }
 
-  /** Returns whether the log can return the segment now. If its object is broken, it does so without the bodies. */
+  /**
+   * Returns whether the log can return the segment now. If the segment's archive object is broken, the log returns the
+   * segment without the bodies.
+   */
   async #fetch(origin: string, seq: number): Promise<boolean> {
     try {
       return await this.#service.bodies.fetchSegment(origin, seq);

@@ -18,18 +18,18 @@ import { getsResult, isNeededAsJob } from './job-keys.ts';
 
 /** What a request with `allVersions` erases. */
 interface Plan {
-  /** One record erases these, so they disappear together. */
+  /** One record erases these messages, so they disappear together. */
   readonly ids: readonly string[];
-  /** Versions that are erased before them, in parts. */
+  /** Versions that are erased before `ids`, in parts. */
   readonly inParts: readonly Versions[];
-  /** Versions that all nodes erase when they find them, because this node may lack some. */
+  /** Versions that all nodes erase when they find them, because this node may be missing some versions. */
   readonly elsewhere: readonly Versions[];
 }
 
 /**
- * `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own, with their
- * earlier versions: otherwise the previous one would return to the topic's state. A job has no versions. With
- * `allVersions`, both erase the whole history of the key, or nothing.
+ * `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own messages
+ * together with their earlier versions: otherwise the previous version would return to the topic's state. A job has no
+ * versions. With `allVersions`, both scopes erase the whole history of the key, or nothing.
  */
 export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Handlers<'erase'> {
   return {
@@ -51,7 +51,7 @@ export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Han
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
       if (ofKey) {
         const node = sparing(service, (id) => ids.includes(id));
-        // A plan for a whole key has checked the room for all its parts.
+        // A plan for a whole key has already checked the limit on erasures for all its parts.
         for (const versions of ofKey.inParts) await eraseVersions(node, versions, () => undefined);
       }
       const plan = ofKey || { ids, elsewhere: await eraseEarlier(service, ids, own, queues) };
@@ -75,8 +75,8 @@ function sparing(service: ClusterNode, isSpared: (id: string) => boolean): Param
 }
 
 /**
- * Erases the earlier versions of the messages `own`, except for `named` ones and jobs. Returns the versions that other
- * nodes can erase too. Throws `UNAVAILABLE` while the node does not know its groups.
+ * Erases the earlier versions of the messages `own`, except for the `named` messages and jobs. Returns the versions
+ * that other nodes can erase too. Throws `UNAVAILABLE` while the node does not know its groups.
  */
 async function eraseEarlier(
   service: ClusterNode,
@@ -91,7 +91,8 @@ async function eraseEarlier(
     if (versions === undefined) continue;
     const groups = (await requests?.groupsReading(entry.topic)) ?? [];
     if (getsResult(entry, groups)) continue;
-    // An edit has replaced the earlier texts, so no group may keep them: they would stay, and return to the state.
+    // An edit has replaced the earlier texts, so these texts are erased even if they are jobs of a group. Otherwise
+    // they would return to the topic's state.
     const groupsWithJobs = isEdit(entry) ? [] : groups;
     let mayHaveJobs = groupsWithJobs.length > 0;
     const node = sparing(service, (id) => {
@@ -134,8 +135,8 @@ async function planForKey(
 }
 
 /**
- * Throws `FORBIDDEN` if another author has written a version of the key, or `author` has no room to erase all of them.
- * Messages that delete the key have no text, so those of others may stay.
+ * Throws `FORBIDDEN` if another author has written a version of the key, or if erasing all versions would exceed the
+ * limit of `author`. Messages that delete the key have no text, so such messages of other authors may stay.
  */
 async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string): Promise<void> {
   let count = 0;

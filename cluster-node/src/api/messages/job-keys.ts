@@ -3,7 +3,10 @@ import { asksForResult } from '@grapevine/shared/contracts/queues/queue-headers.
 import type { LocalEntry } from '../../log/archived-record.ts';
 import type { GroupState } from '../../queues/core/groups/group-state.ts';
 
-/** Whether a message has a result or will get one. The header counts too, because its group may not exist yet. */
+/**
+ * Whether a message has a result or will get a result. The header counts too, because the message's group may not exist
+ * yet.
+ */
 export function getsResult({ headers }: LocalEntry, groups: readonly GroupState[]): boolean {
   return asksForResult(headers) || groups.some(({ rules }) => rules.keepsResults === true);
 }

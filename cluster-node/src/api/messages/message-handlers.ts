@@ -119,14 +119,15 @@ function requirePlace(views: ReadableViews, node: string, id: string): Pick<Prov
 }
 
 /**
- * Returns the record that erases the message. It names the requester, such as a moderator, and can name messages of
- * other topics. So only the requester gets it, and callers that may erase in all these topics or read every topic.
+ * Returns the record that erases the message. The record names the requester, such as a moderator, and can name
+ * messages of other topics. So the record is visible only to the requester, to callers that may erase in all these
+ * topics, and to callers that may read every topic.
  */
 function visibleErasure(views: Views, identity: Identity, id: string): StoredEntry | undefined {
   const record = views.erasureOf(id);
   if (record === undefined) return undefined;
   const erased = erasedBy(record.entry);
-  // After a fork was resolved, another entry can be in the place of the record.
+  // After a fork was resolved, another entry can be at the position of the record.
   if (!erased.some((message) => message.id === id)) return undefined;
   if (record.entry.author === identity.subject || topicAccess(identity, 'messages:read').isUnlimited) return record;
   const erasable = topicAccess(identity, 'messages:erase');

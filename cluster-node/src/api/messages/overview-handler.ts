@@ -15,7 +15,10 @@ import { type Handler, responded } from '../dispatcher.ts';
 import { countThatFits } from './response-size.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
-/** How long a first screen waits for the archive, in milliseconds. The fetches go on, so a later one can have more. */
+/**
+ * How long a first screen waits for the archive, in milliseconds. The fetches go on, so a later request can return
+ * more.
+ */
 const archiveWaitMs = 2_000;
 
 export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
@@ -46,7 +49,7 @@ export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
       return found?.map(messageJson)[0];
     };
 
-    // Nothing waits between these reads, so topics, last messages and vector are of one moment.
+    // Nothing waits between these reads, so topics, last messages and vector describe the same moment.
     const found = views.topics(limit + 1, after === undefined ? undefined : requireTopicName(after));
     const names = found.slice(0, limit).map(({ name }) => name);
     const newest = Promise.all(names.map(async (topic) => (await attempt(topic, () => lastOf(topic))) ?? null));

@@ -34,7 +34,9 @@ export function publishHandlers(
   parts: PublishParts,
   batches: RequestBatchOptions,
 ): Handlers<'publish' | 'publishBatch'> {
-  /** Each publish of a batch has its own outcome, but they reach the writer together, and share its segments. */
+  /**
+   * Each publish of a batch has its own outcome, but the publishes reach the writer together, and share its segments.
+   */
   const inBatch: BatchRoute<PublishInBatch, PublishRequest> = {
     path,
     decode(identity, { request }) {
@@ -59,7 +61,7 @@ export function publishIfHandler(
 ): Handlers<'publishIf'> {
   return {
     async publishIf({ message: sent, newest }, { identity, request, response, clock, requireCaller }) {
-      // Success and refusal both tell what the newest message is.
+      // Both success and refusal reveal what the topic's newest message is, so the caller needs permission to read.
       if (!topicAccess(identity, 'messages:read').allows(sent.topic)) {
         throw new GrapevineError('FORBIDDEN', `This requires the scope messages:read for the topic ${sent.topic}.`);
       }
@@ -95,11 +97,14 @@ async function publish(
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
 }
 
-/** Applies the caller's permissions, and checks the headers of jobs. Returns the messages as they are stored for it. */
+/**
+ * Applies the caller's permissions, and checks the headers of jobs. Returns the messages as they will be stored for
+ * this caller.
+ */
 function publicationAs(identity: Identity, drafts: readonly Draft[]) {
   const messages = mapMessages(drafts, (draft, index) => {
     const allowed = draftAs(identity, draft, index);
-    // Reading a cron expression takes up to milliseconds, so it waits until the caller is known to be allowed one.
+    // Parsing a cron expression can take milliseconds, so this check comes after the caller's permissions are checked.
     const problem = deliveryProblem(draft.headers);
     if (problem === undefined) return withoutForbiddenAuthor(identity, allowed);
     throw new GrapevineError('INVALID_ARGUMENT', `headers: ${problem}.`, { extensions: { message: index } });

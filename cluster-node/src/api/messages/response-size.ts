@@ -3,7 +3,9 @@ import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 
-/** Returns how many of the messages, from the first one on, fit into one response to this caller: at least one. */
+/**
+ * Returns how many of the messages, counted from the first message, fit into one response to this caller: at least one.
+ */
 export function countThatFits(identity: Identity, messages: readonly (Message | null)[]): number {
   if (!isEndUser(identity)) return messages.length;
   // Usual pages fit whatever their characters are, and need not be serialized to find that out.

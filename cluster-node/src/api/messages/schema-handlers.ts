@@ -38,7 +38,7 @@ export function schemaHandlers(
   };
 }
 
-/** A schema that the caller may not read looks like one that does not exist. */
+/** A schema that the caller may not read looks like a schema that does not exist. */
 function requireSchema(service: ClusterNode, identity: Identity, pattern: string): SchemaVersion {
   const found = service.schemas.find(pattern);
   if (found !== undefined && mayRead(identity, pattern)) return found;

@@ -4,15 +4,18 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 import type { Views } from '../../views/views.ts';
 import { isEdit } from './edits.ts';
 
-/** Messages that one count reads: far more than a room has edits between 99 new messages. */
+/** The most messages that one count reads: far more than the edits that a chat room has between 99 new messages. */
 const maxExamined = 1_000;
-/** Passing this many read messages in the index takes as long as examining one. Callers pay for both. */
+/**
+ * Passing this many read messages in the index takes as long as examining one message. Callers are charged for both.
+ */
 const readPerExamined = 6;
 
 /**
- * Counts the messages that others have written in a topic after `since`. Versions of one key count once, and not at
- * all if they are edits or the key has ended. `useUnread` of the client library has the same rule, and a test
- * compares the two. With `until`, which must name every log, messages that it does not cover are left out.
+ * Counts the messages that other authors have written in a topic after `since`. Versions of one key count once, and not
+ * at all if they are edits or the key has ended. `useUnread` of the client library has the same rule, and a test
+ * compares the two implementations. With `until`, which must name every log, messages that `until` does not cover are
+ * left out.
  */
 export function countUnreadMessages(
   views: Pick<Views, 'newestSince'>,

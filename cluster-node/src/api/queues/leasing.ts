@@ -5,7 +5,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { LeaseWait, WorkerRequests } from '../../queues/driver/requests/worker-requests.ts';
 import { requireGroupAccess } from './queue-access.ts';
 
-/** How the sender of a request for jobs can give it up: by naming its call, or by disconnecting. */
+/** How the sender of a request for jobs can abandon that request: by naming its call, or by disconnecting. */
 export type Sender = Pick<LeaseWait, 'calls' | 'signal'> & { readonly random: Random };
 
 /**
@@ -30,7 +30,7 @@ export async function leaseFor(
   return response;
 }
 
-/** Settles jobs and leases the next ones. */
+/** Settles jobs and leases the next jobs. */
 export async function workFor(
   queues: WorkerRequests,
   identity: Identity,
@@ -44,7 +44,7 @@ export async function workFor(
     const { jobs } = await leaseFor(queues, identity, group, { ...wait, calls: [call, ...others] });
     return { results, jobs };
   } catch {
-    // The worker has to learn what was settled. Its next request reports the error if that persists.
+    // The worker has to learn what was settled. If the error persists, the worker's next request reports it.
     return { results, jobs: [], lostCall: call };
   }
 }

@@ -24,7 +24,7 @@ export function requireInspection(identity: Identity, group: string, topics: rea
 
 function requireTopics(identity: Identity, group: string, topics: readonly string[]): void {
   if (mayReadAll(identity, topics)) return;
-  // The caller knows the name of the group, but must not learn those of other topics.
+  // The caller knows the name of the group, but must not learn the names of other topics.
   const lacksOnlyOwn = mayReadAll(
     identity,
     topics.filter((topic) => topic !== group),
@@ -46,8 +46,8 @@ export function mayLimitDepth(identity: Identity, topic: string): boolean {
 }
 
 /**
- * A job is visible to its author, and to those who may inspect its group and read its topic. A message whose topic is
- * unknown may have been in any, so it is visible only to those who may read all.
+ * A job is visible to its author, and to callers who may inspect its group and read its topic. A message whose topic is
+ * unknown may have been in any topic, so it is visible only to callers who may read all topics.
  */
 export function jobAccess(identity: Identity, group: string): JobFilter {
   const reads = topicAccess(identity, 'messages:read');
@@ -58,9 +58,9 @@ export function jobAccess(identity: Identity, group: string): JobFilter {
 }
 
 /**
- * Those who may work on a group can cancel its jobs. An author can cancel its own in the group with the name of their
- * topic, an end user only if that group keeps results; otherwise this throws `FORBIDDEN`. Other groups, such as those
- * of webhooks or moderators, must get every message.
+ * Callers who may work on a group can cancel its jobs. An author can cancel its own jobs in the group that is named
+ * after their topic. An end user can do so only if that group keeps results; otherwise this throws `FORBIDDEN`. Authors
+ * cannot cancel in other groups, such as the groups of webhooks or moderators, which must get every message.
  */
 export function cancelAccess(identity: Identity, group: string): JobFilter {
   const isVisible = jobAccess(identity, group);
@@ -79,9 +79,10 @@ export function cancelAccess(identity: Identity, group: string): JobFilter {
 }
 
 /**
- * A job belongs to its author while that may publish to its topic. An erased job of the group belongs to all who may,
- * because it has no author any more. What a group with another name returns or throws, such as that of a moderation or
- * of webhooks, is meant for end users only if an operator keeps its results.
+ * A job belongs to its author as long as the author may publish to the job's topic. An erased job has no author any
+ * more, so it belongs to every caller who may publish to its topic, if the group reads that topic. If a group is not
+ * named after the topic, such as a group for moderation or webhooks, end users see its results and errors only if an
+ * operator makes the group keep results.
  */
 function isOwnJob(identity: Identity, group: string, ...[rules, job]: Parameters<JobFilter>): boolean {
   const { topic, author } = job;

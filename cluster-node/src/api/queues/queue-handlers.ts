@@ -34,7 +34,7 @@ export function queueHandlers(
       requireGroupAccess(exchange.identity, request.group, await queues.topicsOf(request.group));
       return handle(request, exchange);
     };
-  /** Like `inGroup`, for reads. The group may get other topics meanwhile, so they are checked afterwards too. */
+  /** Like `inGroup`, for reads. The group may get other topics meanwhile, so the topics are checked afterwards too. */
   const inspecting =
     <Request extends InGroup, Result>(handle: Handle<Request, Result>) =>
     async (request: Request, exchange: Exchange): Promise<Result> => {
@@ -117,7 +117,7 @@ function senderOf({ request: { headers, socket }, random }: Exchange): Sender {
   return { calls, signal: closeSignal(socket), random };
 }
 
-/** The sender of a batch has a call for each of its requests, or none. */
+/** The sender of a batch names a call id for every request, or for no request. */
 function batchSenderOf(exchange: Exchange, requests: number): Sender {
   const sender = { signal: closeSignal(exchange.request.socket), random: exchange.random };
   const header = exchange.request.headers[leaseCallsHeader];

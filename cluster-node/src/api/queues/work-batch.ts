@@ -17,16 +17,18 @@ import { requireGroupAccess } from './queue-access.ts';
 
 const { path, scope, body } = operations.work;
 
-/** In a batch, each worker gets one job at most, because the jobs of all are in one response. */
+/** In a batch, each worker gets one job at most, because the jobs of all workers are in one response. */
 const singleWorkSchema = body.extend({ count: z.literal(1).default(1), waitMs: z.literal(0).default(0) });
 
 interface SingleWork extends SettleRequest {
   readonly group: string;
-  /** The id by which its worker can abandon it. */
+  /** The id by which the worker can abandon this request. */
   readonly call: string | undefined;
 }
 
-/** Does the work of one or more workers. BFFs combine their requests like publishes. `calls` has the id of each. */
+/**
+ * Does the work of one or more workers. BFFs combine their requests like publishes. `calls` has the id of each request.
+ */
 export async function workForEach(
   queues: WorkerRequests,
   options: RequestBatchOptions,
@@ -49,8 +51,8 @@ export async function workForEach(
 }
 
 /**
- * Settles the jobs of several workers, and leases one for each, as far as these fit into one response. The others ask
- * again.
+ * Settles the jobs of several workers, and leases one job per worker, as far as the jobs fit into one response. The
+ * remaining workers ask again.
  */
 async function workForAll(
   queues: WorkerRequests,

@@ -5,16 +5,18 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Views } from '../../views/views.ts';
 
-/** Maximum number of followers. Each is a BFF, not a client of one. */
+/** Maximum number of followers. Each follower is a BFF, not a client of a BFF. */
 const maxFollowers = 256;
 /**
  * Shortest time between two events, in milliseconds. Followers get at most 200 per second, regardless of the number of
  * commits, and learn of most changes immediately.
  */
 const pauseMs = 5;
-/** Maximum number of topics in one event, about 150 bytes each. The event is sent as soon as there are so many. */
+/** Maximum number of topics in one event, about 150 bytes each. The event is sent as soon as there are this many. */
 const maxTopics = 1_000;
-/** Unsent bytes after which a follower is disconnected. It then reconnects and starts with the current state. */
+/**
+ * Unsent bytes after which a follower is disconnected. The follower then reconnects and starts with the current state.
+ */
 const maxUnsentBytes = 1024 * 1024;
 
 type ChangingViews = Pick<Views, 'onTopics' | 'vector' | 'reportedVector'>;
@@ -52,7 +54,7 @@ export class ChangeHub {
 
   /**
    * Sends the current state, and then every change until the follower disconnects. Throws `OVERLOADED` if there are too
-   * many.
+   * many followers.
    */
   open(response: ServerResponse): void {
     if (this.#followers.size >= maxFollowers) {
@@ -96,7 +98,8 @@ export class ChangeHub {
     this.#timer = undefined;
     if (this.#changed.size === 0) return;
     this.#timer = this.#clock.setTimer(() => this.#flush(), pauseMs);
-    // Followers give the token to pages of all other topics, so it must cover no change that a later event reports.
+    // Followers apply the token to their cached pages of all other topics, so the token must cover no change that a
+    // later event reports.
     const vector = this.#views.reportedVector();
     if (vector === undefined) return;
     const topics = [...this.#changed.values()];

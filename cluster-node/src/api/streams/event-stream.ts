@@ -29,9 +29,9 @@ export class EventStream {
   readonly topic: string | undefined;
   /** The topics that the reader may see. */
   readonly access: TopicAccess;
-  /** Whether it reports erasures instead of messages. */
+  /** Whether the stream reports erasures instead of messages. */
   readonly ofErasures: boolean;
-  /** Whether it reports only messages that are the newest of their key. */
+  /** Whether the stream reports only messages that are the newest of their key. */
   readonly newestPerKey: boolean;
   readonly #response: ServerResponse;
   #position: StreamPosition;

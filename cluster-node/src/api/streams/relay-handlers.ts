@@ -7,10 +7,10 @@ import type { Follower, Relay } from '../../relay/relay.ts';
 import { requireAllTopics } from '../authorize.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
 
-/** Unsent bytes from which a stream counts as full. */
+/** Unsent bytes at which a stream is treated as full. */
 const maxUnsentBytes = 1024 * 1024;
 
-/** BFFs call these for all their clients, whose permissions they have checked. */
+/** BFFs call these operations for all their clients, whose permissions the BFFs have checked. */
 export function relayHandlers(relay: Relay): Handlers<'relay' | 'followRelay'> {
   return {
     relay(update, { identity }) {

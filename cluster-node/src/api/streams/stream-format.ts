@@ -13,8 +13,8 @@ export interface StreamPart {
 }
 
 /**
- * Length from which on a part is complete. Short messages are written together, because each write takes as long as
- * reading a message.
+ * Length at which a part is complete. Short messages are written together, because each write takes as long as reading
+ * a message.
  */
 const partLength = 64 * 1024;
 
@@ -49,8 +49,8 @@ export function messageParts(messages: readonly CompleteEntry[], since: Vector):
 }
 
 /**
- * Encodes the erasures between the tokens `since` and `token`. Only the last event has the position after them, so a
- * reader that loses some gets all of them again.
+ * Encodes the erasures between the tokens `since` and `token`. Only the last event has the position after the erasures,
+ * so a reader that loses some events gets all of them again.
  */
 export function erasureParts(erased: readonly ErasedMessage[], since: string, token: string): StreamPart[] {
   const content = erased

@@ -12,8 +12,8 @@ import { EventStream, type StreamContent, type StreamPage } from './event-stream
 import { erasureParts, expiredPart, messageParts } from './stream-format.ts';
 
 /**
- * Number of entries that are read in one round for all streams together, and for each of them. A round of short
- * messages takes a few milliseconds.
+ * Number of entries that are read in one round for all streams together, and per stream. A round of short messages
+ * takes a few milliseconds.
  */
 const roundItems = 1_024;
 const maxPageItems = 512;
@@ -29,8 +29,8 @@ export class StreamHub {
   readonly #maxStreams: number;
   readonly #streams = new Set<EventStream>();
   /**
-   * The streams of the messages of one topic, by its name. All others are under `undefined`, and every commit wakes
-   * them.
+   * The streams of the messages of one topic, by its name. All other streams are under `undefined`, and every commit
+   * wakes those streams.
    */
   readonly #byTopic = new Map<string | undefined, Set<EventStream>>();
   /** Streams that may have something to read. */
@@ -64,7 +64,7 @@ export class StreamHub {
 
   /**
    * Sends the messages or erasures of `topic` (or of all topics if undefined) that `since` does not cover and `access`
-   * allows, and then new ones until the client disconnects. With `newestPerKey`, sends only messages that are the
+   * allows, and then new items until the client disconnects. With `newestPerKey`, sends only messages that are the
    * newest of their key at that time. Throws `OVERLOADED` if too many streams are open.
    */
   open(response: ServerResponse, content: StreamContent, since: Vector): void {
@@ -91,10 +91,11 @@ export class StreamHub {
     this.#wake([stream]);
   }
 
-  /** Sends keep-alives to idle streams, and closes those whose clients do not read. */
+  /** Sends keep-alives to idle streams, and closes streams whose clients do not read. */
   beat(): void {
     for (const stream of this.#streams) stream.beat();
-    // No commit wakes the stream of a quiet topic. It catches up now, or finding its next message would take long.
+    // No commit wakes the stream of a quiet topic. The stream catches up now, because otherwise finding its next
+    // message would take long.
     this.#wake(this.#streams);
   }
 
@@ -135,8 +136,8 @@ export class StreamHub {
   }
 
   /**
-   * Reads the next page of a stream. If this node cannot serve it, for example because of corrupted data, the stream
-   * ends, and its reader resumes at another node.
+   * Reads the next page of a stream. If this node cannot serve the page, for example because of corrupted data, the
+   * stream ends, and its reader resumes at another node.
    */
   #tryRead(stream: EventStream, items: number): StreamPage | undefined {
     try {
@@ -184,7 +185,7 @@ export class StreamHub {
     );
   }
 
-  /** Ends the page before a message whose body has to be fetched. Returns undefined if that is the first one. */
+  /** Ends the page before a message whose body has to be fetched. Returns undefined if that is the first message. */
   #read(stream: EventStream, items: number): StreamPage | undefined {
     const { vector: since, topic, access } = stream;
     const views = readableViews(this.#service.views, access);
@@ -214,7 +215,7 @@ export class StreamHub {
 
 /**
  * The topic whose changes wake a stream, or undefined if every commit does. Streams of erasures need every commit,
- * because erasures are records in an internal topic, and `onTopics` does not report those.
+ * because erasures are records in an internal topic, and `onTopics` does not report internal topics.
  */
 function wakingTopic({ topic, ofErasures }: EventStream): string | undefined {
   return ofErasures ? undefined : topic;

@@ -19,7 +19,7 @@ export function applyFinding(batch: Batch, finding: Finding, nowMs: number): boo
   const key = seqKey(origin, firstSeq);
   const present = batch.get('segments', key);
   if (!equalBytes(present ?? new Uint8Array(0), bytes)) return false;
-  // A segment that seems missing may be sound, and only hidden by the corrupted key of another one.
+  // A segment that seems missing may be sound, and only hidden by the corrupted key of another segment.
   if (present !== undefined) replaceSegments(batch, { kind: 'quarantine', key });
   // Bytes outside the log's segments leave nothing missing, so their record needs no repair.
   const repairedMs = endSeq === firstSeq ? nowMs : undefined;

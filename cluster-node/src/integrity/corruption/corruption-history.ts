@@ -1,6 +1,6 @@
 /**
- * All corruption that was ever found in this data. It outlasts restarts, because corruption that returns shows a
- * failing disk. The record in `meta` is `"damage" → version u8 · records u48 · lastFoundMs u48`.
+ * All corruption that was ever found in this data. The history outlasts restarts, because corruption that returns shows
+ * a failing disk. The record in `meta` is `"damage" → version u8 · records u48 · lastFoundMs u48`.
  */
 import type { DamageHistory } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
@@ -12,7 +12,7 @@ export const corruptionHistoryKey = metaKey('damage');
 const version = 1;
 const recordBytes = 13;
 
-/** A missing or corrupted record counts as no corruption. */
+/** A missing or corrupted record is treated as no corruption. */
 export function readCorruptionHistory(reader: KeyValueReader): DamageHistory {
   const value = reader.get('meta', corruptionHistoryKey);
   if (value?.length !== recordBytes || value[0] !== version) return { records: 0, lastFoundMs: null };

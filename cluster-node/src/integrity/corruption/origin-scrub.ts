@@ -19,7 +19,7 @@ import { type FoundSegment, readSegment } from './read-segment.ts';
 export type Finding =
   /** The segment that belongs here is missing, or its bytes are corrupted. */
   | ({ readonly kind: 'segment'; readonly reason: string; readonly bytes: Uint8Array | undefined } & EntryRange)
-  /** Tree nodes that do not match the entries; `nodes` are the correct ones. */
+  /** Tree nodes that do not match the entries; `nodes` are the correct nodes. */
   | { readonly kind: 'tree'; readonly origin: string; readonly nodes: readonly NodeRun[] };
 
 /** The result of checking one segment, or the range where a segment is missing. */
@@ -33,13 +33,13 @@ export interface ScrubStep {
   readonly isInconclusive: boolean;
 }
 
-/** Leaves of a corrupted range that are read from the tree one by one. For longer ones, the upper nodes are used. */
+/** Leaves of a corrupted range that are read from the tree one by one. For longer ranges, the upper nodes are used. */
 const maxLeavesRead = 4096;
 
 /**
  * Checks one origin's log segment by segment. It computes the tree over the entries again; a segment is sound if this
- * tree has the root that the origin signed. This also tells a corrupted entry from a corrupted tree: the one that leads
- * to a signed root is correct.
+ * tree has the root that the origin signed. This also tells a corrupted entry from a corrupted tree: whichever of the
+ * two leads to a signed root is correct.
  */
 export class OriginScrub {
   readonly origin: string;
@@ -47,7 +47,7 @@ export class OriginScrub {
   readonly #checks: LogChecks;
   /**
    * Trees over all entries before the next segment. After corruption there are several candidates; the next signed root
-   * shows which one is correct.
+   * shows which candidate is correct.
    */
   #candidates: readonly Frontier[];
   /** Whether the only candidate is known to be correct. */
@@ -82,8 +82,8 @@ export class OriginScrub {
     if (bytes !== undefined) return this.#check(firstSeq, bytes);
     const prunedRange = prunedRangeAt(this.#data, this.origin, firstSeq);
     if (prunedRange !== undefined) {
-      // Pruning has joined this entry with earlier ones since the last step. The check restarts at the start of their
-      // pruned range.
+      // Pruning has joined this entry with earlier entries since the last step. The check restarts at the start of
+      // their pruned range.
       [this.#next, this.#isProven, this.#candidates] = [prunedRange.firstSeq, false, []];
       return this.#check(prunedRange.firstSeq, prunedRange.bytes);
     }
@@ -134,8 +134,8 @@ export class OriginScrub {
   }
 
   /**
-   * Records whose keys fall inside the sound segment from `firstSeq` to `end`. Their keys are corrupted; the log lacks
-   * nothing there.
+   * Records whose keys fall inside the sound segment from `firstSeq` to `end`. Their keys are corrupted; nothing is
+   * missing from the log there.
    */
   #strays(firstSeq: number, end: number): Finding[] {
     const { origin } = this;
@@ -151,7 +151,7 @@ export class OriginScrub {
     return Array.from(later.filter(isMisplaced), (record) => strayFinding(origin, record, 'It lies beyond its log.'));
   }
 
-  /** Whether the leaves in the stored tree, unlike those of the segment, lead to the root of its head. */
+  /** Whether the leaves in the stored tree, unlike the leaves of the segment, lead to the root of its head. */
   #treeMatches({ size, root }: SignedHead): boolean {
     const stored = this.#leavesInTree(this.#next, size);
     return (
@@ -213,7 +213,10 @@ export class OriginScrub {
 
 const nothingNew: ScrubStep = { findings: [], bytes: 0, sound: undefined, isInconclusive: false };
 
-/** The finding for a record with a corrupted key. The record is only removed, because the log lacks nothing there. */
+/**
+ * The finding for a record with a corrupted key. The record is only removed, because nothing is missing from the log
+ * there.
+ */
 export function strayFinding(origin: string, [key, bytes]: KeyValue, reason: string): Finding {
   const at = seqOfKey(key);
   return { kind: 'segment', origin, firstSeq: at, endSeq: at, bytes, reason };

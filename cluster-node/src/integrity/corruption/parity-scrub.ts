@@ -1,6 +1,6 @@
 import type { ParityCheck } from '../../store/parity/parity-database.ts';
 
-/** Stripes checked in one turn of the event loop. The records of one fill about a page. */
+/** Stripes checked in one turn of the event loop. The records of one stripe fill about a page. */
 const sliceStripes = 32;
 
 /** Checks all stripes. Yields the number checked since the last yield, and returns how many are corrupted. */

@@ -19,7 +19,7 @@ import { nodesIn } from './repairer.ts';
 /**
  * Prepares every log for appending. The head must be signed by the origin, and the tree must lead to it, because the
  * next root is computed from the tree. Rebuilds what is wrong from the segments, which is slow but rare. Returns the
- * origins that needed it. Throws `DataCorruption` if the segments are not sufficient.
+ * origins that needed a rebuild. Throws `DataCorruption` if the segments are not sufficient.
  */
 export async function recoverLogs(
   data: KeyValueStore,
@@ -45,8 +45,8 @@ export async function recoverLogs(
 }
 
 /**
- * Whether `origin` is no log, but what corruption has made of the key of a head or a segment: no segment, signature or
- * ordinal names it.
+ * Whether `origin` names no real log, and only results from a corrupted key of a head or a segment: no segment,
+ * signature or ordinal names that origin.
  */
 export function isCorruptedKey(data: KeyValueReader, origin: string, { verifier }: LogChecks): boolean {
   for (const [, bytes] of data.range('segments', seqsFrom(origin, 0))) {
@@ -56,7 +56,9 @@ export function isCorruptedKey(data: KeyValueReader, origin: string, { verifier 
   return (record === undefined || !verifier.verify(record.head)) && ordinalOf(data, origin) === undefined;
 }
 
-/** Removes what is stored under a corrupted key. Its real log is repaired like any other that lacks a record. */
+/**
+ * Removes what is stored under a corrupted key. The real log is then repaired like any other log with a missing record.
+ */
 async function removeRecords(data: KeyValueStore, origin: string, nowMs: number): Promise<void> {
   const batch = new Batch(data);
   batch.delete('heads', originKey(origin));

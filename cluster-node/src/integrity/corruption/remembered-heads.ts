@@ -9,12 +9,12 @@ const defaultSlots = 2 ** 18;
 
 /**
  * Remembers the fingerprints of heads with a valid signature, so that the scrub need not verify the same bytes in every
- * pass. A fingerprint covers the head, its key and its signature: after corruption of any of them, the head is
- * verified.
+ * pass. A fingerprint covers the head, its key and its signature: after corruption of any of them, the head is verified
+ * again.
  */
 export class RememberedHeads implements HeadVerifier {
   readonly #verifier: HeadVerifier;
-  /** Each fingerprint has one slot, where it replaces the one before. */
+  /** Each fingerprint has one slot, where it replaces the previous fingerprint. */
   readonly #slots: Uint8Array;
 
   constructor(verifier: HeadVerifier, slots = defaultSlots) {

@@ -26,7 +26,7 @@ export interface RepairParts {
 }
 
 /**
- * Limit for passes over one log. Corruption can hide further corruption until it is repaired; the scrub finds the rest.
+ * Limit for passes over one log. Corruption can hide more corruption until it is repaired; the scrub finds the rest.
  */
 const maxPasses = 3;
 
@@ -44,8 +44,8 @@ interface LogRepair {
 }
 
 /**
- * One repair. It first retries what is already in quarantine, which is quick. Then it checks the parity and the logs,
- * one step per turn of the event loop, and repairs the corruption that it finds. It does not touch forked logs: a
+ * One repair. The run first retries what is already in quarantine, which is quick. Then it checks the parity and the
+ * logs, one step per turn of the event loop, and repairs the corruption that it finds. It does not touch forked logs: a
  * segment of the other branch is neither corruption nor a valid copy.
  */
 export class RepairRun implements RepairTask {
@@ -88,7 +88,7 @@ export class RepairRun implements RepairTask {
     this.complete = !this.#stop.aborted;
   }
 
-  /** The result for each log so far: forked logs first, then those with corruption left. */
+  /** The result for each log so far: forked logs first, then logs with corruption left. */
   report(): OriginRepair[] {
     const order = ['forked', 'damaged', 'mended', 'unfinished', 'sound'];
     const origins = this.#logs.map((log) => this.#reportOf(log));
@@ -117,7 +117,7 @@ export class RepairRun implements RepairTask {
     }
   }
 
-  /** Returns whether it found new corruption, and whether no further corruption can be hidden behind it. */
+  /** Returns whether it found new corruption, and whether no more corruption can be hidden behind it. */
   async #scrub(
     log: LogRepair,
     entries: StepCounter,
@@ -150,12 +150,12 @@ export class RepairRun implements RepairTask {
     }
     const { firstSeq, endSeq, reason: damage } = finding;
     log.damaged.add(firstSeq);
-    // A record with a corrupted key is only removed: the log lacks nothing there.
+    // A record with a corrupted key is only removed: nothing is missing from the log there.
     if (endSeq === firstSeq) return;
     log.left.set(firstSeq, { firstSeq, endSeq, damage, why: dryRun ? this.#plan() : 'Not tried yet.' });
   }
 
-  /** Tries each range of the log once. If a range was repaired in part, the rest counts as another range. */
+  /** Tries each range of the log once. If a range was repaired in part, the rest is treated as another range. */
   async #repairQuarantined(log: LogRepair): Promise<void> {
     const tried = new Set<number>();
     const untried = () =>

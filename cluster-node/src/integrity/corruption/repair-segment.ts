@@ -37,8 +37,8 @@ import { type FoundSegment, readSegment } from './read-segment.ts';
 /**
  * Puts `bytes`, a peer's copy of the first segment of a quarantined range, back into the log. The copy must be signed
  * by the origin and must match this node's own signed head, so a peer can neither alter the log nor introduce another
- * branch. Throws `DataCorruption` with the reason if it does not match. Returns false if nothing is quarantined there
- * any more.
+ * branch. Throws `DataCorruption` with the reason if the copy does not match. Returns false if nothing is quarantined
+ * there any more.
  *
  * The views still list the segment's entries. Only its idempotency keys are checked again, and entries that are erased
  * in the copy are removed from the views. Bodies that were erased here but are present in the copy come back until the
@@ -85,7 +85,7 @@ export function repairSegment(
 
 /**
  * Returns a peer's copy without the messages that this node's views do not list. The peer may have missed their
- * erasure, whose record is gone. If they should be here, the comparison with the other members fetches them.
+ * erasure, whose record is gone. If the messages should be here, the comparison with the other members fetches them.
  */
 function withoutErasedHere(data: Batch, copy: FoundSegment): FoundSegment {
   const place = postingPlaceOf(copy.segment);
@@ -105,7 +105,9 @@ function markRepaired(batch: Batch, record: Quarantined, endSeq: number, nowMs: 
   noteErasure(batch, record.origin, record.firstSeq);
 }
 
-/** Adds the ids of a segment to the index. It lacks them if the segment takes the place of a corrupted pruned range. */
+/**
+ * Adds the ids of a segment to the index. The ids are missing there if the segment replaces a corrupted pruned range.
+ */
 function restoreIds(batch: Batch, indexes: Indexes, found: FoundSegment, ordinal: number): void {
   const { findings } = checkSegmentViews(batch, indexes, found, ordinal);
   const missing = findings.filter((finding) => finding.kind === 'index' && finding.index === 'ids');

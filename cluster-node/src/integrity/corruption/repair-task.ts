@@ -12,5 +12,5 @@ export interface RepairTask {
   report(): OriginRepair[];
 }
 
-/** A request to replace this node's branch of forked logs with that of the member `adopt`. */
+/** A request to replace this node's branch of forked logs with the branch of the member `adopt`. */
 export type AdoptRequest = RepairRequest & { readonly adopt: string };

@@ -91,8 +91,8 @@ export class Repairer {
 
   /**
    * Corrects the views of a sound segment, unless the segment has changed since it was checked. Looks its entries up in
-   * the indexes only if `looksUp` is set. Returns whether an index had lost any of them. An index that cannot be read
-   * is left as it is.
+   * the indexes only if `looksUp` is set. Returns whether an index had lost any of these entries. An index that cannot
+   * be read is left as it is.
    */
   async repairViews(found: FoundSegment, looksUp: boolean): Promise<boolean> {
     const { origin, firstSeq, bytes } = found.segment;
@@ -117,7 +117,7 @@ export class Repairer {
     return repaired.some(({ kind }) => kind === 'index');
   }
 
-  /** Rebuilds the indexes' lists of runs if they are corrupted. Returns how many were. */
+  /** Rebuilds the indexes' lists of runs if they are corrupted. Returns how many were corrupted. */
   async repairManifests(): Promise<number> {
     const repaired = await this.#parts.store.maintain((batch, indexes) => indexes.repairManifests(batch));
     if (repaired > 0) this.countRepairedViews(repaired, { of: 'lists of runs' });
@@ -169,7 +169,7 @@ export class Repairer {
     );
   }
 
-  /** Each write stores the total, so the next one makes up for one that fails. */
+  /** Each write stores the total, so the next write makes up for a failed write. */
   #remember(found: number): void {
     const { store, clock, logger } = this.#parts;
     const records = this.counts.history.records + found;

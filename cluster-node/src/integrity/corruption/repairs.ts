@@ -8,7 +8,7 @@ import { type RepairParts, RepairRun } from './repair-run.ts';
 import type { AdoptRequest, RepairTask } from './repair-task.ts';
 
 export interface RepairsParts extends RepairParts {
-  /** Replaces this node's branch of forked logs with that of the member `request.adopt`. */
+  /** Replaces this node's branch of forked logs with the branch of the member `request.adopt`. */
   readonly adopt: (request: AdoptRequest, stop: AbortSignal) => RepairTask;
   /** Name of this node. */
   readonly node: string;
@@ -22,7 +22,7 @@ interface Repair {
   readonly request: RepairRequest;
   readonly task: RepairTask;
   readonly ended: Promise<void>;
-  /** Until when a caller who has got a partial report may ask for the final one, by the monotonic clock. */
+  /** Until when a caller who has got a partial report may ask for the final report, by the monotonic clock. */
   awaitedUntilMs: number;
 }
 
@@ -38,8 +38,8 @@ export class Repairs {
   }
 
   /**
-   * Checks and repairs immediately. Returns a partial report if it takes longer than `answerMs`. The repair then
-   * continues in the background, and the same request waits for it again; only a dry run stops. Throws
+   * Checks and repairs immediately. Returns a partial report if the repair takes longer than `answerMs`. The repair
+   * then continues in the background, and the same request waits for that repair again; only a dry run stops. Throws
    * `REPAIR_UNDER_WAY` while another repair is running.
    */
   async repair(request: RepairRequest): Promise<RepairReport> {

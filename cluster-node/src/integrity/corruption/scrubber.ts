@@ -42,31 +42,36 @@ export interface ScrubberParts {
   readonly commits: () => number;
 }
 
-/** The least that a segment counts against the rate, in bytes: even a short one needs its signature checked. */
+/**
+ * The minimum that a segment is charged against the rate, in bytes: even a short segment needs its signature checked.
+ */
 const minCost = 16 * 1024;
 /** Looking up an entry in the views counts against the rate like reading this many bytes. */
 const lookUpCost = 4_096;
 /** Counting one message of a topic counts against the rate like reading this many bytes. */
 const countCost = 64;
 /**
- * In each pass, the entries of one in this many segments are looked up in the indexes, a different one each time,
+ * In each pass, the entries of one in this many segments are looked up in the indexes, a different segment each time,
  * because a lookup takes many times as long as hashing. After corruption of an index, all entries are looked up.
  */
 const lookUpShare = 16;
 /** Bytes in one page of an index. */
 const pageCost = 4_096;
-/** Shorter pauses, in milliseconds, are added up to one, because checks in a row profit from the processor's caches. */
+/**
+ * Shorter pauses, in milliseconds, are combined into one pause, because checks in a row profit from the processor's
+ * caches.
+ */
 const minPauseMs = 500;
 const maxSlowdown = 4;
 /** Commits per second above which the scrub slows down. */
 const busyRate = 20;
 /** Commits per second from which the scrub runs at its slowest. */
 const saturatedRate = 500;
-/** Time between two notes of how far a pass has come, in milliseconds. */
+/** Time between two saves of the position of a pass, in milliseconds. */
 const savePositionMs = 60_000;
-/** Reported places that wait for a check. The next pass would find any others. */
+/** The most reported positions that wait for a check. The next pass would find any additional corruption. */
 const maxSuspects = 64;
-/** Least time between two full checks of a log that readers report, in milliseconds. */
+/** Minimum time between two full checks of a log that readers report, in milliseconds. */
 const minExamineIntervalMs = 60_000;
 /** Time between attempts to repair what no peer could return, in milliseconds. It doubles up to `max`. */
 const retryMs = { first: 1_000, max: 60_000 } as const;
@@ -88,11 +93,11 @@ export class Scrubber implements Task {
   readonly #examinedAtMs = new Map<string, number>();
   /** How often each log was replaced by another branch. A check that began before a replacement is discarded. */
   readonly #replaced = new Map<string, number>();
-  /** Segments checked in this pass; determines which ones are looked up in the indexes. */
+  /** Segments checked in this pass; determines which segments are looked up in the indexes. */
   #segmentsChecked = 0;
   #looksUpAll = false;
   #hasUnreadableIndex = false;
-  /** The pause that has added up since the last one, and the number of checks that it is for. */
+  /** The pause that has added up since the last pause, and the number of checks that caused it. */
   #owed = { ms: 0, checks: 0 };
   /** When the pass should have come this far, and how many entries and how much time it has left. */
   #schedule = { dueMs: 0, entriesLeft: 0, msLeft: 0 };
@@ -216,7 +221,7 @@ export class Scrubber implements Task {
 
   /**
    * Gives a check of `entries` its share of the time that is left. A pruned range can replace millions of pruned
-   * entries, and counts as one full segment.
+   * entries, and is charged as one full segment.
    */
   #advanceSchedule(entries: number): void {
     const { dueMs, entriesLeft, msLeft } = this.#schedule;
@@ -280,7 +285,7 @@ export class Scrubber implements Task {
       await this.#repairQuarantined();
   }
 
-  /** Checks the segment that contains a place. If that shows no corruption, checks the whole log. */
+  /** Checks the segment that contains a position. If that shows no corruption, checks the whole log. */
   async #examine({ origin, seq }: CorruptedPlace): Promise<void> {
     if (seq !== undefined) {
       const scrub = this.#scrubOf(origin, this.#segmentStart({ origin, seq }));
@@ -367,7 +372,7 @@ export class Scrubber implements Task {
 
 /**
  * How many times longer the scrub pauses while the node commits. Both rates are per second, and `checkRate` is the
- * scrub's full one. A busy node still checks a segment for each commit if it can, so that passes do not grow longer and
+ * scrub's full rate. A busy node still checks one segment per commit if it can, so that passes do not grow longer and
  * longer.
  */
 function slowdown(commitRate: number, checkRate: number): number {

@@ -34,7 +34,7 @@ export async function* scrubStates(
       const removed = await store.maintain((batch) => {
         if (!isStray(batch, key)) return false;
         const found = unlessCorrupted(() => decodeRecord(key, batch.get('meta', key) ?? new Uint8Array(0)));
-        // The next older message takes the place of the newest one.
+        // The next older message becomes the newest message.
         if (found?.kind === 'newest') removeKeyed(batch, found.key, found.message);
         else batch.delete('meta', key);
         return true;
@@ -46,7 +46,9 @@ export async function* scrubStates(
   }
 }
 
-/** Whether the record exists and does not match the logs. Assumes that it matches a segment that cannot be read. */
+/**
+ * Whether the record exists and does not match the logs. Assumes that the record matches a segment that cannot be read.
+ */
 function isStray(reader: KeyValueReader, key: Uint8Array): boolean {
   const value = reader.get('meta', key);
   if (value === undefined) return false;

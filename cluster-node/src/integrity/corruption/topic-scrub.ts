@@ -48,7 +48,7 @@ export async function* scrubTopics(store: Store, repairer: Repairer): AsyncGener
   yield* scrubListed(store, repairer);
 }
 
-/** Corrects the records of topics that have no postings, and removes those without a valid name. */
+/** Corrects the records of topics that have no postings, and removes records without a valid name. */
 async function* scrubListed(store: Store, repairer: Repairer): AsyncGenerator<number, void> {
   let checked = 0;
   for (const key of topicKeys(store.flushed)) {
@@ -133,7 +133,7 @@ async function removePosting(store: Store, repairer: Repairer, key: Uint8Array, 
   return removed;
 }
 
-/** Whether the logs have no visible message for this posting. Assumes that an unreadable segment has one. */
+/** Whether the logs have no visible message for this posting. Assumes that an unreadable segment has such a message. */
 function isStray(reader: KeyValueReader, key: Uint8Array, topic: string | undefined): boolean {
   if (topic === undefined || topicOf(key) !== topic) return topicOf(key) === undefined;
   const { hlc, origin, firstSeq } = postingOfKey(key);

@@ -44,7 +44,7 @@ export interface AdoptParts {
   readonly bodies: Pick<Bodies, 'fetchSegment'>;
   readonly checks: LogChecks;
   readonly source: CopySource;
-  /** Compares all logs with those of the member of this name. */
+  /** Compares all logs with the logs of the named member. */
   readonly compareWith: (peer: string) => Promise<readonly FoundFork[]>;
   /** Marks forks of this log from entry `seq` on as resolved. */
   readonly overcome: (origin: string, seq: number) => Promise<void>;
@@ -67,13 +67,13 @@ interface Progress {
 }
 
 /**
- * Replaces this node's branch of forked logs with that of one peer, because an operator decided so.
+ * Replaces this node's branch of forked logs with the branch of one peer, because an operator decided so.
  *
  * Nothing is destroyed: the entries that the peer does not have are first written to a directory, with the evidence of
- * the fork, and the revocations and erasures among them to this node's own log. Then they are removed from the log,
- * newest first. The transaction that removes the last of them also appends the first segments of the other branch. So
- * after a crash the log is always a prefix of one branch, no ban is lifted, and the same request continues the work.
- * The rest of the other branch arrives by gossip.
+ * the fork, and the revocations and erasures among these entries are written to this node's own log. Then the entries
+ * are removed from the log, newest first. The transaction that removes the last of these entries also appends the first
+ * segments of the other branch. So after a crash the log is always a prefix of one branch, no ban is lifted, and the
+ * same request continues the work. The rest of the other branch arrives by gossip.
  */
 export class AdoptRun implements RepairTask {
   complete = false;

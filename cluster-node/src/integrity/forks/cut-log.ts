@@ -49,7 +49,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
     bytes += segment.bytes.length;
   }
   cutTiles(batch, origin, end);
-  // These messages count as never stored, and may be published again.
+  // These messages are treated as never stored, and may be published again.
   forgetSpentKeys(batch, origin, end);
   rewindProgress(batch, origin, end);
   restoreHorizons(end);
@@ -58,7 +58,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   return end > size;
 }
 
-/** Restores the head that the origin signed with the segment that is now the last one. */
+/** Restores the head that the origin signed with the segment that is now the last segment. */
 function cutHead(batch: Batch, origin: string, size: number): void {
   const ordinal = readHead(batch, origin)?.ordinal ?? 0;
   if (size === 0) batch.delete('heads', originKey(origin));
@@ -79,7 +79,7 @@ function cutTiles(batch: Batch, origin: string, size: number): void {
       if (length === 0) batch.delete('tiles', key.slice());
       else if (bytes.length > length) batch.put('tiles', key.slice(), bytes.slice(0, length));
     }
-    // Each group has fewer nodes than the one below it, so all groups above an empty one are empty.
+    // Each group has fewer nodes than the group below it, so all groups above an empty group are empty.
     if (tiles.length === 0 && nodes === 0) return;
   }
 }

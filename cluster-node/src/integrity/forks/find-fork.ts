@@ -26,7 +26,7 @@ export interface FoundSide {
 /** Two branches of a log that the same origin has signed. */
 export interface FoundFork {
   readonly origin: string;
-  /** The size at which they were compared. */
+  /** The size at which the branches were compared. */
   readonly size: number;
   /** The first entry that differs. */
   readonly seq: number;
@@ -36,9 +36,9 @@ export interface FoundFork {
 
 /**
  * Compares this node's log with a peer's log of the same origin, at the smaller of their sizes. Returns undefined if
- * one is a prefix of the other, which is lag and not a fork. The result is proven. Throws `WrongTree` if the peer's
- * head is not signed by the origin or its tree contradicts the head, and `DataCorruption` if this node's own tree does,
- * so that corruption never looks like a fork.
+ * one log is a prefix of the other, which is lag and not a fork. The result is proven. Throws `WrongTree` if the peer's
+ * head is not signed by the origin or its tree contradicts the head, and `DataCorruption` if this node's own tree
+ * contradicts its head, so that corruption never looks like a fork.
  */
 export async function findFork(
   own: ProvenTree,

@@ -1,6 +1,6 @@
 /**
  * The table `forks`: evidence of every fork that this node has seen. Open forks are never removed or overwritten. Of
- * the resolved ones, the latest are kept. A corrupted record counts as missing: the next comparison finds its fork
+ * the resolved forks, the latest are kept. A corrupted record is treated as missing: the next comparison finds its fork
  * again.
  *
  * ```
@@ -45,7 +45,7 @@ export function noteFork(batch: Batch, fork: Fork): Fork | undefined {
   return noted;
 }
 
-/** Marks a fork as resolved, and removes the oldest resolved one if there are too many. */
+/** Marks a fork as resolved, and removes the oldest resolved fork if there are too many. */
 export function endFork(batch: Batch, fork: Fork, nowMs: number): void {
   const others = listForks(batch).filter(({ endedMs }) => endedMs !== null);
   for (const old of others.sort((a, b) => (b.endedMs ?? 0) - (a.endedMs ?? 0)).slice(maxEnded - 1)) {

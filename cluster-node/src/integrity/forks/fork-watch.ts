@@ -24,11 +24,11 @@ export interface PeerHistory {
   treeOf(origin: string): PeerTree;
 }
 
-/** The node whose logs are compared with those of its peers. */
+/** The node whose logs are compared with the logs of its peers. */
 interface WatchedNode {
   readonly name: string;
   readonly log: Pick<LogStore, 'tree'>;
-  /** The other members, including those that are down. */
+  /** The other members, including members that are down. */
   readonly roster: { readonly names: readonly string[] };
   head(origin: string): SignedHead | undefined;
   members(): readonly Member[];
@@ -59,17 +59,17 @@ interface Findings {
 
 /** Milliseconds between checks for new or suspected peers. */
 const checkIntervalMs = 1_000;
-/** Least time between two comparisons with the same peer, in milliseconds, even if it is suspected. */
+/** Minimum time between two comparisons with the same peer, in milliseconds, even if it is suspected. */
 const minIntervalMs = 5_000;
-/** Suspected peers that wait for a comparison. Any others are compared in their turn. */
+/** Suspected peers that wait for a comparison. Additional suspects are compared in their turn. */
 const maxSuspects = 256;
 /** Members remembered as compared: more than a node compares with in an hour. */
 const maxRemembered = 4_096;
 
 /**
- * Compares this node's logs with those of its peers: with each new peer, with suspected ones, and from time to time
- * with a random one and one that has a fork. If the roots are equal, that one request is enough. Forks are recorded on
- * disk as evidence. Corrupted data is not mistaken for a fork, because both sides must prove their trees.
+ * Compares this node's logs with the logs of its peers: with each new peer, with suspected peers, and from time to time
+ * with a random peer and with a peer that has a fork. If the roots are equal, that one request is enough. Forks are
+ * recorded on disk as evidence. Corrupted data is not mistaken for a fork, because both sides must prove their trees.
  */
 export class ForkWatch implements Task {
   readonly name = 'comparing logs with those of peers';
@@ -93,14 +93,14 @@ export class ForkWatch implements Task {
     if (this.#suspects.size < maxSuspects) this.#suspects.add(origin);
   }
 
-  /** Every recorded fork, open ones first. */
+  /** Every recorded fork, open forks first. */
   list(): Fork[] {
     return listForks(this.#parts.store.flushed);
   }
 
   /**
    * Compares with `peer` now and records the result. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` if the peer cannot be
-   * reached or contradicts itself, and `DataCorruption` if this node's own tree does.
+   * reached or contradicts itself, and `DataCorruption` if this node's own tree is inconsistent.
    */
   async compareWith(peer: Member): Promise<readonly FoundFork[]> {
     const { clock, historyOf } = this.#parts;
@@ -114,7 +114,9 @@ export class ForkWatch implements Task {
     return findings.found;
   }
 
-  /** A log that cannot be compared, for example because one side has pruned it, must not hide the fork of another. */
+  /**
+   * A log that cannot be compared, for example because one side has pruned it, must not hide the fork of another log.
+   */
   async #compareLogs(peer: Member, history: PeerHistory): Promise<Findings> {
     const { node, checks } = this.#parts;
     const findings: Findings = { found: [], failures: new Map() };
@@ -150,8 +152,8 @@ export class ForkWatch implements Task {
   }
 
   /**
-   * Ends the forks with former members, which no comparison can resolve. If a member has such a branch, it is found
-   * again.
+   * Ends the forks with former members, which no comparison can resolve. If a current member has such a branch, the
+   * fork is found again.
    */
   async #endWithRemovedPeers(): Promise<void> {
     const { node, store, logger } = this.#parts;
@@ -196,7 +198,9 @@ export class ForkWatch implements Task {
     return comparedMs === undefined || (this.#suspects.has(peer.origin) && nowMs - comparedMs >= minIntervalMs);
   }
 
-  /** Returns the peers with open forks. Only a comparison with them shows that an operator has resolved one. */
+  /**
+   * Returns the peers with open forks. Only a comparison with these peers shows that an operator has resolved a fork.
+   */
   #forked(peers: readonly Member[]): readonly Member[] {
     if (this.counts.open === 0) return [];
     const names = new Set(openForks(this.#parts.store.flushed).map(({ peer }) => peer));

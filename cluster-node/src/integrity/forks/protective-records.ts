@@ -12,10 +12,10 @@ import type { FoundSegment } from '../corruption/read-segment.ts';
 const maxPending = 64;
 
 /**
- * Copies those records of a rejected branch whose loss would expose something: revocations, and all kinds of records in
- * the topic of erasures. They name no place in their own log and never undo each other, so a copy means the same in any
- * log, and a second copy does no harm. That is not true of schemas and of the records of groups, where a late copy
- * could undo a later change.
+ * Copies the records of a rejected branch whose loss would expose something: revocations, and all kinds of records in
+ * the topic of erasures. These records name no position in their own log and never undo each other, so a copy means the
+ * same in any log, and a second copy does no harm. That is not true of schemas and of the records of groups, where a
+ * late copy could undo a later change.
  */
 export class ProtectiveRecords {
   readonly counts: RewrittenRecords = { revocations: 0, erasures: 0 };
@@ -23,7 +23,7 @@ export class ProtectiveRecords {
   readonly #tree: NodeReader;
   #pending: EntryDraft[] = [];
 
-  /** `tree` is that of the rejected branch. `write` resolves once a record is on disk. */
+  /** `tree` is the tree of the rejected branch. `write` resolves once a record is on disk. */
   constructor(tree: NodeReader, write: (record: EntryDraft) => Promise<unknown>) {
     this.#tree = tree;
     this.#write = write;

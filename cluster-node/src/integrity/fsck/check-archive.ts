@@ -22,11 +22,14 @@ import { seqOfKey, seqsFrom } from '../../store/keys.ts';
 import { originsIn } from '../../store/stored-log.ts';
 import type { Problems } from './problems.ts';
 
-/** Attempts to read one object. A check reads thousands, and one timeout of a busy server says nothing about them. */
+/**
+ * Attempts to read one object. A check reads thousands of objects, and one timeout of a busy server does not show that
+ * an object is broken.
+ */
 const maxAttempts = 3;
 
 /**
- * Checks that the archive has every body that was removed from this node, with the correct hash, and none that was
+ * Checks that the archive has every body that was removed from this node, with the correct hash, and no body that was
  * erased. Reads all objects of the archive. An object that is missing is no problem as long as this node has its
  * bodies, nor is an expired body that the node is going to erase.
  */

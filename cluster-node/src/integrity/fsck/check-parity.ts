@@ -5,7 +5,7 @@ import { positionKey } from '../../store/keys.ts';
 import { CheckedReader } from '../../store/parity/checked-reader.ts';
 import type { Problems } from './problems.ts';
 
-/** Compares all records with their stripes. The data of an earlier release has none. */
+/** Compares all records with their stripes. The data of an earlier release has no stripes. */
 export function checkParity(database: ScannedReader, problems: Problems, onProgress = ignoreProgress): void {
   problems.attempt('Parity', () => {
     const stripesCorrupted = () => problems.add('Parity: a stripe is corrupted. The node can compute it again.');
@@ -14,7 +14,8 @@ export function checkParity(database: ScannedReader, problems: Problems, onProgr
       lost: ({ name }) => problems.add(`Stripe ${name}: several records are corrupted.`),
       stripesCorrupted,
     });
-    // The reader does not report this stripe, without which it cannot tell whether the others are current.
+    // The reader does not report this stripe, without which the reader cannot tell whether the other stripes are
+    // current.
     if (reader.stripes.areComplete() && reader.stripes.read('meta', positionKey) === undefined) stripesCorrupted();
     using stripes = new StepCounter(onProgress, 'checking stripes of the parity', database.count('parity'));
     for (const _ of reader.checkAll(false)) stripes.add(1);

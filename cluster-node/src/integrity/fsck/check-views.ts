@@ -14,7 +14,7 @@ import { addToDigest, decodeTopicRecord, emptyTopic, type TopicRecord } from '..
 import type { FoundSegment } from '../corruption/read-segment.ts';
 import type { Problems } from './problems.ts';
 
-/** Compares the views with the logs. Memory grows with the number of topics, and by eight bytes for each message. */
+/** Compares the views with the logs. Memory grows with the number of topics, and by eight bytes per message. */
 export class ViewsCheck {
   readonly #data: KeyValueReader;
   readonly #problems: Problems;
@@ -120,7 +120,10 @@ export class ViewsCheck {
       this.#problems.add(`States of topics: expected ${newest - ended} current messages, found ${shown}.`);
   }
 
-  /** Finds extra records: all expected ones were looked up before, so an equal count means that there are no others. */
+  /**
+   * Finds extra records: all expected records were looked up before, so an equal count means that there are no extra
+   * records.
+   */
   #checkCount(table: Table, expected: number, records: StepCounter): void {
     let found = 0;
     for (const _ of this.#data.range(table, everything)) {

@@ -30,9 +30,9 @@ export interface FsckReport {
 
 /**
  * Checks the data directory of a stopped node for consistency: computes every leaf hash, root and signature from the
- * raw entries, then compares tiles, heads and views with them. Changes nothing and never throws: unreadable data is
- * reported as a problem. With `archive`, also checks the bodies in it. Only corruption of the structure of the database
- * can crash the process, so run it in a separate one (`fsck-main.ts`).
+ * raw entries, then compares tiles, heads and views with the results. Changes nothing and never throws: unreadable data
+ * is reported as a problem. With `archive`, also checks the bodies in the archive. Only corruption of the structure of
+ * the database can crash the process, so run this check in a separate process (`fsck-main.ts`).
  */
 export async function fsck(dataDir: string, archive?: Archive, onProgress = ignoreProgress): Promise<FsckReport> {
   const problems = new Problems();

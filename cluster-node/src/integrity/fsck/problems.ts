@@ -15,7 +15,7 @@ export class Problems {
 
   /**
    * Runs one part of a check and reports anything it throws as a problem, so that one corrupted part does not stop the
-   * others. Returns what the part returns.
+   * other parts. Returns what the part returns.
    */
   attempt<Result>(what: string, check: () => Result): Result | undefined {
     try {

@@ -16,8 +16,9 @@ import { type RebuildOptions, rebuild } from './rebuild.ts';
 
 /**
  * Rebuilds the database of a stopped node, including its journal (see `rebuild`). Writes a new database beside the old
- * one and replaces the old one once the new one is complete and flushed. If this is interrupted, the old database is
- * unchanged, and the next attempt or start removes the unfinished one. Needs as much free space as the database has.
+ * database, and replaces the old database once the new database is complete and flushed. If this is interrupted, the
+ * old database is unchanged, and the next attempt or start removes the unfinished database. Needs as much free space as
+ * the database has.
  */
 export async function rebuildDirectory(dataDir: string, onProgress: RebuildOptions['onProgress']): Promise<void> {
   requireDatabase(databaseDirectory(dataDir));

@@ -67,8 +67,8 @@ export interface RebuildOptions {
 /**
  * Fills the empty `target` with the data rebuilt from the segments in `source`. Copies quarantine, fork evidence,
  * retention, an unsigned segment and the journal's position. Quarantines segments that do not lead to their signed head
- * and keeps the old views of their entries, since these cannot be rebuilt. Throws `DATA_DAMAGED` if it cannot determine
- * where a log ends; `target` is then unusable.
+ * and keeps the old views of their entries, since these views cannot be rebuilt. Throws `DATA_DAMAGED` if it cannot
+ * determine where a log ends; `target` is then unusable.
  */
 export async function rebuild(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions): Promise<void> {
   await requireSchema(target);
@@ -86,7 +86,7 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   options.onProgress({ step: stepName, done: 0, total: entriesIn(target) });
   for (const origin of origins) {
     await copy(target, 'segments', tilesOf(origin), (range) => source.range('segments', range));
-    // The old tiles are copied for the hashes of corrupted entries. All others are computed again.
+    // The old tiles are copied for the hashes of corrupted entries. All other hashes are computed again.
     await copy(target, 'tiles', tilesOf(origin), (range) => readable(source.range('tiles', range)));
   }
   await recoverLogs(target, options.checks, options.nowMs, options.onProgress);
@@ -95,7 +95,7 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   await target.write([completeViews, ...(position === undefined ? [] : positionChanges(position))]);
 }
 
-/** The records of one origin: its ordinal, which may be a new one, and its head if that can be read. */
+/** The records of one origin: its ordinal, which may be new, and its head if that can be read. */
 function originRecords(source: KeyValueReader, origin: string, ordinal: number): Change[] {
   const key = originKey(origin);
   const record = unlessCorrupted(() => readHead(source, origin));
@@ -147,7 +147,7 @@ class ViewsRebuild {
   #waiting = 0;
   #done = 0;
   readonly #entries: number;
-  /** Unreadable ranges by origin: as many as there are corrupted places. */
+  /** Unreadable ranges by origin: one per corrupted part of a log. */
   readonly #unread = new Map<string, EntryRange[]>();
 
   constructor(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions) {
@@ -187,7 +187,7 @@ class ViewsRebuild {
     }
   }
 
-  /** Their messages are erased, so only their notes have them. */
+  /** The messages of spent keys are erased, so only the notes have these keys. */
   async #indexSpentKeys(origin: string, ordinal: number): Promise<void> {
     for (let from = 0; ; ) {
       const notes = spentKeysFrom(this.#target, origin, from).take(maxSegmentRecords).toArray();
@@ -220,8 +220,8 @@ class ViewsRebuild {
   }
 
   /**
-   * Keeps unreadable entries in the views: indexes their ids and keeps the marks of hidden ones. Their postings follow
-   * at the end.
+   * Keeps unreadable entries in the views: indexes their ids and keeps the marks of hidden duplicates. Their postings
+   * follow at the end.
    */
   async #keepUnread(range: EntryRange, ordinal: number): Promise<void> {
     const { origin, firstSeq, endSeq } = range;

@@ -8,8 +8,8 @@ const maxEpoch = 2 ** 48 - 1;
 
 /**
  * Returns the boot epoch of this start for `Sealer`: the current time in milliseconds, or the last epoch plus one if
- * the clock is not ahead of it. The epoch is on disk before this returns, so a later start cannot get the same one. Two
- * starts with the same epoch would reuse nonces, and peers would refuse a start with an older one.
+ * the clock is not ahead of the last epoch. The epoch is on disk before this returns, so a later start cannot get the
+ * same epoch. Two starts with the same epoch would reuse nonces, and peers would refuse a start with an older epoch.
  *
  * Throws `DATA_DAMAGED` if the file contains no valid epoch, and `DATA_DIR_UNUSABLE` or `DISK_FULL` if it cannot be
  * read or written.

@@ -7,7 +7,7 @@ export interface DirectoryLock {
   release(): void;
 }
 
-/** Open databases. One that nothing refers to would be collected and closed, which ends its lock. */
+/** Open databases. A database that nothing refers to would be collected and closed, which ends its lock. */
 const held = new Set<DatabaseSync>();
 
 /**

@@ -4,8 +4,8 @@ import type { DataDirectory } from './data-directory.ts';
 export const originDatabaseFile = 'origin-database';
 
 /**
- * Whether a database is known to be another one than that to which the origin wrote. It may then lack the end of the
- * origin's log.
+ * Whether a database is known to differ from the database to which the origin wrote. It may then be missing the end of
+ * the origin's log.
  */
 export function isCopy(recorded: string | undefined, identity: string): boolean {
   if (recorded !== undefined && isEarlierForm(recorded, identity)) return false;
@@ -13,8 +13,8 @@ export function isCopy(recorded: string | undefined, identity: string): boolean 
 }
 
 /**
- * On a system without times of birth, releases before 0.5.0 recorded the last change of the database, or 0. The folder
- * is still the same one if its file `owner` is not newer than that change. With 0, only the inode tells.
+ * On a system without birth times, releases before 0.5.0 recorded the last change of the database, or 0. The directory
+ * is still the same if its file `owner` is not newer than that change. With 0, only the inode tells.
  */
 function isEarlierForm(recorded: string, identity: string): boolean {
   const [, recordedInode, changedNs] = /^(\d+) (\d+)\n$/.exec(recorded) ?? [];
@@ -23,7 +23,7 @@ function isEarlierForm(recorded: string, identity: string): boolean {
   return inode === recordedInode && (changedNs === '0' || BigInt(ownerNs) <= BigInt(changedNs));
 }
 
-/** Whether a database is known to be the recorded one. */
+/** Whether a database is known to be the recorded database. */
 export function isOriginal(recorded: string | undefined, identity: string): boolean {
   return recorded !== undefined && !isCopy(recorded, identity);
 }

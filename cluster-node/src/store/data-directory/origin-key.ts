@@ -10,9 +10,9 @@ const secretBytes = 32;
 export const keyFileBytes = 2 * secretBytes + 1;
 
 /**
- * Reads the secret of this node's origin, 32 bytes, from `origin.key` in the data directory. Creates it at the first
- * start. The caller must hold the directory's lock. Throws `DATA_DIR_UNUSABLE` if the file cannot be read or written,
- * and `DATA_DAMAGED` if its content is invalid: a new key would silently turn this node into another one.
+ * Reads the secret of this node's origin, 32 bytes, from `origin.key` in the data directory. Creates the file at the
+ * first start. The caller must hold the directory's lock. Throws `DATA_DIR_UNUSABLE` if the file cannot be read or
+ * written, and `DATA_DAMAGED` if its content is invalid: a new key would silently turn this node into another node.
  */
 export function readOrCreateOriginKey(directory: DataDirectory, random: Random): Uint8Array {
   const content = directory.read(fileName);

@@ -1,4 +1,7 @@
-/** A process that crashes inside LMDB can log nothing. It leaves this empty file, so that the next one can. */
+/**
+ * A process that crashes inside LMDB can log nothing. The process leaves this empty file behind, so that the next
+ * process can log the crash.
+ */
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

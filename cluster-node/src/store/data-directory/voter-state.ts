@@ -1,12 +1,12 @@
 import type { DataDirectory } from './data-directory.ts';
 import { isCopy } from './origin-database.ts';
 
-/** Names the database file with which this node votes. With any other, it may have forgotten its votes. */
+/** Names the database file with which this node votes. With any other file, the node may have forgotten its votes. */
 export const votesFile = 'queue-votes';
 
 /**
  * Returns whether the voter with this directory has to recover before it votes for owners of work queues. An empty
- * directory may replace one that was lost, and a copy may be an old backup. The file remembers this until
+ * directory may replace a directory that was lost, and a copy may be an old backup. The file remembers this until
  * `votesRecovered`, because the node may restart with a part of the data.
  */
 export function hasLostVotes(directory: DataDirectory, isEmpty: boolean): boolean {

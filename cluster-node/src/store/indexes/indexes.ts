@@ -26,11 +26,11 @@ export const idsIndex = 0;
 export const keysIndex = 1;
 export const indexNumbers = [idsIndex, keysIndex];
 
-/** The two indexes from hashes to places: by message id, and by author and idempotency key. */
+/** The two indexes from hashes to log positions: by message id, and by author and idempotency key. */
 export class Indexes {
   readonly ids = new PlaceIndex(idsIndex, recentMessages, { mostlyNew: false });
   readonly keys = new PlaceIndex(keysIndex, recentMessages, { mostlyNew: true });
-  /** A place in the indexes names its origin by one of these numbers. */
+  /** A position in the indexes names its origin by one of these numbers. */
   readonly ordinals = new Ordinals();
   #recent = 0;
   #flushes = 0;
@@ -64,8 +64,8 @@ export class Indexes {
   }
 
   /**
-   * Copies what flushes have written to `lost`, a batch that is discarded, into `batch`, because those records are no
-   * longer in memory. Records of messages that are discarded with `lost` do no harm.
+   * `lost` is a batch that is discarded. This copies the records that flushes have written to `lost` into `batch`,
+   * because those records are no longer in memory. Records of messages that are discarded with `lost` do no harm.
    */
   keepFlushed(lost: Batch, batch: Batch): void {
     for (const change of lost.changesTo('runs')) batch.add(change);
@@ -103,12 +103,12 @@ export class Indexes {
         keys += 1;
       }
     }
-    // A corrupted tree can lack the ids of entries with keys.
+    // A corrupted tree can be missing the ids of entries with keys.
     this.#recent = Math.max(ids, keys);
   }
 }
 
-/** The hashes of the idempotency keys in a log from entry `fromSeq` on, by seq. They include those that are spent. */
+/** The hashes of the idempotency keys in a log from entry `fromSeq` on, by seq. Spent keys are included. */
 function keyHashesFrom(reader: KeyValueReader, origin: string, fromSeq: number): Map<number, Uint8Array> {
   const hashes = new Map(spentKeysFrom(reader, origin, fromSeq).map(({ seq, keyHash }) => [seq, keyHash]));
   for (const [key, bytes] of reader.range('segments', seqsFrom(origin, fromSeq))) {

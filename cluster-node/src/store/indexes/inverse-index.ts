@@ -4,17 +4,18 @@ import type { KeyValueReader } from '../key-value.ts';
 import { compareAt, placeOf, prefixBytes, recordBytes, type StoredPlace } from './place-record.ts';
 import { mergedRecords } from './sorted-runs.ts';
 
-/** Places in one array. Pruning leaves gaps in a log, which must take no memory. */
+/** Log positions in one array. The pruned ranges of a log must take no memory. */
 const placesPerPage = 1_024;
-/** 256 MiB, for 67 million messages. Callers search the runs for any others. */
+/** 256 MiB, for 67 million messages. Callers search the runs for any additional messages. */
 const maxPages = 65_536;
 
 /**
- * The runs of an index the other way round: from a place to the checksum of its hash. One pass over the runs replaces a
- * search of all runs for each message. It takes four bytes for each message, and does not follow later changes.
+ * The runs of an index the other way round: from a log position to the checksum of its hash. One pass over the runs
+ * replaces a search of all runs per message. The inverse index takes four bytes per message, and does not follow later
+ * changes.
  */
 export class InverseIndex {
-  /** By ordinal, and by the number of the page in its log. A place without a checksum has 0. */
+  /** By ordinal, and by the number of the page in its log. A position without a checksum has 0. */
   readonly #pages = new Map<number, Map<number, Uint32Array>>();
   #pageCount = 0;
 
@@ -25,14 +26,14 @@ export class InverseIndex {
     return isSound === true ? inverse : undefined;
   }
 
-  /** Whether a search of the runs for `hash` finds this place and no other. False if that is unknown. */
+  /** Whether a search of the runs for `hash` finds this position and no other position. False if that is unknown. */
   hasOnly(hash: Uint8Array, { ordinal, seq }: StoredPlace): boolean {
     const page = this.#pages.get(ordinal)?.get(Math.floor(seq / placesPerPage));
     const checksum = page?.[seq % placesPerPage];
     return checksum !== 0 && checksum === checksumOf(hash);
   }
 
-  /** Leaves out the hashes with several places. Returns whether the records are in order. */
+  /** Leaves out the hashes with several positions. Returns whether the records are in order. */
   #addAll(records: Iterable<Uint8Array>): boolean {
     let previous: Uint8Array | undefined;
     for (const record of records) {

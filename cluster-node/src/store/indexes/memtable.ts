@@ -1,6 +1,6 @@
 import { compareAt, copyRecord, prefixBytes, recordBytes, type StoredPlace, writeRecord } from './place-record.ts';
 
-/** Keeps at least half of the slots free, so that searches for a free one stay short. */
+/** Keeps at least half of the slots free, so that searches for a free slot stay short. */
 const slotsPerRecord = 2;
 
 /** The newest records of an index, in a hash table of fixed size. Typed arrays cost the garbage collector nothing. */

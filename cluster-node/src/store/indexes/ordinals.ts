@@ -4,7 +4,7 @@ import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { everything, ordinalKey, originKey } from '../keys.ts';
 
-/** The range of a two-byte ordinal. Each origin whose log this node has ever stored takes one. */
+/** The range of a two-byte ordinal. Each origin whose log this node has ever stored takes one ordinal. */
 export const maxOrigins = 0x1_0000;
 
 /**
@@ -26,8 +26,8 @@ export class Ordinals {
   }
 
   /**
-   * Returns the ordinal of a log that has no head. It is a new one, unless the whole log was removed to adopt another
-   * branch. Throws `UNAVAILABLE` if there is no room for a new origin.
+   * Returns the ordinal of a log that has no head. The ordinal is new, unless the whole log was removed to adopt
+   * another branch. Throws `UNAVAILABLE` if no ordinal is left for a new origin.
    */
   assign(batch: Batch, origin: string): number {
     const known = this.#byOrigin.get(origin);

@@ -9,9 +9,9 @@ import { findInRuns } from './run-search.ts';
 import { addRun, mergeRuns } from './sorted-runs.ts';
 
 /**
- * An index from the first bytes of a hash to places in the logs. The newest records are in memory, the others in sorted
- * runs. Results are only candidates: different hashes may begin alike, and a record may belong to a commit that is not
- * flushed yet.
+ * An index from the first bytes of a hash to positions in the logs. The newest records are in memory, the older records
+ * in sorted runs. Results are only candidates: different hashes may begin alike, and a record may belong to a commit
+ * that is not flushed yet.
  */
 export class PlaceIndex {
   readonly #index: number;
@@ -23,9 +23,9 @@ export class PlaceIndex {
   #flushing: { readonly flush: number; readonly memtable: Memtable }[] = [];
 
   /**
-   * `index` is its number in the table `runs`, and `capacity` the number of records between two flushes (see
-   * `Memtable`). `mostlyNew`: most searches are for hashes that it does not have. Filters then save reading the runs,
-   * but they have to be built from them after every start.
+   * `index` is the index's number in the table `runs`, and `capacity` the number of records between two flushes (see
+   * `Memtable`). `mostlyNew`: most searches are for hashes that the index does not have. Filters then save reading the
+   * runs, but the filters have to be built from the runs after every start.
    */
   constructor(index: number, capacity: number, { mostlyNew }: { readonly mostlyNew: boolean }) {
     this.#index = index;
@@ -49,7 +49,7 @@ export class PlaceIndex {
     const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
     const recent = memtables.flatMap((memtable) => memtable.find(prefix));
     if (expected !== undefined && this.#inverse?.hasOnly(prefix, expected)) return [...recent.map(placeOf), expected];
-    // The filters know only flushed runs, but the records of later ones are still in memory.
+    // The filters know only flushed runs, but the records of later runs are still in memory.
     if (this.#filters?.excludesAll(prefix) === true) return recent.map(placeOf);
     return [...recent, ...findInRuns(reader, this.#index, prefix, this.#filters)].map(placeOf);
   }
@@ -64,7 +64,7 @@ export class PlaceIndex {
     this.#recent = new Memtable(this.#capacity);
   }
 
-  /** Rebuilds the manifest if it is corrupted, and returns whether it was. A flush has to follow then. */
+  /** Rebuilds the manifest if it is corrupted, and returns whether it was corrupted. A flush has to follow then. */
   repairManifest(batch: Batch): boolean {
     if (isManifestSound(batch, this.#index)) return false;
     rebuildManifest(batch, this.#index, this.#capacity);

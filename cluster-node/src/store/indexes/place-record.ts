@@ -1,6 +1,6 @@
 /**
- * A record of an index from hashes to places in the logs: the first 8 bytes of a hash, the origin's ordinal u16, seq
- * u48. Records are ordered by their bytes. A prefix can match several places, so the caller must check each of them.
+ * A record of an index from hashes to positions in the logs: the first 8 bytes of a hash, the origin's ordinal u16, seq
+ * u48. Records are ordered by their bytes. A prefix can match several positions, so the caller must check each of them.
  */
 import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 
@@ -27,8 +27,8 @@ export function writeRecord(target: Uint8Array, at: number, hash: Uint8Array, { 
 const recordWords = recordBytes / 4;
 
 /**
- * Copies record `fromNumber` of `from` to place `toNumber` of `to`. Creating two views for `set` would cost more than
- * copying four words.
+ * Copies record `fromNumber` of `from` to position `toNumber` of `to`. Creating two views for `set` would cost more
+ * than copying four words.
  */
 export function copyRecord(from: Uint32Array, fromNumber: number, to: Uint32Array, toNumber: number): void {
   const fromAt = fromNumber * recordWords;

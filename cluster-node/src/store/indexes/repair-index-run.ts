@@ -6,8 +6,8 @@ import { readManifest, type SortedRun } from './run-manifest.ts';
 
 /**
  * Removes records that are out of order from `count` chunks of a run, starting with chunk `from`. Such records would
- * hide others from searches and spread the disorder in merges. The caller must add the lost records again from the
- * logs. A missing or empty chunk gets a copy of a neighbouring record, which does no harm. Returns the next chunk
+ * hide other records from searches and spread the disorder in merges. The caller must add the lost records again from
+ * the logs. A missing or empty chunk gets a copy of a neighbouring record, which does no harm. Returns the next chunk
  * number, undefined at the end of the run, and the number of repaired chunks.
  */
 export function repairIndexRun(

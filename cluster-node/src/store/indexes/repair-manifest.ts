@@ -16,7 +16,7 @@ export function isManifestReadable(reader: KeyValueReader, index: number): boole
   return unlessCorrupted(() => readManifest(reader, index)) !== undefined;
 }
 
-/** Whether the manifest can be read, and has exactly the runs that are stored. Reads two chunks of each. */
+/** Whether the manifest can be read, and has exactly the runs that are stored. Reads two chunks of each run. */
 export function isManifestSound(reader: KeyValueReader, index: number): boolean {
   const manifest = unlessCorrupted(() => readManifest(reader, index));
   if (manifest === undefined) return false;

@@ -4,7 +4,7 @@ import { prefixBytes, recordBytes } from './place-record.ts';
 import { fullMergeLevel, readManifest, type SortedRun } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
-/** With 10 bits and 6 probes for each record, one in a hundred searches reads a run without need. */
+/** With 10 bits and 6 probes per record, one in a hundred searches reads a run without need. */
 const bitsPerRecord = 10;
 const probes = 6;
 /** Maximum size of an index's filters: enough for 13 million records. Later runs are searched without a filter. */
@@ -12,8 +12,8 @@ const maxBytes = 16 * 1024 * 1024;
 /** Chunks that one step reads, in less than half a millisecond. After a start, the filters need several steps. */
 const chunksPerStep = 32;
 /**
- * Further chunks that a step reads for each flush before it. A flush and its merges write 17 for each level of runs.
- * With fewer, the filters would fall behind for good while large transactions follow each other.
+ * Additional chunks that a step reads per flush since the last step. A flush and its merges write 17 chunks per level
+ * of runs. With a lower number, the filters would never catch up while large transactions follow each other.
  */
 const chunksPerFlush = 192;
 
@@ -25,16 +25,16 @@ interface RunFilter {
 
 /**
  * Bloom filters of an index's runs, in memory. Most searches are for new idempotency keys, which no run contains.
- * Without filters, each of them would read a page or two of every run.
+ * Without filters, each search would read a page or two of every run.
  */
 export class RunFilters {
   readonly #index: number;
   #filters = new Map<number, RunFilter>();
   /** Whether chunks may be missing in the filters. */
   #isBehind = true;
-  /** Since the last step. */
+  /** Flushes since the last step. */
   #flushes = 0;
-  /** Whether every run has a filter, as opposed to only those that fit into `maxBytes`. */
+  /** Whether every run has a filter, as opposed to only the runs whose filters fit into `maxBytes`. */
   #coversAllRuns = false;
 
   constructor(index: number) {

@@ -10,7 +10,7 @@ import { metaKey } from '../keys.ts';
 export interface SortedRun {
   readonly id: number;
   readonly level: number;
-  /** The run that this one is being merged into; 0 for none. */
+  /** The run that this run is being merged into; 0 for none. */
   readonly into: number;
   /** Numbers of its chunks: from `first` up to but excluding `end`. */
   readonly first: number;
@@ -29,7 +29,10 @@ export interface Manifest {
 
 const runBytes = 4 + 1 + 4 + 4 + 4;
 
-/** The last manifest that was read, by index. Every message with an idempotency key reads one; they rarely change. */
+/**
+ * The last manifest that was read, by index. Every message with an idempotency key reads a manifest, and manifests
+ * rarely change.
+ */
 const lastRead = new Map<number, { readonly bytes: Uint8Array; readonly manifest: Manifest }>();
 
 export function readManifest(reader: KeyValueReader, index: number): Manifest {

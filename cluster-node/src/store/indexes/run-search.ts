@@ -5,8 +5,8 @@ import { compareAt, matchesIn, prefixBytes, recordBytes } from './place-record.t
 import { readManifest, type SortedRun } from './run-manifest.ts';
 
 /**
- * Interpolation steps before the search switches to bisection. Two find the chunk among millions, unless an attacker
- * chose the hashes.
+ * Interpolation steps before the search switches to bisection. Two steps find the chunk among millions, unless an
+ * attacker chose the hashes.
  */
 const maxGuesses = 3;
 /** Fills one LMDB overflow page: 4,096 bytes minus its header of 24. */

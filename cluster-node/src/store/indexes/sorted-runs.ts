@@ -1,6 +1,6 @@
 /**
  * An index on disk as sorted runs (a log-structured merge tree, O'Neil et al. 1996). New records arrive as one sorted
- * run, and runs of similar size are merged into larger ones. A B-tree would change one random page per record, which
+ * run, and runs of similar size are merged into larger runs. A B-tree would change one random page per record, which
  * would cost two thirds of the write throughput. Here, pages are always written in order.
  *
  * A run is divided into chunks of one page. Merging works in steps: each step extends the output run and deletes the
@@ -30,8 +30,8 @@ import { fullMergeLevel, type Manifest, readManifest, type SortedRun, writeManif
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
 /**
- * Number of runs that are merged into one of the next level. A smaller number means more rewriting, a larger one more
- * runs to search.
+ * Number of runs that are merged into one run of the next level. A smaller number means more rewriting, and a larger
+ * number means more runs to search.
  */
 const fanOut = 4;
 const chunkBytes = recordsPerChunk * recordBytes;
@@ -100,7 +100,7 @@ export function continueFullMerge(
     previous = record;
     return isNew && isNeeded(placeOf(record));
   };
-  // A step that keeps no record has to use up a chunk, or the next one would read the same records.
+  // A step that keeps no record has to use up a chunk, or the next step would read the same records.
   const { replaced } = mergeStep(batch, index, inputs, output, (inputs.length + 1) * recordsPerChunk, keeps);
   const runs = manifest.runs.flatMap((run) => replaced.get(run.id) ?? run);
   const isDone = runs.every(({ into }) => into !== output.id);
@@ -161,7 +161,8 @@ function mergeStep(
 ): MergeStep {
   const last = output.first === output.end ? undefined : readChunk(batch, index, output, output.end - 1);
   const cursors = inputs.map((run) => new RunCursor(batch, index, run, last?.subarray(-recordBytes)));
-  // A full merge continues the output's last chunk. Otherwise steps that keep few records would leave many short ones.
+  // A full merge continues the output's last chunk. Otherwise steps that keep few records would leave many short
+  // chunks.
   const begun = last !== undefined && last.length < chunkBytes && keeps !== undefined ? last : new Uint8Array(0);
   const limit = Math.ceil(budget / recordsPerChunk) * recordsPerChunk;
   const merged = new Uint8Array(begun.length + limit * recordBytes);

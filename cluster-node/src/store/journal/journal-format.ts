@@ -7,13 +7,14 @@
  * record = sequence u48 · confirmed u48 · length u32 · crc32 u32 · payload, to the end of a block
  * ```
  *
- * Records start at blocks of 4 KiB, so writing one never touches another. Sequence numbers have no gaps. `confirmed` is
- * the newest record that was known to be on disk, with all before it, when this one was created. Records up to the
- * highest `confirmed` were acknowledged, so a missing one is corruption. Later records may be incomplete after a crash.
+ * Records start at blocks of 4 KiB, so writing one record never touches another record. Sequence numbers have no gaps.
+ * `confirmed` is the newest record that was known to be on disk, with all earlier records, when this record was
+ * created. Records up to the highest `confirmed` were acknowledged, so a missing record among them is corruption. Later
+ * records may be incomplete after a crash.
  *
  * The checksum covers salt, sequence, confirmed, length and payload. The database stores the salt, which changes each
- * time the journal is opened. So records from before are invalid, and nobody can publish a message that looks like a
- * record.
+ * time the journal is opened. So records from before that opening are invalid, and nobody can publish a message that
+ * looks like a record.
  */
 import { crc32 } from 'node:zlib';
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';

@@ -1,6 +1,6 @@
 /**
  * How far the database has caught up with its journal. Stored in `meta` as `applied u48 · id 16 · [salt 16]`, twice.
- * Data that release 0.1.0 wrote last has no second record, or an outdated one.
+ * Data that release 0.1.0 wrote last has no second record, or an outdated second record.
  */
 import { randomBytes } from 'node:crypto';
 import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';

@@ -10,11 +10,14 @@ interface JournalFile {
   readonly identity: string;
   /** Sequence number of the newest record in this file. */
   newest: number;
-  /** Where the part begins that contains no record, neither a current nor an old one. */
+  /** Where the part of the file begins that contains no record, whether current or old. */
   wipedFrom: number;
 }
 
-/** Records being written at the same time, so that their syncs overlap. With more, fewer changes would share a sync. */
+/**
+ * Records being written at the same time, so that their syncs overlap. With more records, fewer changes would share a
+ * sync.
+ */
 export const maxRecordsUnderWay = 2;
 
 /** Bytes that one write wipes. Records wait for the disk meanwhile. */
@@ -30,15 +33,15 @@ export class JournalWriter {
   #at = blockBytes;
   #newest: number;
   #confirmed: number;
-  /** Settles with the newest record. After a failed record, all later ones fail too. */
+  /** Settles with the newest record. After a failed record, all later records fail too. */
   #durable: Promise<void> = Promise.resolve();
-  /** One promise for each record being written, oldest first. */
+  /** One promise per record being written, oldest first. */
   readonly #underWay: Promise<void>[] = [];
   readonly #memory = Array.from({ length: maxRecordsUnderWay }, () => pageAlignedBuffer(fileBytes));
   /** Settles once the file that is not in use has been wiped. */
   #wiped: Promise<void> = Promise.resolve();
 
-  /** `newest` is the last sequence number in use, and `salt` that of the journal's current records. */
+  /** `newest` is the last sequence number in use, and `salt` is the salt of the journal's current records. */
   constructor(directory: string, newest: number, salt: Uint8Array) {
     const [first, second] = journalNames;
     this.#active = openFile(join(directory, first), newest);

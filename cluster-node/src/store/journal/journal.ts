@@ -7,8 +7,8 @@ import { blockBytes, emptyFile, type JournalRecord, journalNames, mismatchOf, re
 import type { JournalPosition } from './journal-position.ts';
 
 /**
- * Reads the acknowledged records from the files in `folder`. Throws `DATA_DAMAGED` if one is missing, or if a file is
- * not this database's journal.
+ * Reads the acknowledged records from the files in `directory`. Throws `DATA_DAMAGED` if a record is missing, or if a
+ * file is not this database's journal.
  */
 export function readJournal(directory: string, { applied, id, salt }: JournalPosition): JournalRecord[] {
   if (salt === undefined) return [];
@@ -17,8 +17,8 @@ export function readJournal(directory: string, { applied, id, salt }: JournalPos
 }
 
 /**
- * The records after `applied`, in order: all acknowledged ones, and perhaps some that were still being written. Throws
- * `DATA_DAMAGED` if an acknowledged record is missing.
+ * The records after `applied`, in order: all acknowledged records, and perhaps some records that were still being
+ * written. Throws `DATA_DAMAGED` if an acknowledged record is missing.
  */
 export function acknowledgedRecords(files: readonly Buffer[], salt: Uint8Array, applied: number): JournalRecord[] {
   const records = files.flatMap((file) => [...recordsIn(file, salt)]).filter(({ sequence }) => sequence > applied);
@@ -35,7 +35,7 @@ export function acknowledgedRecords(files: readonly Buffer[], salt: Uint8Array, 
   return found;
 }
 
-/** Creates new files without records, replacing existing ones. */
+/** Creates new files without records, replacing existing files. */
 export async function createJournal(directory: string, id: Uint8Array): Promise<void> {
   // Write zeros instead of only reserving space. Otherwise the first write to each block would also have to flush the
   // file's block map.
@@ -55,7 +55,7 @@ export function hasJournal(directory: string, id: Uint8Array): boolean {
 }
 
 /**
- * The path of a journal file in `folder` that contains records, if any. The directory must then have had a database.
+ * The path of a journal file in `directory` that contains records, if any. The directory must then have had a database.
  */
 export function usedJournal(directory: string): string | undefined {
   const paths = journalNames.map((name) => join(directory, name));

@@ -33,7 +33,8 @@ import { UnappliedWrites, type WrittenSpace } from './unapplied-writes.ts';
 
 /**
  * How long the newest record of the journal waits for its transfer to the database, in milliseconds. This is short
- * because no later record confirms it: after a crash, corruption of it would look like a write that never finished.
+ * because no later record confirms it: after a crash, corruption of this record would look like a write that never
+ * finished.
  */
 const applyDelayMs = 250;
 /**
@@ -55,13 +56,13 @@ const retryMs = 1_000;
  * earlier transaction, and the journal contains all writes since then.
  *
  * The journal takes only what the database is sure to have space for, because a record that the database cannot take
- * would block all later writes, including those that free space. Other writes go directly to the database.
+ * would block all later writes, including writes that free space. Other writes go directly to the database.
  *
  * If a write or a sync fails, it is unknown what reached the disk, and a later successful sync proves nothing (Rebello
  * et al., "Can applications recover from fsync failures?", 2020). So the store then rejects all writes, while reads
  * continue from the acknowledged state. Every second it tries to recover without relying on the old files: it reopens
  * the database, writes everything acknowledged to it from memory, invalidates the old journal in the same transaction,
- * and creates a new one.
+ * and creates a new journal.
  */
 export class JournaledKeyValue implements KeyValueStore {
   readonly #database: Database;
@@ -69,7 +70,7 @@ export class JournaledKeyValue implements KeyValueStore {
   readonly #observer: StoreObserver;
   #position: OpenPosition;
   #journal: JournalWriter;
-  /** Changes that are being written to the database. `#waiting` is based on them. */
+  /** Changes that are being written to the database. `#waiting` is based on these changes. */
   #transferred: Batch | undefined;
   /** Changes that are only in the journal so far. */
   #waiting: Batch;
@@ -101,7 +102,7 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   /**
-   * Opens the store and applies the records of the journal in `folder` to the database. Creates the journal for an
+   * Opens the store and applies the records of the journal in `directory` to the database. Creates the journal for an
    * empty database. Throws `DATA_DAMAGED` if the database and the journal do not match. If an existing database cannot
    * be written, the store starts as after a failed write: reads include the journal, and writes are rejected until it
    * has recovered.
@@ -166,8 +167,8 @@ export class JournaledKeyValue implements KeyValueStore {
 
   /**
    * Overwrites what deleted and replaced values left in the journal and the database, such as erased texts. `places`
-   * are those of the values. Reads and writes continue meanwhile. After a crash, call it again. Rejects with the reason
-   * of `stop`.
+   * are the tables and keys of these values. Reads and writes continue meanwhile. After a crash, call it again. Rejects
+   * with the reason of `stop`.
    */
   async wipe(places: readonly TableKey[], stop: AbortSignal): Promise<void> {
     for (const name of journalNames) {
@@ -180,7 +181,7 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#database.wipe(places, (write) => this.#betweenTransfers(write), stop);
   }
 
-  /** Frees the space that values of a short range left in the database when shorter ones replaced them. */
+  /** Frees the space that values of a short range left in the database when shorter values replaced them. */
   async pack(table: Table, range: KeyRange): Promise<void> {
     // Packing needs the shorter values in the database. `#betweenTransfers` transfers them, but only if no earlier
     // transfer is under way.
@@ -188,7 +189,10 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#database.pack(table, range, (write) => this.#betweenTransfers(write));
   }
 
-  /** Notices lost files of the journal without a write. That is a failure, whose recovery replaces them. */
+  /**
+   * Checks without a write whether the journal's files still exist. Their loss is a failure, whose recovery replaces
+   * the files.
+   */
   checkFiles(): void {
     try {
       this.#journal.requireFiles();
@@ -226,7 +230,7 @@ export class JournaledKeyValue implements KeyValueStore {
     return keepsSalt ? withNewSalt(this.#position) : { ...this.#position, salt: undefined };
   }
 
-  /** Runs `step` after all earlier steps, so that no other one changes the journal meanwhile. */
+  /** Runs `step` after all earlier steps, so that no other step changes the journal meanwhile. */
   #afterOthers<Result>(step: () => Promise<Result>): Promise<Result> {
     const result = this.#placed.then(step);
     this.#placed = result.then(ignore, ignore);
@@ -248,7 +252,7 @@ export class JournaledKeyValue implements KeyValueStore {
     this.#unapplied.add(sequence, changes);
     return {
       visible: durable.then(() => {
-        // If another write failed meanwhile, this one is not part of the state to recover.
+        // If another write failed meanwhile, this write is not part of the state to recover.
         if (this.#trouble !== undefined) throw this.#trouble;
         for (const change of changes) this.#waiting.add(change);
         this.#visible = sequence;
@@ -285,7 +289,7 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#applying;
   }
 
-  /** Writes changes directly to the database, once it has all earlier ones. */
+  /** Writes changes directly to the database, once the database has all earlier changes. */
   async #writeThrough(changes: readonly Change[]): Promise<void> {
     await this.#journal.settled();
     await this.#applyAll();
@@ -298,7 +302,8 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   #applySoon(): void {
-    // A transfer cannot start while another one is running or just ending. The timer or a later write starts it then.
+    // A transfer cannot start while another transfer is running or just ending. The timer or a later write starts it
+    // then.
     if (this.#waitingBytes >= applyBytes && this.#applying === undefined) this.#applyInBackground();
     else if (this.#timer === undefined) {
       this.#timer = setTimeout(() => this.#applyDue(), applyDelayMs);
@@ -397,7 +402,7 @@ export class JournaledKeyValue implements KeyValueStore {
     const acknowledged = [...(this.#transferred?.changes() ?? []), ...this.#waiting.changes()];
     const withoutJournal = { ...this.#position, applied: this.#visible, salt: undefined };
     await this.#database.write([...acknowledged, ...positionChanges(withoutJournal)]);
-    // A full disk has no space for new files, and has not harmed the old ones. The new salt voids their records.
+    // A full disk has no space for new files, and has not harmed the old files. The new salt voids their records.
     const keepsFiles = this.#wasOnlyFull && hasJournal(this.#directory, withoutJournal.id);
     if (!keepsFiles) await createJournal(this.#directory, withoutJournal.id);
     const position = withNewSalt({ ...withoutJournal, applied: this.#journal.newest });

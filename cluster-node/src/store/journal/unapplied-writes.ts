@@ -13,7 +13,7 @@ export interface WrittenSpace {
 export class UnappliedWrites implements WrittenSpace {
   writtenBytes = 0;
   appliedBytes = 0;
-  /** The most space that the records can take which have not reached the database yet. */
+  /** The most space that the records which have not reached the database yet can take there. */
   mostBytes = 0;
   /** Oldest first. The size of the journal limits them. */
   readonly #records: { readonly sequence: number; readonly usual: number; readonly most: number }[] = [];

@@ -44,7 +44,10 @@ const wholeTable: RangeOptions = { start: new Uint8Array(0) };
 
 /** With less free space, in bytes, the file must not grow without need. It is as much as four full journals. */
 const tightBytes = 32 * 1024 * 1024;
-/** `#commit` adds two empty transactions before larger ones. Smaller ones make the file grow too little for that. */
+/**
+ * `#commit` adds two empty transactions before a transaction that is larger than this. Smaller transactions make the
+ * file grow too little to be worth that.
+ */
 const largeBytes = 64 * 1024;
 const withoutEffect: readonly Change[] = [
   { table: 'meta', key: metaKey('unused'), value: new Uint8Array(0) },
@@ -92,7 +95,7 @@ export class LmdbKeyValue implements RawDatabase {
 
   /**
    * Reads in chunks, and closes LMDB's cursor before it yields. An open cursor holds a snapshot, whose pages are
-   * neither reused nor wiped, so a caller that abandons the iterator must not be able to leave one behind.
+   * neither reused nor wiped, so a caller that abandons the iterator must not be able to leave a cursor open.
    */
   *range(table: Table, { from, to, reverse = false, expected = 1 }: KeyRange): Generator<KeyValue> {
     if (this.#lacks(table)) return;
@@ -117,7 +120,8 @@ export class LmdbKeyValue implements RawDatabase {
         left--;
         yield [key, value];
       }
-      // lmdb takes a key whose length has become 0 for the end. A rewrite would then drop all records after it.
+      // lmdb mistakes a key whose length has become 0 for the end of the table. A rewrite would then drop all records
+      // after it.
       if (left > 0) throw corruptedDatabase(`${left} records of the table ${table} cannot be reached`);
     } catch (error) {
       throw explainCorruption(error);
@@ -151,7 +155,8 @@ export class LmdbKeyValue implements RawDatabase {
   write(changes: Iterable<Change>): Promise<void> {
     const all = [...changes];
     const deleted = all.filter(({ table, value }) => value === undefined && table === 'segments').map(({ key }) => key);
-    // Segments contain the texts of messages. Deleting one must leave no copies where a later wipe would not find them.
+    // Segments contain the texts of messages. Deleting a segment must leave no copies where a later wipe would not find
+    // them.
     const careful = (): Change[] => [...carefulDeletion(this.#packedFile(), 'segments', deleted), ...all];
     return this.#enqueue(deleted.length === 0 ? () => all : careful);
   }
@@ -190,7 +195,7 @@ export class LmdbKeyValue implements RawDatabase {
     const file = {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#directory)).size),
       keys: this.#keys.bind(this),
-      // Wiping occupies all free pages of the file, so they do not count as room.
+      // Wiping occupies all free pages of the file, so they do not count as free space.
       spareBytes: () => requireRoom(this.#directory, overheadBytes + marginBytes),
       write: (changes: readonly Change[]) => this.#enqueue(() => changes),
     };
@@ -205,7 +210,8 @@ export class LmdbKeyValue implements RawDatabase {
         changes = packingChanges(this.#packedFile(), table, range);
         await this.#requireRoom(changes);
       } catch (error) {
-        // Throwing inside `inTurn` would count as a failed write, after which the store refuses publishes for a while.
+        // Throwing inside `inTurn` would be treated as a failed write, after which the store refuses publishes for a
+        // while.
         refusal = error;
         return;
       }
@@ -243,11 +249,12 @@ export class LmdbKeyValue implements RawDatabase {
     this.#requireFile();
     // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
     const freeBytes = await this.#requireRoom(changes);
-    // The margin counts twice, because this transaction may have been allowed to use one; see `transactionSpace`.
+    // The margin counts twice, because this transaction may have been allowed to use one margin; see
+    // `transactionSpace`.
     this.spareBytes = freeBytes - 2 * marginBytes;
     if (freeBytes < tightBytes && usualSpace(changes) > largeBytes) {
       // LMDB uses a free page only after two more transactions. Without them, the file would grow in spite of the pages
-      // that retention has just freed, and it never shrinks.
+      // that retention has just freed, and the file never shrinks.
       await this.#transact(withoutEffect);
       await this.#transact(withoutEffect);
     }
@@ -279,12 +286,12 @@ export class LmdbKeyValue implements RawDatabase {
     return requireRoom(this.#directory, transactionSpace(changes), () => this.reusableBytes);
   }
 
-  /** Calls `changes` after all earlier writes, and applies exactly these. */
+  /** Calls `changes` after all earlier writes, and applies exactly the changes that it returns. */
   #enqueue(changes: () => readonly Change[]): Promise<void> {
     const written = this.#written.then(() => this.#commit(changes()));
     this.#written = written;
     return written.catch((error: unknown) => {
-      // Writes called meanwhile fail with this one. Later ones may succeed.
+      // Writes called meanwhile fail with this write. Later writes may succeed.
       if (this.#written === written) this.#written = Promise.resolve();
       throw error;
     });
@@ -311,7 +318,7 @@ export class LmdbKeyValue implements RawDatabase {
     throw new GrapevineError('DISK_FAILED', 'The file data.mdb was removed or replaced while it was in use.');
   }
 
-  /** The data of an earlier release lacks a table until it is opened for writing. */
+  /** The data of an earlier release can be missing a table until the database is opened for writing. */
   #lacks(table: Table): boolean {
     return this.#options.readOnly && this.#env !== undefined && !this.#databases.has(table);
   }
@@ -333,7 +340,7 @@ interface Chunk {
   readonly pairs: readonly KeyValue[];
   /** The last key, if more may follow. */
   readonly continueAfter?: Uint8Array;
-  /** Why the pair after these cannot be read. The pairs before a corrupted page are still valid. */
+  /** Why the pair after `pairs` cannot be read. The pairs before a corrupted page are still valid. */
   readonly failure?: unknown;
 }
 
@@ -355,7 +362,7 @@ function readChunk(database: BinaryDatabase, bounds: Bounds, limit: number): Chu
   }
 }
 
-/** Counts the snapshots that cursors hold. LMDB lists a reader as `PID THREAD TRANSACTION`, an idle one with `-`. */
+/** Counts the snapshots that cursors hold. LMDB lists a reader as `PID THREAD TRANSACTION`, an idle reader with `-`. */
 function countOpenReaders(env: RootDatabase<Uint8Array, Uint8Array>): number {
   env.resetReadTxn();
   return env.readerList().match(/^ *\d+ +\w+ +\d+$/gm)?.length ?? 0;
@@ -427,7 +434,7 @@ function countPages(databases: Iterable<BinaryDatabase>, fileBytes: number): Pag
   return { all, free: all - used, onDisk: Math.floor(fileBytes / first.pageSize), bytes: first.pageSize };
 }
 
-/** The file that contains all data of the database in `folder`. */
+/** The file that contains all data of the database in `directory`. */
 export function dataFile(directory: string): string {
   return join(directory, 'data.mdb');
 }

@@ -1,14 +1,15 @@
 /**
- * Frees the space that values left in LMDB's pages when they were replaced by shorter ones. LMDB joins pages only when
- * keys are deleted, and a log never adds a key to an old page. So two messages of 1,500 bytes would keep their page of
- * 4,096 bytes for ever, although 400 bytes remain of them.
+ * Frees the space that values left in LMDB's pages when they were replaced by shorter values. LMDB joins pages only
+ * when keys are deleted, and a log never adds a key to an old page. So two messages of 1,500 bytes would keep their
+ * page of 4,096 bytes forever, although 400 bytes remain of them.
  *
  * One transaction deletes the values and inserts them again. It changes no content, so a crash loses nothing. It relies
  * on two habits of LMDB, which `pack-pages.test.ts` guards:
  *
- * - A page that overflows is split in the middle, unless the new key is its last one. So a large value after the last
- *   key, the *spacer*, is replaced by a new one again and again. If it shares a page with the values, the two spacers
- *   split that page, and the next value is its last key. Otherwise they change only their own page.
+ * - A page that overflows is split in the middle, unless the new key is the page's last key. So a large value after the
+ *   last key, the *spacer*, is replaced by a new spacer again and again. If the spacer shares a page with the values,
+ *   the two spacers split that page, and the next value is its last key. Otherwise the spacers change only their own
+ *   page.
  * - A page that a transaction has emptied is reused without being cleared, also in places where `wipePages` does not
  *   look. So the values are replaced by zeros while they move, and get their bytes back at the end.
  */
@@ -38,7 +39,7 @@ const minRun = 16;
 const neighbours = 64;
 /** The part of a page that one spacer takes. LMDB keeps values of up to half a page within the page. */
 const spacerShare = 0.4;
-/** So many values and two spacers do not fit into one page. */
+/** This many values and two spacers do not fit into one page. */
 const valuesPerSpacer = 5;
 
 /** Returns the transaction that packs the values of `range`, which should have about a thousand keys at most. */
@@ -61,12 +62,12 @@ export function packingChanges(file: PackedFile, table: Table, { from, to }: Key
 
 /**
  * Returns changes that delete `keys` without leaving copies of any value in reused pages. Deleting makes LMDB move
- * values between neighbouring pages, so they are zeros meanwhile, as they are during packing.
+ * values between neighbouring pages, so these values are zeros meanwhile, as they are during packing.
  */
 export function carefulDeletion(file: PackedFile, table: Table, keys: readonly Uint8Array[]): Change[] {
   const doomed = new Set(keys.map(toHex));
   const near = new Map<string, Uint8Array>();
-  /** The neighbours of the keys before this one have been collected. */
+  /** The neighbours of the keys before this key have been collected. */
   let reached: Uint8Array = firstKey;
   for (const key of keys.toSorted(compareBytes)) {
     if (compareBytes(key, reached) < 0) continue;
@@ -82,7 +83,7 @@ export function carefulDeletion(file: PackedFile, table: Table, keys: readonly U
   return [...moving.map(blank), ...deletions, ...moving.filter(({ key }) => !doomed.has(toHex(key)))];
 }
 
-/** Splits `values` at those that stay where they are. */
+/** Splits `values` at the values that stay where they are. */
 function runsIn(values: readonly Change[]): Stored[][] {
   const runs: Stored[][] = [[]];
   for (const one of values) {
@@ -100,7 +101,7 @@ function insertAgain(run: readonly Change[], filling: Uint8Array): Change[] {
     key: Uint8Array.of(...last.key, number >>> 8, number),
     value: filling,
   });
-  // The values are deleted from the end, because a page that becomes empty takes keys from the one before it.
+  // The values are deleted from the end, because a page that becomes empty takes keys from the previous page.
   const changes = [...run.map(deleted).reverse(), spacer(0)];
   let spacers = 0;
   for (let i = 0; i < run.length; i += valuesPerSpacer) {

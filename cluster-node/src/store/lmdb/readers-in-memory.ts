@@ -10,8 +10,8 @@ const tableBytes = 16 * 1024;
  * Calls `open` with the directory in which LMDB should open `dataFile`.
  *
  * Every read writes to LMDB's table of readers, the mapped file `lock.mdb`. On a frozen file system, that write would
- * block the event loop. LMDB has no option for the place of this file, so it gets a directory in memory with a link to
- * the data. If there can be no such directory, as on macOS, it gets the real one.
+ * block the event loop. LMDB has no option for the location of this file, so LMDB gets a directory in memory with a
+ * link to the data. If there can be no such directory, as on macOS, LMDB gets the real directory.
  *
  * Other processes cannot see such a table, so the caller must hold the lock of the data directory.
  */
@@ -28,7 +28,7 @@ export function withReadersInMemory<Opened>(
     const prefix = `grapevine-${dev}-${ino}-`;
     directory = made.adopt(mkdtempSync(join(memory, prefix)), (path) => rmSync(path, { recursive: true }));
     removeStaleMessages(directory, prefix);
-    // If there is no room, this write fails, whereas LMDB's write to the mapped file would end the process.
+    // If there is no free space, this write fails, whereas LMDB's write to the mapped file would end the process.
     writeFileSync(join(directory, 'lock.mdb'), new Uint8Array(tableBytes));
     symlinkSync(resolve(dataFile), join(directory, 'data.mdb'));
   } catch {
@@ -37,7 +37,10 @@ export function withReadersInMemory<Opened>(
   return open(directory);
 }
 
-/** A corrupted database can crash the process while it is being opened, and a supervisor repeats that for ever. */
+/**
+ * Removes the directories that crashed processes have left in memory. A corrupted database can crash the process while
+ * it is being opened, and a supervisor repeats that forever.
+ */
 function removeStaleMessages(current: string, prefix: string): void {
   const memory = dirname(current);
   for (const name of readdirSync(memory).filter((name) => name.startsWith(prefix))) {

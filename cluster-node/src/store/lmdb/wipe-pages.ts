@@ -2,14 +2,14 @@
  * Overwrites what deleted values left in an LMDB file. LMDB does not clear pages, so deleted bytes remain in two
  * places:
  *
- * - in free pages: the ones that contained the value, older copies of changed pages, and after the last page in use,
+ * - in free pages: the pages that contained the value, older copies of changed pages, and after the last page in use,
  *   what a killed process wrote of its last transaction;
- * - in the unused part of other pages: where a value was removed, or moved to the next page because its own was full.
+ * - in the unused part of other pages: where a value was removed, or moved to the next page because its page was full.
  *   When LMDB copies a page to change it, it leaves the unused part out.
  *
- * So this first changes the pages around each place, and then fills the free pages with *fillers*, values of one page
- * each, until none is left. Deleting the fillers makes the pages available again. All of this happens in ordinary
- * transactions, so a crash at any moment loses nothing.
+ * So this first changes the pages around each deleted value, and then fills the free pages with *fillers*, values of
+ * one page each, until none is left. Deleting the fillers makes the pages available again. All of this happens in
+ * ordinary transactions, so a crash at any moment loses nothing.
  */
 import { ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change, KeyRange, Table, TableKey } from '../key-value.ts';
@@ -18,7 +18,7 @@ import { allFillers, firstKey, lastKey, successor } from '../keys.ts';
 export interface PageCounts {
   /** Pages up to the last one in use. */
   readonly all: number;
-  /** Those of them that contain no data. */
+  /** The pages among `all` that contain no data. */
   readonly free: number;
   /** Pages that the file has on disk. */
   readonly onDisk: number;
@@ -30,7 +30,9 @@ export interface PagedFile {
   pages(): PageCounts;
   /** The first `limit` keys of a range. */
   keys(table: Table, range: KeyRange, limit: number): Iterable<Uint8Array>;
-  /** Bytes by which a transaction can make the file grow. Throws `DISK_FULL` if there is no space for any. */
+  /**
+   * Bytes by which a transaction can make the file grow. Throws `DISK_FULL` if there is no space for any transaction.
+   */
   spareBytes(): Promise<number>;
   write(changes: readonly Change[]): Promise<void>;
 }
@@ -39,11 +41,11 @@ export interface PagedFile {
 export type InTurn = (write: () => Promise<void>) => Promise<void>;
 
 /**
- * The keys on each side of a place whose pages are changed. A page has at most 85 keys of segments, and a value moves
- * by at most two pages.
+ * The keys on each side of a deleted value whose pages are changed. A page has at most 85 keys of segments, and a value
+ * moves by at most two pages.
  */
 const neighbours = 256;
-/** Places whose neighbours one transaction changes. It takes a few milliseconds. */
+/** Deleted values whose neighbours one transaction changes. That takes a few milliseconds. */
 const placesPerStep = 16;
 /** Fillers that one transaction adds. These 2 MiB take about as long to write as a transfer from the journal. */
 const fillersPerStep = 512;
@@ -55,8 +57,8 @@ const deletedPerStep = 4096;
  */
 const firstSteps = 3;
 /**
- * Free pages that the transactions themselves need. Once only these are left, fillers are added one by one, so that the
- * file grows by at most a page.
+ * Free pages that the transactions themselves need. Once only these pages are left, fillers are added one by one, so
+ * that the file grows by at most a page.
  */
 const reserve = 16;
 /** The header of a page with a large value. */
@@ -82,7 +84,8 @@ export async function wipePages(
   try {
     await fillFreePages(file, inTurn, stop);
   } finally {
-    // The fillers go even if the disk had no room to finish, because they would keep all free pages from other writes.
+    // The fillers are deleted even if the disk had no space to finish, because they would keep all free pages from
+    // other writes.
     await deleteFillers(file, step);
   }
 }

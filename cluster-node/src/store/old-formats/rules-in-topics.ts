@@ -1,8 +1,8 @@
 /**
  * Reads the rules of a group from the `define` records that releases up to 0.6.0 wrote, which have fields for only five
- * of them. The others take the form of further topics, which never have messages. A group with a filter or a rate limit
- * is stored as paused, and one that is ordered across authors with room for no job in flight. The true values are among
- * the added rules.
+ * rules. The other rules take the form of additional topics, which never have messages. A group with a filter or a rate
+ * limit is stored as paused, and a group that is ordered across authors is stored with a `maxInFlight` of 0. The true
+ * values are among the added rules.
  */
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
@@ -46,7 +46,7 @@ const addedRulesSchema = z.object({
 
 export function fromStoredRules(stored: StoredRules): StorableRules {
   if (stored.maxInFlight !== noRoom) return withAddedRules(stored);
-  // Definitions that a node of release 0.3.0 has written again lack the true `maxInFlight`.
+  // Definitions that a node of release 0.3.0 has written again are missing the true `maxInFlight`.
   return withAddedRules({
     ...stored,
     maxInFlight: limits.inFlight,

@@ -42,7 +42,7 @@ export async function buildStripes(database: RawDatabase, onProgress: OnProgress
     built.add(database.count('parity') * stripeRecords.usual);
     await addStripes(database, { ...noUnfinishedBuild, value: position }, built);
   } catch (error) {
-    // An incomplete set checks nothing, and would keep the last room of the disk.
+    // An incomplete set of stripes checks nothing, and would occupy the last free space of the disk.
     if (isDiskFull(error)) await removeStripes(database);
     throw error;
   }
@@ -73,7 +73,7 @@ async function addStripes(database: RawDatabase, unfinished: Change, built: Step
     for (let from: Uint8Array | undefined = builtUpTo(database, table); from !== undefined; ) {
       const records = storedRecords(database, table, { from, to: lastKey }).take(builtRecords).toArray();
       const stripes = cut(table, from, lastKey, records);
-      // If the table has more, the last stripe is incomplete, and the next step begins with it.
+      // If the table has more records, the last stripe is incomplete, and the next step begins with that stripe.
       from = records.length === builtRecords ? stripes.pop()?.from : undefined;
       const changes = stripes.map((stripe) => stripe.encode());
       if (from === undefined) rest.push(...changes);
@@ -84,7 +84,7 @@ async function addStripes(database: RawDatabase, unfinished: Change, built: Step
   await database.write([...rest, noUnfinishedBuild, completeMark]);
 }
 
-/** The end of the last sound stripe of a table. The scrub finds a corrupted one later. */
+/** The end of the last sound stripe of a table. The scrub finds a corrupted stripe later. */
 function builtUpTo(database: RawDatabase, table: Table): Uint8Array {
   const range = { ...keysUnder(stripeKey(table, new Uint8Array(0))), reverse: true };
   for (const record of database.range('parity', range)) {

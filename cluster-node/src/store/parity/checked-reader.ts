@@ -6,9 +6,9 @@ import type { Stripe } from './stripe.ts';
 import { isStriped, matches, recordsAt, recoverRecords, stripedTables } from './striped-records.ts';
 
 export interface Findings {
-  /** The records of a stripe are corrupted, and the reader has computed the true ones. */
+  /** The records of a stripe are corrupted, and the reader has computed the original records. */
   corrected(stripe: Stripe): void;
-  /** Several records of a stripe are lost. Unless this throws, the reader returns the others. */
+  /** Several records of a stripe are lost. Unless this throws, the reader returns the remaining records. */
   lost(stripe: Stripe): void;
   /** A stripe itself is corrupted, so the reader checks nothing from now on. */
   stripesCorrupted(): void;
@@ -19,13 +19,13 @@ const unreported: Findings = { corrected: () => {}, lost: () => {}, stripesCorru
 /** Stripes whose records stay in memory, about 10 KB each. Most ranges are short, and at the ends of busy topics. */
 const maxRemembered = 256;
 
-/** Returns the records as they were written, even if one of a stripe is corrupted or missing. */
+/** Returns the records as they were written, even if one record per stripe is corrupted or missing. */
 export class CheckedReader implements KeyValueReader {
   readonly stripes: StoredStripes;
   readonly #database: ScannedReader;
   readonly #findings: Findings;
   readonly #remembered = new Map<Stripe, readonly KeyValue[]>();
-  /** A recovery can read a whole table, so the reads until the repair share one. */
+  /** A recovery can read a whole table, so the reads until the repair share one recovery. */
   readonly #recovered = new WeakMap<Stripe, readonly KeyValue[]>();
   #hasStripes: boolean;
 
@@ -37,7 +37,7 @@ export class CheckedReader implements KeyValueReader {
     this.#hasStripes &&= this.#areStripesCurrent();
   }
 
-  /** Without stripes, it returns the records as they are stored. */
+  /** Without stripes, the reader returns the records as they are stored. */
   get hasStripes(): boolean {
     return this.#hasStripes;
   }
@@ -127,8 +127,9 @@ export class CheckedReader implements KeyValueReader {
   }
 
   /**
-   * Releases before 0.7.0 do not update the stripes, but they change the journal's position. So another position counts
-   * as corruption only if it is the only record that differs.
+   * Releases before 0.7.0 do not update the stripes, but they change the journal's position. So a position that does
+   * not match its stripe usually means that all stripes are outdated. It is treated as corruption only if it is the
+   * only record that differs.
    */
   #areStripesCurrent(): boolean {
     const stripe = this.stripes.read('meta', positionKey);

@@ -11,25 +11,31 @@ import type { Stripe } from './stripe.ts';
 import { hasSoundKeys, isSearchable, storedRecords } from './striped-records.ts';
 import { updateStripes } from './write-stripes.ts';
 
-/** How the scrub and repairs reach the parity. */
+/** The interface through which the scrub and repairs use the parity. */
 export interface ParityCheck {
   /** Checks one stripe at each step, and yields whether it is sound. Throws `DataCorruption` if records are lost. */
   check(dryRun: boolean): Iterable<boolean>;
   /** About how many steps a check has. */
   countStripes(): number;
-  /** Tells `listener` where corruption is found, also before this call. The next write repairs it on the disk. */
+  /**
+   * Tells `listener` where corruption is found, including corruption found before this call. The next write repairs the
+   * corruption on the disk.
+   */
   onCorruption(listener: (place: string) => void): void;
-  /** Segments have no parity, so only the order of their keys can be checked. The next write restores it. */
+  /** Segments have no parity, so only the order of their keys can be checked. The next write restores that order. */
   checkSegmentOrder(): SegmentOrder;
 }
 
-/** Corrupted stripes that wait for their repair. Reads correct any others too, and the scrub finds them again. */
+/**
+ * The most corrupted stripes that wait for their repair. Reads also correct additional corrupted stripes, and the scrub
+ * finds those stripes again.
+ */
 const maxWaiting = 1_024;
 
 /**
  * A database that returns what was written to it, or fails. Each transaction also updates the stripes of its records,
- * and each read is checked against them. If they cannot correct some corruption, it refuses all further writes, because
- * those could rest on the records that are lost. See decision 85.
+ * and each read is checked against the stripes. If the stripes cannot correct some corruption, the database refuses all
+ * later writes, because such writes could depend on the records that are lost. See decision 85.
  */
 export class ParityDatabase implements Database, ParityCheck {
   readonly wipe: Database['wipe'];
@@ -65,7 +71,10 @@ export class ParityDatabase implements Database, ParityCheck {
     this.#isRepairDue = !this.#reader.hasStripes;
   }
 
-  /** Each change can also change a stripe. After a loss, the journal must accept nothing that this would refuse. */
+  /**
+   * Each change can also change a stripe. After records are lost, the journal must accept no write that this database
+   * would refuse.
+   */
   get spareBytes(): number {
     return this.#loss === undefined ? this.#database.spareBytes / 2 : 0;
   }
@@ -85,7 +94,7 @@ export class ParityDatabase implements Database, ParityCheck {
     try {
       await written;
     } finally {
-      // After a failure, the writes that were called meanwhile fail too. Later ones may succeed.
+      // After a failure, the writes that were called meanwhile fail too. Later writes may succeed.
       if (this.#written === written) this.#written = undefined;
     }
   }
@@ -167,7 +176,7 @@ export class ParityDatabase implements Database, ParityCheck {
   async #repairTable(table: Table): Promise<void> {
     const stripes = [...this.#corrupted.values()].filter((stripe) => stripe.table === table);
     const areKeysSound = stripes.every((stripe) => hasSoundKeys(this.#database, stripe));
-    // No deletion finds a key that is out of order, nor the outdated records that it has hidden from writes.
+    // A deletion cannot find a key that is out of order, nor the outdated records that this key has hidden from writes.
     const isOutOfOrder = (): boolean => !areKeysSound && !isSearchable(this.#database, table);
     if (!stripes.every((stripe) => this.#hasSoundLengths(stripe)) || isOutOfOrder()) {
       await this.#database.rewrite(table, ([key, value]) => this.#reader.stripeAt(table, key)?.has(key, value) ?? true);
@@ -181,8 +190,8 @@ export class ParityDatabase implements Database, ParityCheck {
   }
 
   /**
-   * Whether each stored record has a true key, and a value of the true length. To delete a record, LMDB moves the
-   * others of its page by the stored lengths, so a wrong one would corrupt them.
+   * Whether each stored record has a true key, and a value of the true length. To delete a record, LMDB moves the other
+   * records of the page by the stored lengths, so a wrong length would corrupt those records.
    */
   #hasSoundLengths({ table, from, to }: Stripe): boolean {
     const right = this.#reader.range(table, { from, to });

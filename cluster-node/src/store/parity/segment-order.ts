@@ -2,7 +2,7 @@ import type { RawDatabase, ScannedReader } from '../key-value.ts';
 import { isMisplaced } from '../stored-log.ts';
 import { isSearchable } from './striped-records.ts';
 
-/** The order is `unknown` if there are too many segments to check it. */
+/** The order is `unknown` if there are too many segments to check their order. */
 export type SegmentOrder = 'sorted' | 'unsorted' | 'unknown';
 
 /** The node pauses while it reads and rewrites its segments. This many bytes of them take some seconds. */
@@ -21,7 +21,7 @@ export function segmentOrderIn(database: ScannedReader): SegmentOrder {
   return isSearchable(database, 'segments') ? 'sorted' : 'unsorted';
 }
 
-/** Rewrites the segments in the order of their keys. If a corrupted key equals a sound one, the sound segment stays. */
+/** Rewrites the segments in the order of their keys. If a corrupted key equals a sound key, the sound segment stays. */
 export function sortSegments(database: RawDatabase): Promise<void> {
   const soundKeys = new Set<string>();
   for (const record of database.scan('segments')) if (!isMisplaced(record)) soundKeys.add(record[0].toHex());

@@ -7,7 +7,8 @@
  * ```
  *
  * All sums are CRC-32. The parity is odd: it is the inverted XOR of the records, each as `keyLength u16 · valueLength
- * u32 · key · value`, without the bytes 0xff at its end. Together with all other records, it yields a missing one.
+ * u32 · key · value`, without the bytes 0xff at its end. If one record is missing, the parity and all other records of
+ * the stripe yield that record.
  */
 import { compareBytes, copyOf } from '@grapevine/shared/encoding/bytes.ts';
 import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
@@ -23,10 +24,10 @@ const noParity = new Uint8Array(0);
 
 export class Stripe {
   readonly table: Table;
-  /** Its keys begin with `from`, and end before `to`. */
+  /** The stripe covers the keys from `from` (inclusive) to `to` (exclusive). */
   readonly from: Uint8Array;
   to: Uint8Array;
-  /** The same position in both belongs to one record. They have no order. */
+  /** The same index in both arrays belongs to one record. The records are in no particular order. */
   readonly #keySums: number[] = [];
   readonly #recordSums: number[] = [];
   #parity: Uint8Array = noParity;
@@ -56,7 +57,7 @@ export class Stripe {
     return stripe;
   }
 
-  /** The change that stores it. */
+  /** The change that stores this stripe. */
   encode(): Change {
     const key = stripeKey(this.table, this.to);
     const parity = this.#parity.subarray(0, this.#parity.findLastIndex((byte) => byte !== blank) + 1);
@@ -82,7 +83,7 @@ export class Stripe {
     return compareBytes(this.to, lastKey) === 0;
   }
 
-  /** Names it in messages. */
+  /** The stripe's name in error messages and log lines. */
   get name(): string {
     return `${this.table}/${this.from.toHex()}`;
   }
@@ -107,7 +108,7 @@ export class Stripe {
     this.#toggle(key, value);
   }
 
-  /** Throws unless it has the record. */
+  /** Throws unless the stripe has the record. */
   remove(key: Uint8Array, value: Uint8Array): void {
     const at = this.#positionOf(key, value);
     if (at === -1) throw new RangeError(`Expected the record ${key.toHex()} in the stripe ${this.name}.`);
@@ -116,7 +117,7 @@ export class Stripe {
     this.#toggle(key, value);
   }
 
-  /** Takes over the keys and records of the stripe that begins at its end. */
+  /** Takes over the keys and records of the stripe that begins at this stripe's end. */
   absorb(next: Stripe): void {
     this.to = next.to;
     this.#keySums.push(...next.#keySums);
@@ -125,7 +126,10 @@ export class Stripe {
     xorInto(this.#parity, 0, next.#parity, blank);
   }
 
-  /** Computes its one record that is not among `others`. Returns undefined if more are missing. */
+  /**
+   * Computes the one record of the stripe that is not among `others`. Returns undefined if more than one record is
+   * missing.
+   */
   missingBeside(others: readonly KeyValue[]): KeyValue | undefined {
     if (others.length !== this.count - 1) return undefined;
     const rest = new Stripe(this.table, this.from, this.from, others);

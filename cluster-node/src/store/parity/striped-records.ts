@@ -4,7 +4,10 @@ import { type KeyRange, type KeyValue, type ScannedReader, type Table, tables } 
 import { allFillers } from '../keys.ts';
 import type { Stripe } from './stripe.ts';
 
-/** Signed heads prove the logs and their trees, and no parity may keep the text of an erased message. */
+/**
+ * Logs and their trees have no stripes: signed heads already prove them, and no parity may keep the text of an erased
+ * message.
+ */
 export function isStriped(table: Table): boolean {
   return table !== 'segments' && table !== 'tiles' && table !== 'quarantine' && table !== 'parity';
 }
@@ -43,8 +46,8 @@ export function matches(stripe: Stripe, records: readonly KeyValue[]): boolean {
 }
 
 /**
- * The true records of a corrupted stripe, in order. They are fewer than its count if several are lost. A corrupted key
- * can hide its neighbours from a search, so this may read the whole table.
+ * The true records of a corrupted stripe, in order. If several records are lost, the result has fewer records than the
+ * stripe's count. A corrupted key can hide its neighbours from a search, so this may read the whole table.
  */
 export function recoverRecords(database: ScannedReader, stripe: Stripe): KeyValue[] {
   const nearby = recoverFrom(recordsAt(database, stripe), stripe);
@@ -62,14 +65,19 @@ function recoverFrom(candidates: Iterable<KeyValue>, stripe: Stripe): KeyValue[]
   return records.sort(([a], [b]) => compareBytes(a, b));
 }
 
-/** Whether the range of a stripe has just its keys, and a search finds each of them. Values may be corrupted. */
+/**
+ * Whether the range of a stripe has exactly the stripe's keys, and a search finds each of them. Values may be
+ * corrupted.
+ */
 export function hasSoundKeys(database: ScannedReader, stripe: Stripe): boolean {
   const records = recordsAt(database, stripe);
   const hasItsKeys = records.length === stripe.count && records.every(([key]) => stripe.mayHave(key));
   return hasItsKeys && isSearchable(database, stripe.table, records);
 }
 
-/** Whether the keys of a table are in order, and a search finds each of them. By default, it reads them all. */
+/**
+ * Whether the keys of a table are in order, and a search finds each of them. By default, this reads the whole table.
+ */
 export function isSearchable(database: ScannedReader, table: Table, records = database.scan(table)): boolean {
   let previous: Uint8Array = new Uint8Array(0);
   for (const [key] of records) {

@@ -7,12 +7,15 @@ import type { CheckedReader } from './checked-reader.ts';
 import { Stripe, stripeKey } from './stripe.ts';
 import { isStriped, stripedTables } from './striped-records.ts';
 
-/** Records in a stripe. Fewer take more space, and more slow down short ranges, which read whole stripes. */
+/**
+ * Records in a stripe. Smaller stripes take more space, and larger stripes slow down short ranges, which read whole
+ * stripes.
+ */
 export const stripeRecords = { min: 8, usual: 32, max: 48 } as const;
 
 interface ChangedStripe {
   readonly stripe: Stripe;
-  /** The changes of records that it includes. */
+  /** The changes of records that the stripe includes. */
   readonly changes: readonly Change[];
   /** The former ends of the stripes that were joined, under which no stripe may stay stored. */
   readonly joinedAt: readonly Uint8Array[];
@@ -20,7 +23,7 @@ interface ChangedStripe {
 
 /**
  * Returns the changes to the stripes that belong to these changes of records. Returns undefined if the reader has no
- * stripes, or finds a corrupted one.
+ * stripes, or finds a corrupted stripe.
  */
 export function updateStripes(reader: CheckedReader, changes: readonly Change[]): Change[] | undefined {
   const updates: Change[] = [];
@@ -41,8 +44,8 @@ export function updateStripes(reader: CheckedReader, changes: readonly Change[])
 }
 
 /**
- * Returns the new version of the stripe with the change `first`, joined with the following ones while it is too small.
- * Takes their changes from the end of `waiting`.
+ * Returns the new version of the stripe with the change `first`, joined with the following stripes while it is too
+ * small. Takes their changes from the end of `waiting`.
  */
 function changeStripe(reader: CheckedReader, first: Change, waiting: Change[]): ChangedStripe | undefined {
   const { table } = first;

@@ -1,7 +1,7 @@
 const dayMs = 86_400_000;
 /**
- * The length of a period. Only the smallest size in each counts, because the wipe after an erasure briefly fills all
- * free pages.
+ * The length of a period. Only the smallest size in each period counts, because the wipe after an erasure briefly fills
+ * all free pages.
  */
 const periodMs = 5 * 60_000;
 /** The first and the last period are a day apart, so that busy and quiet hours even out. */

@@ -5,16 +5,17 @@ import { hasSoundClock, segmentAt } from '../../store/stored-log.ts';
 import type { LogEnd } from '../stored-heads.ts';
 
 /**
- * Finds the first entry of a log with a clock value above `after`; the log must have one. Returns that clock value and
- * the start of the entry's segment, or undefined if the search meets corruption. Searches backward from the end in
- * growing steps, because the entry is usually a recent one.
+ * Finds the first entry of a log with a clock value above `after`; the log must have such an entry. Returns that clock
+ * value and the start of the entry's segment, or undefined if the search meets corruption. Searches backward from the
+ * end in growing steps, because the entry is usually recent.
  */
 export function firstEntryAfter(
   reader: KeyValueReader,
   { origin, size }: LogEnd,
   after: bigint,
 ): { readonly hlc: bigint; readonly firstSeq: number } | undefined {
-  // `earlier` is the last segment known to have no such entry, and `found` is the first one known to have one.
+  // `earlier` is the last segment known to have no such entry, and `found` is the first segment known to have such an
+  // entry.
   let earlier: Segment | undefined;
   let found: Segment | undefined;
   for (let step = 1; ; step *= 2) {

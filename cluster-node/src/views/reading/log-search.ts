@@ -11,8 +11,8 @@ const maxEntries = 2_048;
 /** Steps in the topic index that take as long as reading one entry. */
 const stepsPerEntry = 4;
 /**
- * Entries that the reader of a pattern passes in vain before it lists the pattern's topics. Most readers are nearly up
- * to date.
+ * Entries that the reader of a pattern reads without a match before it lists the pattern's topics. Most readers are
+ * nearly up to date.
  */
 const patternPatience = 256;
 /** Each topic needs a search of its own. Patterns that match more topics are served sooner by reading the logs. */
@@ -32,7 +32,7 @@ export class LogSearch {
   #topics: readonly string[] | 'too many' | undefined;
   #seeker: TopicSeeker | undefined;
 
-  /** An empty set of `named` topics means all that `access` allows. */
+  /** An empty set of `named` topics means all topics that `access` allows. */
   constructor(reader: KeyValueReader, named: ReadonlySet<string>, access: TopicAccess) {
     this.#reader = reader;
     this.#named = named;
@@ -43,7 +43,7 @@ export class LogSearch {
     return this.#budget <= 0;
   }
 
-  /** Returns where to continue in `log` after a segment: the start of another one, or the size of the log. */
+  /** Returns where to continue in `log` after a segment: the start of another segment, or the size of the log. */
   next(log: LogEnd, segment: Segment, hadMessages: boolean): number {
     const { records, head } = segment;
     this.#budget -= Math.max(records.length, this.#named.size);

@@ -4,7 +4,7 @@ import { compareMessages, type PostedMessage, type TopicPlace } from '../posting
 import type { StoredEntry } from '../stored-entry.ts';
 import type { ReadProgress } from './read-progress.ts';
 
-/** Conditions for messages of a topic. Absent ones match everything. */
+/** Conditions for messages of a topic. An absent condition matches everything. */
 export interface MessageFilter {
   readonly author?: string | undefined;
   readonly key?: string | undefined;
@@ -21,15 +21,15 @@ export interface MessageFilter {
 const maxEntriesRead = 512;
 const maxBytesRead = 4 * 1024 * 1024;
 /**
- * Limit for already read messages that one page or count skips to find late ones among them. Skipping as many takes
+ * Limit for already read messages that one page or count skips to find late messages among them. Skipping as many takes
  * about 5 ms.
  */
 export const maxSkipped = 10_000;
 
-/** The places, both exclusive, between which all messages in the filter's time range are. */
+/** The positions, both exclusive, between which all messages in the filter's time range are. */
 export function timeBounds({ fromMs, untilMs }: MessageFilter): { lower?: TopicPlace; upper?: TopicPlace } {
   return {
-    // After every message of the previous tick, and before all messages of this one.
+    // After every message of the previous tick, and before all messages of this tick.
     ...(fromMs === undefined ? {} : { lower: { hlc: packHlc(fromMs, 0) - 1n, origin: 'f'.repeat(32), seq: 2 ** 48 } }),
     ...(untilMs === undefined ? {} : { upper: { hlc: packHlc(untilMs, 0), origin: '', seq: -1 } }),
   };
@@ -48,7 +48,7 @@ export function* walkUntil(
   }
 }
 
-/** Chooses where to start a walk: the later place when going forward, the earlier one when going backward. */
+/** Chooses where to start a walk: the later position when going forward, the earlier position when going backward. */
 export function nearer(
   one: TopicPlace | undefined,
   other: TopicPlace | undefined,

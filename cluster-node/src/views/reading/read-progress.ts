@@ -4,7 +4,7 @@ import { compareMessages, type TopicPlace } from '../postings.ts';
 /** The clock value of the newest stored entry of each origin. */
 export type Clocks = ReadonlyMap<string, bigint>;
 
-/** Watermarks of a reader that has read everything before its place. */
+/** Watermarks of a reader that has read everything before its position. */
 const everythingBefore: Watermarks = { clocks: new Map(), others: 2n ** 64n - 1n, detached: false };
 
 /**
@@ -63,7 +63,7 @@ export class ReadProgress {
     for (const [origin, clock] of newest) {
       clocks.set(logKey(origin), higher(this.clockOf(origin), lower(clock, clockAt(end, origin))));
     }
-    // Without new messages the reader stays where it is, and so must its cursor.
+    // Without new messages the reader stays where it is, so its cursor must not change.
     const detached = compareMessages(end, this.place) === 0 ? this.#watermarks.detached : this.isBeyond(end);
     return { clocks, others: lower(others, this.furthest), detached };
   }

@@ -22,43 +22,44 @@ import { decodedBytes } from './decoded-bytes.ts';
 const maxCachedBytes = 8 * 1024 * 1024;
 /** Approximate memory of the objects that describe a segment, and each of its records. */
 export const overheadBytes = { segment: 2_000, record: 200 };
-/** The same for a place in the cache. */
+/** The same for one slot of the cache. */
 const slotBytes = 500;
 
 /**
- * Whether an entry will probably be read again soon. If not, it would evict those that are, and live just long enough
- * for the garbage collector to copy it.
+ * Whether an entry will probably be read again soon. If not, it would evict entries that are read again, and live just
+ * long enough for the garbage collector to copy it.
  */
 export type Reuse = 'likely' | 'unlikely';
 
 interface CachedSegment {
   readonly origin: string;
   readonly firstSeq: number;
-  /** Otherwise it lasts only while it is the most recently used one. */
+  /** If false, the segment stays cached only while it is the most recently used segment. */
   readonly isKept: boolean;
   /** Undefined while only single entries were read. */
   whole: Segment | undefined;
-  /** The memory that it keeps alive. Grows as entries are decoded. */
+  /** The memory that the cached segment keeps alive. Grows as entries are decoded. */
   bytes: number;
-  /** Decoded entries by sequence number; null for erased ones. */
+  /** Decoded entries by sequence number; null for erased entries. */
   readonly entries: Map<number, StoredEntry | null>;
 }
 
 /**
- * Caches recently read entries. The messages of a page often lie in many segments, between those of other topics. So a
- * segment is only decoded and kept as a whole if it is asked for, or if several of its entries are read in a row.
+ * Caches recently read entries. The messages of a page often lie in many segments, between the messages of other
+ * topics. So a segment is only decoded and kept as a whole if it is asked for, or if several of its entries are read in
+ * a row.
  */
 export class SegmentCache {
   readonly #reader: KeyValueReader;
   readonly #hash: TreeHash;
   /** Least recently used first. */
   readonly #segments = new Map<string, CachedSegment>();
-  /** The most recently used one: readers take one entry after another. */
+  /** The most recently used segment: readers take one entry after another. */
   #latest: CachedSegment | undefined;
   #bytes = 0;
   /** The segment of each origin in which an entry was last looked up without knowing its start. */
   readonly #lookedUp = new Map<string, { readonly firstSeq: number; readonly endSeq: number }>();
-  /** The tile of the tree that was read last. Most entries of a page have their ids in the same few. */
+  /** The tile of the tree that was read last. Most entries of a page have their ids in the same few tiles. */
   #tile: { readonly origin: string; readonly tile: number; readonly bytes: Uint8Array | undefined } | undefined;
 
   constructor(reader: KeyValueReader, hash: TreeHash) {
@@ -117,7 +118,7 @@ export class SegmentCache {
     this.#bytes -= cached.bytes;
   }
 
-  /** Undefined for anything but an entry with its body. Decoding the whole segment then tells what it is. */
+  /** Undefined for anything but an entry with its body. Decoding the whole segment then tells what the record is. */
   #loneRecord({ origin, firstSeq, isKept }: CachedSegment, seq: number) {
     const segment = this.#reader.get('segments', seqKey(origin, firstSeq));
     const bytes = segment && unlessMalformed(() => entryBytesAt(segment, seq - firstSeq));
@@ -172,7 +173,7 @@ export class SegmentCache {
     return cached;
   }
 
-  /** Counts more memory for the most recently used segment, and evicts others to make room. */
+  /** Charges more memory to the most recently used segment, and evicts other segments to free space. */
   #charge(latest: CachedSegment, bytes: number): void {
     if (!latest.isKept) return;
     latest.bytes += bytes;

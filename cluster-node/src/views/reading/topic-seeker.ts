@@ -13,7 +13,7 @@ const maxPostings = 4_096;
 /** A log has no segment of a topic before this clock value. */
 interface Bound {
   readonly hlc: bigint;
-  /** The topic's segment that starts with this clock value. Undefined if the search ended without one. */
+  /** The topic's segment that starts with this clock value. Undefined if the search ended without finding a segment. */
   readonly firstSeq?: number;
 }
 
@@ -32,7 +32,7 @@ export class TopicSeeker {
   }
 
   /**
-   * Returns where to continue after a segment: the start of another one, or the size of the log. No message of the
+   * Returns where to continue after a segment: the start of another segment, or the size of the log. No message of the
    * topics lies in between.
    */
   next(segment: Segment): number {
@@ -45,7 +45,8 @@ export class TopicSeeker {
       if (bound.hlc < nearest.hlc) nearest = bound;
     }
     const found = nearest.firstSeq ?? this.#startAt(nearest.hlc) ?? after.size;
-    // After a rebuild, the index can lack the messages of a corrupted segment. Readers must not pass it.
+    // After a rebuild, the index can be missing the messages of a corrupted segment. Readers must not skip that
+    // segment.
     const corrupted = nextQuarantined(this.#reader, this.log.origin, after.size) ?? found;
     return Math.max(after.size, Math.min(found, corrupted));
   }

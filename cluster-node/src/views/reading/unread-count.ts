@@ -27,7 +27,10 @@ export function unreadAfter(reader: KeyValueReader, heads: StoredHeads, progress
   return { fromHlc: unreadFrom(reader, heads, progress).hlc, includes: (message) => !progress.covers(message) };
 }
 
-/** Returns which messages are unread for a subscriber. It has read `logs` as far as `readTo`, and all others fully. */
+/**
+ * Returns which messages are unread for a subscriber. The subscriber has read `logs` as far as `readTo`, and all other
+ * logs fully.
+ */
 export function unreadSince(reader: KeyValueReader, logs: readonly LogEnd[], readTo: (log: string) => number): Unread {
   const unread = logs.filter(({ origin, size }) => readTo(origin) < size);
   const includes = ({ origin, seq }: TopicPlace): boolean => seq >= readTo(origin);
@@ -43,8 +46,9 @@ export function unreadSince(reader: KeyValueReader, logs: readonly LogEnd[], rea
 }
 
 /**
- * Yields the unread messages, newest first, because most are recent. Late ones can lie among very many that were read.
- * It yields `read` for each read message that it passes, and ends with `gave up` after too many.
+ * Yields the unread messages, newest first, because most are recent. Late messages can lie among very many read
+ * messages. Yields `read` for each read message that the walk passes, and ends with `gave up` after too many read
+ * messages.
  */
 export function* walkUnread(
   reader: KeyValueReader,

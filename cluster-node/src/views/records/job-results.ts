@@ -9,8 +9,8 @@ import { keyOfTopic } from '../state-records.ts';
 import { walkKey } from '../topic-state.ts';
 
 /**
- * Returns where the results of the message `id` are, for all groups, newest first. Only the newest is cheap to find.
- * Throws `DataCorruption`.
+ * Returns where the results of the message `id` are, for all groups, newest first. Only the newest result is cheap to
+ * find. Throws `DataCorruption`.
  */
 export function resultPlaces(reader: KeyValueReader, id: string): Iterable<PostedMessage> {
   return walkKey(reader, keyOfTopic(resultsTopic, id), { forward: false });

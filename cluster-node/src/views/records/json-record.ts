@@ -1,4 +1,4 @@
-/** Records of the nodes whose body is `0xff · version u8 = 1 · JSON`. */
+/** Internal records whose body is `0xff · version u8 = 1 · JSON`. */
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { jsonOrUndefined } from '@grapevine/shared/node-calls/json-call.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';

@@ -15,7 +15,7 @@ interface Logged extends RecordedRevocation {
   readonly hlc: string;
 }
 
-/** Numbers of revocations. They include obsolete ones that were not dropped yet. */
+/** Numbers of revocations. They include obsolete revocations that were not dropped yet. */
 export interface RevocationCounts {
   all: number;
   sessions: number;
@@ -27,12 +27,15 @@ const noCounts = (): RevocationCounts => ({ all: 0, sessions: 0, sessionsByAutho
 /** Obsolete revocations are not dropped while there are fewer revocations than this. */
 const leastPruned = 1_024;
 
-/** The revocations in the logs. They only add up, so all nodes agree, whatever the order in which records arrive. */
+/**
+ * The revocations in the logs. No revocation undoes another, so all nodes agree, whatever the order in which records
+ * arrive.
+ */
 export class LoggedRevocations {
   /** The revocations of each origin, in the order of its log. */
   readonly #byOrigin = new Map<string, Logged[]>();
   #counts = noCounts();
-  /** The number of revocations at which obsolete ones are dropped next. */
+  /** The number of revocations at which obsolete revocations are dropped next. */
   #pruneAt = leastPruned;
   #onChange: () => void = () => undefined;
   readonly #clock: Clock;
@@ -87,7 +90,7 @@ export class LoggedRevocations {
     return page;
   }
 
-  /** Replaces everything by what these entries contain. Those of each origin must be in order. */
+  /** Replaces everything by what these entries contain. The entries of each origin must be in order. */
   load(entries: Iterable<LocalEntry>): void {
     this.#byOrigin.clear();
     this.#counts = noCounts();
@@ -107,7 +110,7 @@ export class LoggedRevocations {
     const logged = { ...revocation, author: entry.author, atMs: hlcMs(entry.hlc), hlc: hlcToHex(entry.hlc) };
     this.#byOrigin.getOrInsert(entry.origin, []).push(logged);
     this.#count(logged);
-    // The clock of the record or that of this node may be ahead, and one wrong clock must not lift a ban.
+    // Either the record's timestamp or this node's clock may be ahead, and one wrong clock must not lift a ban.
     if (this.#counts.all >= this.#pruneAt) this.dropObsolete(Math.min(logged.atMs - maxAheadMs, this.#clock.wallMs()));
     return true;
   }

@@ -8,8 +8,8 @@ export interface SchemaVersion extends SchemaChange, Pick<LocalEntry, 'origin' |
 
 /**
  * The current schema of each topic pattern, derived from the records in the logs. The highest version is the current
- * one. If two nodes accepted the same version at the same time, the later record counts, so all nodes agree, whatever
- * the order in which records arrive.
+ * schema. If two nodes accepted the same version at the same time, the later record counts, so all nodes agree,
+ * whatever the order in which records arrive.
  */
 export class TopicSchemas {
   /** By pattern. Removed schemas stay here, because a later schema for the pattern continues their version numbers. */
@@ -39,7 +39,9 @@ export class TopicSchemas {
     return this.#newest.get(pattern);
   }
 
-  /** The schema that applies to a topic: the one for its name, otherwise the one for the longest prefix. */
+  /**
+   * The schema that applies to a topic: the schema for the topic's name, otherwise the schema for the longest prefix.
+   */
   of(topic: string): SchemaVersion | undefined {
     if (this.#current.size === 0) return undefined;
     const own = this.#current.get(topic);
