@@ -96,7 +96,7 @@ export function routeOperations(
   const serve = (name: OperationName, handle: AnyHandler): RequestHandler => {
     const operation: Operation = operations[name];
     const scopes = scopesOf(name);
-    // A call to an owner waits for the decisions before that call, which are this node's own work.
+    // A call to an owner is never reported as waiting: it waits for earlier decisions, which are this node's own work.
     const isReported = bottleneckOf(name) !== 'majority';
     const writer = bottleneckOf(name) === 'disk' ? service : undefined;
     return async (request, response) => {

@@ -3,7 +3,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { Histogram, type Registry } from '@prometheus-io/client';
 import type { CheckedSegment } from '../store/log-store.ts';
 
-/** Seconds, from the time on a loopback network to that of a node that was cut off. */
+/** Histogram buckets in seconds, from the delay on a loopback network to the delay of a node that was cut off. */
 const buckets = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30];
 
 /**

@@ -8,15 +8,15 @@ import type { CheckedSegment } from '../store/log-store.ts';
 import type { Replica } from './core/replica.ts';
 
 /**
- * Maximum number of reported origins to remember: as many as a consistency token contains. Beyond it, some are reported
- * twice.
+ * Maximum number of reported origins to remember: as many as a consistency token contains. Beyond this limit, some
+ * origins are reported twice.
  */
 const maxReported = 1_024;
 
 /**
- * Reports nodes whose messages are dated ahead of this machine's clock by more than `maxForwardMs`, which means that
- * one of the two clocks is wrong. Returns a function that must receive every committed segment. It logs one line for
- * each origin.
+ * Reports nodes whose messages have timestamps ahead of this machine's clock by more than `maxForwardMs`, which means
+ * that one of the two clocks is wrong. Returns a function that must receive every committed segment. That function logs
+ * one line per origin.
  */
 export function reportClockDifferences(clock: Clock, logger: Logger): (segments: readonly CheckedSegment[]) => void {
   const reported = new LRUCache<string, true>({ max: maxReported });

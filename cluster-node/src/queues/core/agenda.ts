@@ -4,19 +4,22 @@ import type { GroupQueue } from './group-queue.ts';
 
 export interface AgendaPorts {
   readonly mayDeliver: (group: string, nowMs: number) => boolean;
-  /** Removes a queue from memory that has been idle for long. */
+  /** Removes a long-idle queue from memory. */
   readonly retire: (queue: GroupQueue) => void;
 }
 
 /**
- * Groups in memory at the same time. Clients choose their names, so there has to be a limit. An idle group takes a few
- * kilobytes.
+ * The most groups in memory at the same time. Clients choose the group names, so there has to be a limit. An idle group
+ * takes a few kilobytes.
  */
 const maxQueues = 20_000;
-/** Time after which a group without workers is removed from memory. Workers that poll need it again sooner. */
+/**
+ * Time after which a group without workers is removed from memory. Workers that poll need the group again before this
+ * time has passed.
+ */
 const idleMs = 60_000;
 
-/** Decides when each queue in the memory of this node advances, and how long it stays. */
+/** Decides when each queue in the memory of this node advances, and how long the queue stays in memory. */
 export class Agenda {
   readonly #ports: AgendaPorts;
   /** Queues in which something may have changed. */
@@ -45,7 +48,7 @@ export class Agenda {
     return this.#timers.earliestMs;
   }
 
-  /** One more queue is in memory. */
+  /** Call this when a queue is loaded into memory. */
   added(): void {
     this.#size++;
   }
@@ -58,7 +61,7 @@ export class Agenda {
     this.#idleSinceMs.delete(queue);
   }
 
-  /** The queue advances at the end of the step. */
+  /** Makes the queue advance at the end of the step. */
   touch(queue: GroupQueue): void {
     this.#touched.add(queue);
   }

@@ -33,9 +33,9 @@ export type DeliveryOutcome =
       readonly delayMs?: number | undefined;
       readonly isPostponed?: boolean;
     }
-  /** Further attempts would be useless: the message moves to the dead-letter topic. */
+  /** More attempts would be useless: the message moves to the dead-letter topic. */
   | { readonly kind: 'reject'; readonly reason: string }
-  /** The worker has not started. Another one gets the message immediately, and this attempt does not count. */
+  /** The worker has not started. Another worker gets the message immediately, and this attempt does not count. */
   | { readonly kind: 'release' }
   /**
    * The owner could not read the message, which is corrupted or in an archive that does not respond. This attempt does
@@ -51,7 +51,7 @@ export interface Settlement {
 }
 
 /**
- * - `settled`: the message is never delivered again, or, after `retry`, only as a further attempt.
+ * - `settled`: the message is never delivered again, or, after `retry`, only as a new attempt.
  * - `late`: the worker no longer had the message. It may be delivered again.
  */
 export type SettlementResult = 'settled' | 'late';
@@ -82,7 +82,7 @@ export type QueueEvent =
       /** Topics of the new messages. */
       readonly topics: readonly string[];
       /**
-       * The `write` and `append` effects whose entries are among the new ones, each with the size of this node's log
+       * The `write` and `append` effects whose entries are among the new entries, each with the size of this node's log
        * that includes them.
        */
       readonly written: readonly { readonly writeId: number; readonly size: number }[];
@@ -95,13 +95,16 @@ export type QueueEvent =
   | { readonly type: 'write-failed'; readonly writeId: number }
   /** A voter has flushed this many entries of this node's own log. */
   | { readonly type: 'held'; readonly voter: string; readonly size: number }
-  /** A voter has also said under whose ownership it has flushed them. */
+  /** A voter has also said under whose ownership it has flushed this node's entries. */
   | { readonly type: 'endorsed'; readonly voter: string; readonly endorsement: Endorsement }
   | { readonly type: 'vote-request'; readonly from: string; readonly request: VoteRequest }
   | { readonly type: 'vote-response'; readonly from: string; readonly response: VoteResponse }
-  /** The voters that take part, this one included if it does. `owners`: those that should own slots; all by default. */
+  /**
+   * The voters that take part, including this node if it takes part. `owners`: the voters that should own slots; by
+   * default, all available voters.
+   */
   | { readonly type: 'nodes'; readonly available: readonly string[]; readonly owners?: readonly string[] }
-  /** Whether this node may decide for the others, as it may at first. Otherwise its slots pause. */
+  /** Whether this node is eligible to own slots; initially it is. While it is not, its slots pause. */
   | { readonly type: 'eligibility'; readonly mayDecide: boolean }
   /** The worker of a `lease` event does not wait any more. */
   | { readonly type: 'cancel'; readonly ticket: number; readonly group: string }
@@ -110,18 +113,19 @@ export type QueueEvent =
 /** An event that the owner of a slot responds to. The result of `publish-if` is a `decided` effect. */
 export type OwnerRequest = GroupRequest | ({ readonly type: 'publish-if' } & ConditionalPublish);
 
-/** One of these that concerns a group. The response has the same ticket. */
+/** An `OwnerRequest` that concerns a group. The response has the same ticket. */
 export type GroupRequest = { readonly ticket: number; readonly group: string } & GroupOrder;
 
 type GroupOrder =
-  /** A worker wants up to `count` messages, and waits up to `timeoutMs` for the first. */
+  /** A worker wants up to `count` messages, and waits up to `timeoutMs` for the first message. */
   | {
       readonly type: 'lease';
       readonly count: number;
       readonly timeoutMs: number;
       /**
-       * Ids of 16 hexadecimal digits, to which `abandon` can refer: one for all messages, or one for each if several
-       * workers share the request. It is refused if any of them is abandoned before it has its messages.
+       * Ids of 16 hexadecimal digits, to which `abandon` can refer: one id for all messages, or one id per message if
+       * several workers share the request. The request is refused if any of its ids is abandoned before the request has
+       * got its messages.
        */
       readonly calls?: readonly string[] | undefined;
     }
@@ -136,7 +140,7 @@ type GroupOrder =
   | { readonly type: 'progress'; readonly reports: readonly { readonly receipt: Receipt; readonly progress: string }[] }
   /** Asks for the states of jobs. The result is a `jobs` effect. */
   | { readonly type: 'read-jobs'; readonly jobs: readonly JobQuery[] }
-  /** Ends a job for good, whether it waits or a worker has it. */
+  /** Ends a job permanently, whether it waits or a worker has it. */
   | { readonly type: 'cancel-job'; readonly place: Place }
   /** Like `lease`, for one job and without waiting. */
   | { readonly type: 'lease-job'; readonly place: Place; readonly call?: string | undefined }
@@ -148,11 +152,11 @@ type GroupOrder =
       /** Whether the caller may make nodes refuse the messages of a topic. Default: of any topic. */
       readonly mayLimit?: (topic: string) => boolean;
     }
-  /** Ends a group. A later `define` starts it as a new one. */
+  /** Ends a group. A later `define` starts it as a new group. */
   | { readonly type: 'remove' }
   /**
-   * Delivers again every message that was published at or after a wall-clock time, besides those that are not
-   * settled.
+   * Delivers again every message that was published at or after a wall-clock time, in addition to the messages that are
+   * not settled.
    */
   | { readonly type: 'replay'; readonly fromMs: number }
   /** Retention is about to erase these messages, although the group has not settled them. */
@@ -189,18 +193,20 @@ export type Refusal =
 /** What a node has to do for its queues. */
 export type QueueEffect =
   /**
-   * Write the records to this node's log, in the order of the effects. Copies of the dead letters come before them, so
-   * that no node has the records without the copies.
+   * Write the records to this node's log, in the order of the effects. Copies of the dead letters come before the
+   * records, so that no node has the records without the copies.
    */
   | {
       readonly type: 'write';
       readonly writeId: number;
       readonly records: readonly (QueueRecord | JobResult)[];
       readonly deadLetters: readonly DeadLetter[];
-      /** How the write counts for the disk's reserve. */
+      /** The kind of write as which the records are charged to the disk's reserve. */
       readonly kind: WriteKind;
     }
-  /** Like `write`, for a plan or its messages. It has to fail if their clock values would be outside `window`. */
+  /**
+   * Like `write`, for a plan or its messages. The write has to fail if their clock values would be outside `window`.
+   */
   | {
       readonly type: 'append';
       readonly writeId: number;

@@ -15,7 +15,7 @@ export interface LeaseOptions {
   readonly leaseMs: number;
   /** The longest time for which a worker can have a message with extensions. */
   readonly maxLeaseMs: number;
-  /** The delay after the first failed attempt. Each further one doubles it. */
+  /** The delay after the first failed attempt. Each additional failure doubles the delay. */
   readonly retryMs: number;
 }
 
@@ -42,7 +42,7 @@ export interface GroupPorts extends ResultPorts {
   readonly hasPredecessorsOf: (place: Place) => boolean;
   /** Whether a replay of the group is being written. */
   readonly isReplaying: () => boolean;
-  /** Without `kind`, the records decide how the write counts for the disk's reserve. */
+  /** Without `kind`, the records decide as which kind the write is charged to the disk's reserve. */
   readonly write: (
     records: readonly (GroupRecord | JobResult)[],
     deadLetters: readonly DeadLetter[],

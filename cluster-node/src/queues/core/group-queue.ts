@@ -20,11 +20,11 @@ interface Want {
   readonly calls: readonly string[];
 }
 
-/** Requests of workers that can wait for messages of one group. */
+/** The most requests of workers that can wait for messages of one group. */
 const maxWants = 1_000;
 /**
  * Milliseconds for which a request outlasts its deadline while the next job waits only for its predecessors. That
- * usually takes one round trip, and a worker that does not wait must not take the group for empty meanwhile.
+ * usually takes one round trip, and a worker that does not wait must not conclude that the group is empty meanwhile.
  */
 const predecessorsMs = 1_000;
 
@@ -33,12 +33,12 @@ const predecessorsMs = 1_000;
  * `waiting` until its turn, and is then `inFlight` until its worker `reports` or its lease ends.
  *
  * Only ordered groups write all deliveries down. If the owner of an unordered group dies, the next owner delivers the
- * messages in flight again, except those that were settled, have failed or had their leases extended.
+ * messages in flight again, except messages that were settled, have failed or had their leases extended.
  */
 export class GroupQueue {
   readonly ports: GroupPorts;
   readonly state: GroupState;
-  /** The rules of the group when this object was made, whose topics, filter and order it keeps. */
+  /** The group's rules when this object was created. The object keeps the topics, filter and order of these rules. */
   readonly firstRules: GroupRules;
   readonly backlog: Backlog;
   readonly waiting: WaitingMessages;
@@ -87,7 +87,8 @@ export class GroupQueue {
   }
 
   /**
-   * Ends calls whose responses reach no worker, and releases the messages that they got, here or from an earlier owner.
+   * Ends calls whose responses reach no worker, and releases the messages that these calls got, here or from an earlier
+   * owner.
    */
   abandon(ticket: number, calls: readonly string[], now: Now): void {
     const { state, epoch, effects } = this.ports;
@@ -109,9 +110,10 @@ export class GroupQueue {
     this.reports.settle(ticket, settlements, now);
   }
 
-  /** Delivers what can be delivered. `mayDeliver`: whether this node has the right to at this moment. */
+  /** Delivers what can be delivered. `mayDeliver`: whether this node has the right to deliver at this moment. */
   advance(now: Now, mayDeliver: boolean): void {
-    // Without the right, another owner may have extended these leases, and a failed attempt would end them there too.
+    // Without the right to deliver, another owner may have extended these leases, and a failed attempt would end the
+    // leases at that owner too.
     if (mayDeliver) this.inFlight.endLeases(now);
     if (this.#wants.length === 0) return;
     this.waiting.refill(now);
@@ -186,7 +188,10 @@ export class GroupQueue {
     return this.waiting.awaitsPredecessors ? predecessorsMs : 0;
   }
 
-  /** How many messages the rate limit allows now. Those that are promised count once their worker gets them. */
+  /**
+   * How many messages the rate limit allows now. Promised messages are subtracted here, because the limit counts them
+   * only once their worker gets them.
+   */
   #rateRoom({ monotonicMs }: Now): number {
     const room = this.ports.rates.room(this.state, monotonicMs);
     if (room === Number.POSITIVE_INFINITY) return room;
@@ -236,7 +241,7 @@ export class GroupQueue {
     for (const message of messages) {
       const { lease, position, runMs } = message;
       if (lease === undefined) continue;
-      // The next owner knows only the length that was reserved, even if the group has another one by now.
+      // The next owner knows only the length that was reserved, even if the group has another lease length by now.
       const leaseMs = Math.round(lease.untilMs - lease.sinceMs);
       lease.untilMs = monotonicMs + leaseMs;
       this.inFlight.leases.start(message, lease);

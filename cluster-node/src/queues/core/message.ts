@@ -8,7 +8,7 @@ export type Priority = 0 | 1 | 2;
 
 /** What the queue needs to know of a stored message. Its body stays on disk. */
 export interface MessagePosition extends Place {
-  /** Its place in topic order. */
+  /** Its position in topic order. */
   readonly hlc: bigint;
   readonly key: string | undefined;
   readonly priority: Priority;
@@ -20,25 +20,31 @@ export interface MessagePosition extends Place {
   readonly isSkipped?: boolean;
   /** Whether the message asks for its result. */
   readonly keepsResult?: boolean;
-  /** The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first one. */
+  /**
+   * The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first of these
+   * times.
+   */
   readonly repetition?: Repetition | undefined;
   /**
    * The first entry after the group's previous message in the same log. Settling this message also settles the entries
    * from there on, which do not concern the group, so that settled messages form few ranges. For example, if the
-   * group's messages are entries 4 and 9, the second has `from` 5 and settles 5 to 9. The range must not include
-   * settled messages, which a replay may want again.
+   * group's messages are entries 4 and 9, the second message has `from` 5 and settles 5 to 9. The range must not
+   * include settled messages, which a replay may want again.
    */
   readonly from: number;
-  /** The message cannot be read until it is repaired, so only its place is known. */
+  /** The message cannot be read until it is repaired, so only its position is known. */
   readonly isCorrupted?: boolean;
-  /** The other messages of its topic with its author and idempotency key. Undefined if it has none: see `JobCopies`. */
+  /**
+   * The other messages of its topic with its author and idempotency key. Undefined if there are no such messages: see
+   * `JobCopies`.
+   */
   readonly copies?: readonly MessagePosition[];
 }
 
 /**
- * Messages that have their own room in memory, so that a long backlog of one kind does not hide those of another. Lane
- * `scheduled` contains the messages with `deliverAtMs`, lanes 0 to 2 the others by priority. Ordered groups have only
- * `all`.
+ * A *lane* is a class of messages with its own capacity in memory, so that a long backlog of one class does not hide
+ * the messages of another class. Lane `scheduled` contains the messages with `deliverAtMs`, and lanes 0 to 2 contain
+ * the other messages by priority. Ordered groups have only the lane `all`.
  */
 export type Lane = Priority | 'scheduled' | 'all';
 
@@ -46,8 +52,8 @@ export type Lane = Priority | 'scheduled' | 'all';
 export interface MessageReader {
   /**
    * Returns messages of these topics that `after` does not cover, at most `limit`, in topic order. `reached` covers all
-   * that were read. Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that
-   * may not be settled. Those that `filter` skips are returned too, with `isSkipped`.
+   * messages that were read. Leaves out settled messages: `settledUntil` returns the first entry of a log, at or after
+   * a position, that may not be settled. Messages that `filter` skips are returned too, with `isSkipped`.
    */
   read(
     topics: readonly string[],
@@ -61,8 +67,8 @@ export interface MessageReader {
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
   /**
-   * Returns the message at a position, if there is one of these topics. A corrupted one may be of any topic. Unlike
-   * `read`, it also finds a hidden copy.
+   * Returns the message at a position, if that message is in one of these topics. A corrupted message may be of any
+   * topic. Unlike `read`, it also finds a hidden copy.
    */
   find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;
   /** Returns the hidden copies of any topic in these ranges, in ascending order within each log. */
@@ -78,11 +84,11 @@ export interface Lease {
   untilMs: number;
   /** The call that asked for the message, if it has an id. */
   readonly call?: string | undefined;
-  /** Whether this owner has written it down, or is doing so. */
+  /** Whether this owner has written the lease down, or is doing so. */
   isRecorded?: boolean;
   /** Whether the job was cancelled, so that the lease only keeps its key until the worker has stopped. */
   isCancelled?: boolean;
-  /** Whether its time is up, and it lasts only because the failed attempt could not be written down. */
+  /** Whether the lease's time is up, and the lease lasts only because the failed attempt could not be written down. */
   isOver?: boolean;
   /** What the worker has reported last, as JSON. */
   progress?: string;
@@ -109,7 +115,10 @@ export interface Message {
   failures: number;
   /** Monotonic time of the next attempt. */
   retryMs: number;
-  /** The last one. It stays when the message waits again, and then shows that this owner has delivered it. */
+  /**
+   * The last lease. It stays when the message waits again, and then shows that this owner has delivered the message
+   * before.
+   */
   lease: Lease | undefined;
   /** Like `MessagePosition.copies`, including the copies that arrived after the message was read. */
   copies: readonly MessagePosition[] | undefined;

@@ -40,13 +40,13 @@ export interface SlotPorts
   readonly checkpointEvery: number;
   readonly isGone: (group: string, place: Place, runMs: number) => boolean;
   readonly mayDeliver: (group: string, nowMs: number) => boolean;
-  /** Returns a number that is higher than all before. */
+  /** Returns a number that is higher than all earlier numbers. */
   readonly nextCounter: () => number;
 }
 
 /**
- * Serves the groups of a slot for as long as this node owns it under one claim, and keeps the queues of those that are
- * in use.
+ * Serves the groups of a slot for as long as this node owns the slot under one claim, and keeps the queues of the
+ * groups that are in use.
  */
 export class OwnedSlot {
   readonly claim: Claim;
@@ -92,7 +92,8 @@ export class OwnedSlot {
     // not know of the removal.
     else if (known.groups.find(group)?.isRemoved === true)
       effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
-    // An empty extension only asks for the owner. Any client can cause one for any name, so it must take no room.
+    // An empty extension only asks for the owner. Any client can cause such a request for any group name, so the
+    // request must take no memory.
     else if (type === 'extend' && request.receipts.length === 0)
       effects.emit({ type: 'extended', ticket, leaseMs: [] });
     else this.#pass(request, this.#use(group), now);
@@ -104,8 +105,9 @@ export class OwnedSlot {
   }
 
   /**
-   * A message that the group has not settled was erased. If it is not in memory, no read will find it any more, so it
-   * is settled here if it has failed. Its failure would otherwise be counted, and repeated in checkpoints, for ever.
+   * Call this when a message that the group has not settled was erased. If the message is not in memory, no read will
+   * find it any more. So if the message has failed before, it is settled here. Its failure would otherwise be counted,
+   * and repeated in checkpoints, forever.
    */
   erased(group: string, place: Place, now: Now): void {
     if (this.#changes.isBlocked(group)) return;
@@ -163,7 +165,7 @@ export class OwnedSlot {
     if (releaseTo === undefined) return;
     const release = { kind: 'release', to: releaseTo } as const;
     const unknown = this.#inherited.remaining(now.monotonicMs);
-    // The leases come first: a node that knows of the release also knows them.
+    // The leases come first: a node that knows of the release also knows the leases.
     this.#ports.effects.write([...leases, unknown === undefined ? release : { ...release, unknown }]);
   }
 
@@ -193,7 +195,7 @@ export class OwnedSlot {
         effects.emit({ type: 'noted', ticket });
         break;
       case 'expire':
-        // Without the right, the workers of another owner may have completed these jobs.
+        // Without the right to deliver, the workers of another owner may have completed these jobs.
         if (mayDeliver(group, now.monotonicMs)) queue.waiting.expire(ticket, request.places, now);
         else effects.refuse(ticket, 'no-quorum');
         break;
@@ -218,7 +220,7 @@ export class OwnedSlot {
     const ports: JobStatePorts = {
       ...queue.ports,
       explain: (job, then) => (exists ? queue.explain(job, then) : { kind: 'no-worker' }),
-      // These results were accepted before, and are written once more for each owner.
+      // These results were accepted before, and are written once more per owner.
       write: (records) => this.#write(state, records, [], () => {}, 'work'),
     };
     const chosen = jobs.map((job) => (job.copies ? { ...job, ...queue.backlog.copies.chosenOf(job.copies) } : job));
@@ -311,7 +313,7 @@ export class OwnedSlot {
 
   /**
    * Loads a group that needs a checkpoint, even if no worker ever comes: `retire` writes the checkpoint when the idle
-   * queue leaves memory. Without one, the group's records could never be erased.
+   * queue leaves memory. Without a checkpoint, the group's records could never be erased.
    */
   #awaitCheckpoint(state: GroupState): void {
     if (this.#ports.agenda.isHalfFull || !this.#checkpoints.isDue(state, true)) return;

@@ -42,10 +42,10 @@ export interface QueuesPorts extends Pick<RoundPorts, 'keys' | 'usualMs'> {
 }
 
 /**
- * The work queues of a node as a state machine, like `Replica`: events go in, effects come out. Times are those of
- * `Now`; its monotonic clock also has to advance while the machine is suspended.
+ * The work queues of a node as a state machine, like `Replica`: events go in, effects come out. Times come from `Now`;
+ * its monotonic clock also has to advance while the machine is suspended.
  *
- * Every node knows the records and may vote. `Ownership` decides which slots this one owns; an `OwnedSlot` serves the
+ * Every node knows the records and may vote. `Ownership` decides which slots this node owns; an `OwnedSlot` serves the
  * requests about its groups, each with a `GroupQueue`, and `OwnedPlans` the conditional publishes to its topics.
  *
  * A message of a group is delivered until it is settled, and never after a response has called it settled.
@@ -139,7 +139,9 @@ export class Queues {
     return this.#slots.size > 0;
   }
 
-  /** Whether responses wait until more voters have the records of this node. Only then do their copies matter. */
+  /**
+   * Whether responses wait until more voters have the records of this node. Only then do the voters' replicas matter.
+   */
   get isConfirming(): boolean {
     return this.#confirmations.isWaiting;
   }
@@ -178,7 +180,7 @@ export class Queues {
     return this.known.board.highest(slotOf(group))?.origin;
   }
 
-  /** Returns why a message is not delivered now. Only the owner of the group knows; others return undefined. */
+  /** Returns why a message is not delivered now. Only the owner of the group knows; other nodes return undefined. */
   explain(group: string, place: Place, now: Now): WaitingReason | undefined {
     return this.#queueOf(group)?.explain(place, now);
   }
@@ -189,7 +191,7 @@ export class Queues {
     return message?.lease !== undefined && message.state !== 'waiting' && message.lease.isOver !== true;
   }
 
-  /** Returns how many messages of a group workers have. Only the owner knows; others return undefined. */
+  /** Returns how many messages of a group workers have. Only the owner knows; other nodes return undefined. */
   inFlight(group: string): number | undefined {
     const owned = this.#slotOf(group);
     return owned && (owned.queues.get(group)?.inFlight.count ?? 0);
@@ -295,7 +297,7 @@ export class Queues {
     return records.some(({ record }) => record.kind === 'claim' || record.kind === 'release');
   }
 
-  /** Reads all backlogs again, because the places of the replaced log may now contain other messages. */
+  /** Reads all backlogs again, because the positions of the replaced log may now contain other messages. */
   #logReplaced({ origin, size }: Extract<QueueEvent, { type: 'log-replaced' }>, now: Now): void {
     this.known.applied.set(origin, size);
     this.#readAgain(now);
@@ -339,7 +341,7 @@ export class Queues {
     this.#agenda.touch(queue);
   }
 
-  /** Passes a request to its slot, if this node owns the slot and has room for the group. */
+  /** Passes a request to its slot, if this node owns the slot and has capacity for the group. */
   #route(request: GroupRequest, now: Now): void {
     const { type, ticket, group } = request;
     const slot = slotOf(group);
@@ -348,7 +350,7 @@ export class Queues {
     // During a replay, the records of an extension would still name the previous replay, and so be void.
     if (type === 'extend' && request.receipts.length > 0 && this.#pending.isReplaying(group))
       this.#effects.refuse(ticket, 'no-owner');
-    // End users can read, and must not take the room that the groups of workers need.
+    // End users can read, and must not take the capacity that the groups of workers need.
     else if (type === 'read-jobs' && needsRoom && this.#agenda.isHalfFull) this.#effects.refuse(ticket, 'too-many');
     else if (owned === undefined || this.#hasSuccessor(owned.claim, request, now)) this.#redirect(ticket, slot);
     else if (needsRoom && this.#agenda.isFull) this.#effects.refuse(ticket, 'too-many');
@@ -366,7 +368,8 @@ export class Queues {
 
   /**
    * Whether another node has taken over the slot. An owner that is cut off does not see the new claim, only receipts
-   * with a higher epoch. It must refuse those instead of calling them `late`, because the new owner may accept them.
+   * with a higher epoch. That owner must refuse such receipts instead of calling them `late`, because the new owner may
+   * accept them.
    */
   #hasSuccessor(claim: Claim, request: GroupRequest, { monotonicMs }: Now): boolean {
     if (!this.known.board.isHighest(claim)) return true;

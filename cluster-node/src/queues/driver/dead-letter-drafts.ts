@@ -9,12 +9,12 @@ import type { DeadLetter } from '../core/events.ts';
 import type { Place } from '../core/records/records.ts';
 import { deadLetterDraft } from './dead-letters.ts';
 
-/** How long fetched bodies wait for the next try, in milliseconds. It usually comes after a second. */
+/** How long fetched bodies wait for the next try, in milliseconds. That try usually comes after a second. */
 const keepMs = 30_000;
 
 /**
  * Reads the messages that become dead letters. Records cannot wait for the archive, because they are written in order.
- * So a letter that needs an archived body is put off while that is fetched, and a later try finds the body here.
+ * So a letter that needs an archived body is put off while that body is fetched, and a later try finds the body here.
  */
 export class DeadLetterDrafts {
   readonly #views: Pick<Views, 'entry'>;

@@ -12,8 +12,9 @@ import type { CompleteEntry } from '../../views/stored-entry.ts';
 import type { DeadLetter } from '../core/events.ts';
 
 /**
- * Returns the copy of a message for the dead-letter topic of its group. If the message has so many headers that those
- * about the failure would exceed the limit, its last ones are left out; the copy names the original.
+ * Returns the copy of a message for the dead-letter topic of its group. If the message has so many headers that the
+ * headers about the failure would exceed the limit, the message's last headers are left out; the copy names the
+ * original.
  */
 export function deadLetterDraft(
   { group, reason, attempts, runMs }: DeadLetter,

@@ -123,7 +123,7 @@ export class JobChanges {
     return changes.since(after);
   }
 
-  /** Reports the next change of the job at a place under this id. Call it before the job is read. */
+  /** Reports the next change of the job at a position under this id. Call it before the job is read. */
   watch(group: string, job: Place, id: string): void {
     this.#groups.peek(group)?.watch(job, id);
   }

@@ -6,7 +6,7 @@ export interface NewFailure {
   readonly reason: string;
 }
 
-/** Returns the attempts that fail with a write. Call it before the groups have applied its records. */
+/** Returns the attempts that fail with a write. Call it before the groups have applied the write's records. */
 export function newFailuresIn(
   { records, deadLetters }: Extract<QueueEffect, { type: 'write' }>,
   queues: Pick<Queues, 'state'>,

@@ -15,7 +15,7 @@ export class QueueCounts {
     else if (effect.type === 'settled') this.late += effect.results.filter((result) => result === 'late').length;
   }
 
-  /** Call this only for writes that have succeeded. Others are repeated. */
+  /** Call this only for writes that have succeeded. Failed writes are repeated. */
   noteWritten(failed: number, deadLetters: number): void {
     this.failed += failed;
     this.deadLetters += deadLetters;

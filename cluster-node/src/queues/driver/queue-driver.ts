@@ -60,7 +60,7 @@ export interface QueueNode {
   hasJoined(): boolean;
   /** Whether its disk accepts writes. */
   canWrite(): boolean;
-  /** Why it should not own slots. */
+  /** Why this node should not own slots. */
   ineligibility(): Ineligibility | undefined;
   /** What is on disk of each log. */
   flushed(): Vector;
@@ -68,11 +68,11 @@ export interface QueueNode {
   /** How many entries of this node's log the member with this origin has on disk. */
   heldBy(origin: string): number;
   endorsementOf(origin: string): Endorsement | undefined;
-  /** The size of this node's log up to the last entry whose writer has asked for copies. */
+  /** The size of this node's log up to the last entry whose writer has asked for replicas. */
   awaitedSize(): number;
   /**
-   * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes
-   * them. Rejects with `DISK_FULL` if there is no room for their `kind`.
+   * Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size of the log that
+   * includes the entries. Rejects with `DISK_FULL` if there is no free space for their `kind`.
    */
   append(drafts: readonly EntryDraft[], kind: WriteKind, window?: ClockWindow): Promise<number>;
   suspect(corruption: DataCorruption): void;
@@ -92,7 +92,7 @@ export interface QueueDriverParts extends Pick<QueuesPorts, 'keys' | 'usualMs'> 
   readonly askVoter: AskVoter;
   /** Called when this node votes again after a loss of its data. Throws if the disk fails. */
   readonly onVotesRecovered: () => void;
-  /** Has to count while the machine is suspended. */
+  /** This clock has to advance while the machine is suspended. */
   readonly clock: Clock;
   readonly random: Random;
   readonly cpu: Cpu;
@@ -144,7 +144,7 @@ export class QueueDriver {
   readonly clock: Clock;
   readonly jobChanges: JobChanges;
   readonly voters: Voters;
-  /** Is called for each failed attempt, once its record is on this node's disk. */
+  /** Called for each failed attempt, once its record is on this node's disk. */
   onFailure: ((failure: NewFailure) => void) | undefined;
   readonly #parts: QueueDriverParts;
   readonly #deadLetters: DeadLetterDrafts;
@@ -170,8 +170,8 @@ export class QueueDriver {
   #owners: readonly string[] = [];
   #ineligibility: Ineligibility | undefined;
   /**
-   * Until when readiness waits for this voter to become eligible. Undefined until it has found out which voters are
-   * available; before, it would claim the groups of others.
+   * Until when readiness waits for this voter to become eligible. Undefined until this voter has found out which voters
+   * are available. Before that, it would claim the groups of other voters.
    */
   #eligibleByMs: number | undefined;
   /** Whether a request has asked for the first owner of a slot. */
@@ -251,8 +251,8 @@ export class QueueDriver {
   firstOwnerOf(slot: number): string | undefined {
     this.#isWanted = true;
     const owner = preferredOwner(slot, this.#owners);
-    // This node may doubt that voter, but the others do not watch each other yet, and would never agree. So the slot
-    // goes to whoever claims it, and that claim makes them watch.
+    // This node may doubt that voter, but the other voters do not watch each other yet, and would never agree with that
+    // doubt. So the slot goes to whichever voter claims it, and that claim makes the voters watch each other.
     return owner !== undefined && this.voters.assessment().doubts.includes(owner) ? undefined : owner;
   }
 
@@ -330,8 +330,8 @@ export class QueueDriver {
       this.#loading.known.plans.apply(plans);
       return;
     }
-    // Hash-only entries can make this node ineligible. The queues must learn that at once, or they would take them for
-    // absent messages.
+    // Hash-only entries can make this node ineligible. The queues must learn that at once, or they would mistake those
+    // entries for absent messages.
     if (segments.some(({ segment }) => hasHashOnlyEntries(segment))) this.#reviewEligibility();
     this.#parts.recent.add(segments);
     const sizes = segments
@@ -344,8 +344,8 @@ export class QueueDriver {
   }
 
   /**
-   * Call this when the end of a forked log was removed. `adopted` are the segments in its place, which are part of no
-   * commit.
+   * Call this when the end of a forked log was removed. `adopted` are the segments that replace that end, which are
+   * part of no commit.
    */
   logReplaced(origin: string, adopted: readonly CheckedSegment[]): void {
     this.#parts.recent.logReplaced(origin);
@@ -372,7 +372,7 @@ export class QueueDriver {
 
   /**
    * Resolves with the response of the core. If one of the signals is aborted before, a worker that waits for messages
-   * gets none.
+   * gets no messages.
    */
   request(request: QueueRequest, ...signals: readonly AbortSignal[]): Promise<QueueResponse> {
     const ticket = ++this.#ticket;
@@ -395,8 +395,9 @@ export class QueueDriver {
 
   /**
    * Resolves with whether a majority of the voters has the jobs that this node has stored for publishers who wait for
-   * copies. Until then, no worker may get them: a publisher that gets no copies tries another node, and the next owner
-   * would deliver that copy under another id. It gives up when the voters' agreement to this owner would have lapsed.
+   * replicas. Until then, no worker may get these jobs: a publisher that gets no acknowledgements tries another node,
+   * and the next owner would deliver that copy under another id. The wait ends when the voters' agreement to this owner
+   * would have lapsed.
    */
   awaitCopiesOf(jobs: readonly Place[]): Promise<boolean> {
     const { options, node } = this.#parts;
@@ -482,7 +483,7 @@ export class QueueDriver {
     this.#ineligibility = this.#parts.node.ineligibility();
     const mayDecide = this.#rank !== 'unfit';
     if (mayDecide === couldDecide) return;
-    // Messages that were fetched again meanwhile were part of no commit, so the cache lacks them.
+    // Messages that were fetched again meanwhile were part of no commit, so they are missing from the cache.
     if (mayDecide) this.#parts.recent.clear();
     this.#step({ type: 'eligibility', mayDecide });
   }
@@ -497,7 +498,8 @@ export class QueueDriver {
 
   #newQueues(): Queues {
     const { options, node, reader, results, keys, usualMs, random } = this.#parts;
-    // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
+    // If other nodes had entries of this node's own log that were missing from its disk, this node was restored from a
+    // backup.
     this.#wasRestored ??= (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
     const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
     return new Queues(
@@ -535,7 +537,7 @@ export class QueueDriver {
     }
   }
 
-  /** A timer that fires too early is harmless, so a later time needs no new one. */
+  /** A timer that fires too early is harmless, so a later time needs no new timer. */
   #scheduleWake(atMs: number): void {
     if (atMs >= this.#timerAtMs) return;
     this.#timer?.close();

@@ -1,18 +1,19 @@
 import { majorityOf } from '../../replication/core/members/majority.ts';
 
-/** How long requests to a voter fail before it counts as unreachable: as long as the agreement of a voter lasts. */
+/** How long requests to a voter fail before it is treated as unreachable: as long as the agreement of a voter lasts. */
 const patienceMs = 2_000;
 
 /**
- * The voters that one voter considers unable to take part. It names itself if it cannot write, or reaches too few of
- * the others.
+ * The voters that one voter considers unable to take part. A voter names itself if it cannot write, or reaches too few
+ * other voters.
  */
 export type Doubts = readonly string[];
 
 /**
- * Decides which voters can take part, although all of them gossip: one may have a full disk, or a firewall in
- * front of its HTTP port. Voters exchange their doubts, so that they come to the same result. If they did not, they
- * would take groups from each other without end.
+ * Decides which voters can take part, although all of them gossip: a voter may have a full disk, or a firewall in front
+ * of its HTTP port. A voter *doubts* another voter if it considers that voter unable to take part. Voters exchange
+ * their doubts, so that they come to the same result. If they did not, they would take groups from each other without
+ * end.
  */
 export class VoterDoubts {
   readonly #name: string;
@@ -36,7 +37,7 @@ export class VoterDoubts {
     this.#failingSinceMs.getOrInsert(voter, nowMs);
   }
 
-  /** Whether the last request to a voter that has ended has failed. */
+  /** Whether the last completed request to a voter has failed. */
   isFailing(voter: string): boolean {
     return this.#failingSinceMs.has(voter);
   }
@@ -52,7 +53,7 @@ export class VoterDoubts {
     return !this.#failingSinceMs.has(voter) && this.#doubts.get(voter)?.includes(voter) === true;
   }
 
-  /** `isAble`: whether this node is a voter, can write to its disk and gets the messages of the others. */
+  /** `isAble`: whether this node is a voter, can write to its disk and gets the messages of the other nodes. */
   ownDoubts(isAble: boolean, nowMs: number): Doubts {
     const unreachable = this.#voters.filter(
       (voter) => nowMs >= (this.#failingSinceMs.get(voter) ?? nowMs) + patienceMs,
@@ -62,8 +63,8 @@ export class VoterDoubts {
   }
 
   /**
-   * Returns those of the running voters that neither doubt themselves nor are doubted by all others. `own`: the doubts
-   * of this node.
+   * Returns the running voters that neither doubt themselves nor are doubted by all other voters. `own`: the doubts of
+   * this node.
    */
   undoubted(running: readonly string[], own: Doubts): string[] {
     const heard = running.filter((voter) => voter !== this.#name && !own.includes(voter));

@@ -22,7 +22,7 @@ export function rankOf(ineligibility: Ineligibility | undefined): Rank {
   return ineligibility.isLastResort ? 'last-resort' : 'unfit';
 }
 
-/** What a voter passes on about another, for those that cannot call it. */
+/** What a voter passes on about another voter, for the nodes that cannot call that other voter. */
 interface ReachedVoter {
   readonly name: string;
   readonly rank: Rank;
@@ -32,7 +32,7 @@ export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
   /** Set if the voter takes part, but is not eligible. */
   readonly rank?: Exclude<Rank, 'fit'> | undefined;
-  /** The other voters that respond to this one. */
+  /** The other voters that respond to this voter. */
   readonly reached?: ReachedVoter[] | undefined;
   /** See `Progress`. */
   readonly waitMs?: number | undefined;
@@ -44,11 +44,11 @@ export interface Vote extends VoteResponse {
 /** Returns the vote of a member; undefined if its work queues are off. Rejects if it does not respond in time. */
 export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
 
-/** What the other voters have on disk. */
+/** The `addedSettings` of groups that the voter's release supports. */
 export interface Survey {
   /** For each voter that has responded and does not abstain, the entries that this node needs to know its groups. */
   readonly vectors: readonly Vector[];
-  /** How many of them make a majority, together with this node if it votes. */
+  /** How many of these voters make a majority, together with this node if it votes. */
   readonly needed: number;
   /** The groups of all voters that have responded, if the survey has asked for them. */
   readonly groups?: readonly GroupTopics[];
@@ -80,7 +80,7 @@ const doubtProbeMs = 200;
 /** Time between two questions among the voters of a healthy cluster, if they have no claims to ask about. */
 const watchMs = 1_000;
 
-/** Calls the other voters, and knows which of them can own groups. Only voters can, so owners are few. */
+/** Calls the other voters, and knows which of them can own groups. Only voters can own groups, so owners are few. */
 export class Voters {
   readonly #parts: VotersParts;
   /** The boot epoch of each voter that has voted. After a restart, it may have other settings. */
@@ -119,8 +119,8 @@ export class Voters {
   }
 
   /**
-   * Returns the voters that run and can take part, this node included if it is one. Also sends the questions that are
-   * due, so that later calls know more.
+   * Returns the voters that run and can take part, this node included if it is such a voter. Also sends the questions
+   * that are due, so that later calls know more.
    */
   available(): readonly string[] {
     const { name, voters } = this.#parts;
@@ -139,15 +139,13 @@ export class Voters {
     return this.#doubts.undoubted([...(isVoter ? [name] : []), ...capable].sort(), this.#ownDoubts());
   }
 
-  /**
-   * Returns those of the `available` voters that should own slots: the eligible voters, or else those of last resort.
-   */
+  /** Returns the `available` voters that should own slots: the eligible voters, or else the voters of last resort. */
   owners(available: readonly string[]): readonly string[] {
     const byRank = Map.groupBy(available, (voter) => this.#rankOf(voter));
     return byRank.get('fit') ?? byRank.get('last-resort') ?? [];
   }
 
-  /** Returns how long the other eligible ones of the `available` voters have lately waited for a majority. */
+  /** Returns how long each of the other eligible, `available` voters has recently waited for a majority. */
   waitsOfOthers(available: readonly string[]): number[] {
     return available
       .filter((voter) => !this.#ranks.has(voter))
@@ -164,7 +162,7 @@ export class Voters {
     return { vectors, needed: majorityOf(voters.length) - ownVotes, ...(question.wantsGroups && { groups }) };
   }
 
-  /** Asks all running voters now. Returns the names of those that do not know this setting of a group. */
+  /** Asks all running voters now. Returns the names of the voters that do not know this setting of a group. */
   async lacking(setting: string): Promise<string[]> {
     return [...(await this.#askRunning())].flatMap(([name, vote]) =>
       vote?.knownSettings?.includes(setting) === true ? [] : [name],
@@ -172,14 +170,14 @@ export class Voters {
   }
 
   /**
-   * Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node
-   * has just started.
+   * Whether each running voter has responded or failed to. Until then, voters are missing from `available` only because
+   * this node has just started.
    */
   get hasTriedAll(): boolean {
     return this.others().every(({ name, state }) => state !== 'alive' || this.#tried.has(name));
   }
 
-  /** What this node says in each vote about itself and the others. */
+  /** What this node says in each vote about itself and the other voters. */
   assessment(): Pick<Vote, 'doubts' | 'rank' | 'reached'> {
     const { name } = this.#parts;
     const doubts = this.#ownDoubts();
@@ -233,8 +231,8 @@ export class Voters {
   }
 
   /**
-   * The rank of a voter that this node cannot call, as another voter has last heard it. By its own outdated knowledge,
-   * this node would take slots from that voter again and again, or leave them without an owner.
+   * The rank of a voter that this node cannot call, as another voter has last heard it. If this node went by its own
+   * outdated knowledge, it would take slots from that voter again and again, or leave them without an owner.
    */
   #toldRank(voter: string): Rank | undefined {
     if (!this.#doubts.isFailing(voter)) return undefined;
@@ -253,7 +251,7 @@ export class Voters {
 
   #ownDoubts(): Doubts {
     const { name, voters, canWrite, clock } = this.#parts;
-    // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
+    // Votes use HTTP, and may continue while a firewall keeps out the messages of the other nodes.
     const dead = this.others().filter(({ state }) => state === 'dead');
     const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
     // A node that is no voter by its own list doubts itself, because other nodes can still list it while the list of
@@ -292,8 +290,8 @@ export class Voters {
     const { name, bootEpoch } = voter;
     const { clock } = this.#parts;
     const open = this.#open.get(name) ?? 0;
-    // A request that times out closes its connection. An overloaded voter would get new ones faster than it accepts
-    // them, and every other caller would wait behind these.
+    // A request that times out closes its connection. An overloaded voter would get new connections faster than it
+    // accepts them, and every other caller would wait behind these connections.
     if (open > 0 && this.#doubts.isFailing(name)) return;
     this.#open.set(name, open + 1);
     this.#asked.set(name, { bootEpoch, atMs: clock.monotonicMs() });
@@ -329,7 +327,7 @@ export class Voters {
   }
 }
 
-/** No entries are needed from a voter that has told its groups, or whose work queues are off. */
+/** No entries are needed from a voter that has reported its groups, or whose work queues are off. */
 function entriesWithGroups(vote: Vote | undefined): Vector {
   return vote === undefined || vote.groups !== undefined ? new Map() : vote.vector;
 }

@@ -1,8 +1,8 @@
 import type { Place } from '../records/records.ts';
 
 /**
- * A map from places to values. It nests two maps, because building a key such as `origin:seq` would take most of the
- * time.
+ * A map from log positions to values. It nests two maps, because building a key such as `origin:seq` would take most of
+ * the time.
  */
 export class PlaceMap<Value> {
   readonly #logs = new Map<string, Map<number, Value>>();

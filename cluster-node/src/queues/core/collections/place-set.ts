@@ -2,7 +2,7 @@ import type { Vector } from '@grapevine/shared/contracts/positions/consistency-t
 import type { LogRanges, Place } from '../records/records.ts';
 import { RangeSet } from './range-set.ts';
 
-/** Positions in several logs. It only grows, so the order of additions does not matter. */
+/** Positions in several logs. The set only grows, so the order of additions does not matter. */
 export class PlaceSet {
   readonly #logs = new Map<string, RangeSet>();
 
@@ -14,12 +14,12 @@ export class PlaceSet {
     return this.#logs.get(origin)?.has(seq) === true;
   }
 
-  /** Returns the first entry of the log, from a place on, that is missing. */
+  /** Returns the first entry of the log, at or after a position, that the set does not contain. */
   endAt({ origin, seq }: Place): number {
     return this.#logs.get(origin)?.endAt(seq) ?? seq;
   }
 
-  /** Returns the first entry of the log, from a place on, that the set has; infinite if there is none. */
+  /** Returns the first entry of the log, at or after a position, that the set contains; infinite if there is none. */
   firstAt({ origin, seq }: Place): number {
     return this.#logs.get(origin)?.firstAt(seq) ?? Number.POSITIVE_INFINITY;
   }
@@ -31,7 +31,7 @@ export class PlaceSet {
     }
   }
 
-  /** For each log, the number of entries before the first one that is missing. */
+  /** For each log, the number of entries before the first missing entry. */
   floor(): Vector {
     return new Map(Array.from(this.#logs, ([origin, ranges]) => [origin, ranges.floor]));
   }

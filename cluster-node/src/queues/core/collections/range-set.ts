@@ -2,7 +2,7 @@
 export type Range = readonly [from: number, end: number];
 
 /**
- * Sequence numbers of one log, as ranges with gaps between them. It only grows, so the order of additions does not
+ * Sequence numbers of one log, as ranges with gaps between them. The set only grows, so the order of additions does not
  * matter.
  */
 export class RangeSet {
@@ -13,7 +13,7 @@ export class RangeSet {
     for (const range of ranges) this.add(range);
   }
 
-  /** The number of entries from the start of the log to the first one that is missing. */
+  /** The number of entries from the start of the log to the first missing entry. */
   get floor(): number {
     return this.#bounds[0] === 0 ? (this.#bounds[1] ?? 0) : 0;
   }
@@ -51,12 +51,12 @@ export class RangeSet {
 
   add([from, end]: Range): void {
     if (from >= end) return;
-    // Most ranges continue the last one.
+    // Most ranges continue the last range.
     if (this.#bounds.at(-1) === from) {
       this.#bounds[this.#bounds.length - 1] = end;
       return;
     }
-    // Ranges that touch the new one merge with it.
+    // Ranges that touch the new range merge with it.
     const first = this.#boundsUpTo(from - 1);
     const last = this.#boundsUpTo(end);
     const merged: number[] = [];

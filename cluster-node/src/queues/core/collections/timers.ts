@@ -1,6 +1,6 @@
 import { Heap } from './heap.ts';
 
-/** One timer for each key. If a key is set several times, the earliest time counts. */
+/** One timer per key. If a key is set several times, the earliest time counts. */
 export class Timers<Key> {
   readonly #heap = new Heap<{ readonly atMs: number; readonly key: Key }>((a, b) => a.atMs < b.atMs);
   readonly #atMs = new Map<Key, number>();

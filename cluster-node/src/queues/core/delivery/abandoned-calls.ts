@@ -2,7 +2,7 @@
 const most = 10_000;
 
 /**
- * The ids of the latest `lease` calls that their senders have given up. They are remembered because such a call can
+ * The ids of the latest `lease` calls that their senders have given up. The ids are remembered because such a call can
  * arrive after the `abandon` event that names it, and must then get no messages.
  */
 export class AbandonedCalls {

@@ -7,7 +7,7 @@ export interface DeliveredJob {
   readonly runMs: number | undefined;
   readonly hasKey: boolean;
   readonly keepsResult: boolean;
-  /** The jobs of its group that workers have, this one included. */
+  /** The jobs of its group that workers have, including this job. */
   readonly inFlight: number;
 }
 
@@ -23,11 +23,11 @@ export function isSettlementAwaited(
     job.runMs !== undefined ||
     // Suspects are delivered one at a time.
     job.attempt > 1 ||
-    // If its worker crashed, it would become a dead letter although it has succeeded.
+    // If the worker crashed before reporting, the job would become a dead letter although it has succeeded.
     rules.maxAttempts === 1 ||
-    // Other jobs are about to wait for its place.
+    // The group is near `maxInFlight`, so other jobs are about to wait until this job is settled.
     job.inFlight > rules.maxInFlight / 2 ||
-    // Publishers may wait for room.
+    // Publishers may be waiting for the backlog to fall below `maxDepth`.
     rules.maxDepth !== undefined
   );
 }

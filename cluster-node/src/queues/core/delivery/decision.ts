@@ -14,22 +14,22 @@ import { maxRetryDelayMs } from '../waiting/retry-delay.ts';
 const catchUpMs = 300_000;
 
 /**
- * Messages that workers do not have any more, by how they ended. A repeated message that is `done` gets its next run;
- * one that is `gone` does not.
+ * Messages that workers do not have any more, by how they ended. A repeated message that is `done` gets its next run; a
+ * repeated message that is `gone` does not.
  */
 export type Ended = Readonly<{ gone: readonly Message[]; done: readonly Message[]; failed: readonly FailedMessage[] }>;
 
 /** A message that was not processed. */
 export interface FailedMessage {
   readonly message: Message;
-  /** Failed attempts, this one included. */
+  /** Failed attempts, including this attempt. */
   readonly attempts: number;
   readonly reason: string;
-  /** Whether there are no further attempts, whatever the group's rules allow. */
+  /** Whether there are no more attempts, whatever the group's rules allow. */
   readonly isFinal: boolean;
-  /** Whether its worker wants it later, without having failed. */
+  /** Whether the worker has asked to get the message again later, without having failed. */
   readonly isPostponed?: boolean;
-  /** Whether a repeated message has no further runs either. */
+  /** Whether a repeated message has no more runs either. */
   readonly endsRepetition?: boolean;
   /** Time until the next attempt, if there is one. */
   readonly delayMs: number;

@@ -17,12 +17,12 @@ interface Window {
 }
 
 /**
- * Applies the rate limits of the groups in a slot, for as long as one node owns it. A delivery counts for one period,
- * so no range of that length has too many. Times are monotonic.
+ * Applies the rate limits of the groups in a slot, for as long as one node owns the slot. A delivery counts for one
+ * period, so no time window of that length has too many deliveries. Times are monotonic.
  */
 export class DeliveryRates {
   readonly #startedMs: number;
-  /** The groups that had a limit under the previous owner, which may have used all of it. */
+  /** The groups that had a limit under the previous owner, which may have used the whole limit. */
   readonly #inherited: ReadonlySet<GroupState>;
   /** The window of each group that has a rate limit. */
   readonly #windows = new Map<GroupState, Window>();
@@ -43,7 +43,7 @@ export class DeliveryRates {
     return Math.max(0, rateLimit.jobs - (window.times.length - window.first));
   }
 
-  /** Returns the time from which on the group may deliver again, or undefined if it may now. */
+  /** Returns the time from which the group may deliver again, or undefined if it may now. */
   waitsUntilMs(group: GroupState, nowMs: number): number | undefined {
     const { rateLimit } = group.rules;
     if (rateLimit === undefined || this.room(group, nowMs) > 0) return undefined;
@@ -57,7 +57,7 @@ export class DeliveryRates {
       return;
     }
     const window = this.#windows.getOrInsert(group, { times: [], first: 0 });
-    // Old times are removed when they are the majority, so each costs the same on average.
+    // Old times are removed when they are the majority, which keeps the amortized cost per delivery constant.
     if (window.first > window.times.length / 2) {
       window.times = window.times.slice(window.first);
       window.first = 0;

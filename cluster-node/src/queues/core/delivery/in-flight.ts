@@ -17,8 +17,8 @@ import { leaseEndedReason, Suspects } from './suspects.ts';
 export const rewriteMs = 1_000;
 
 /**
- * The messages of a group that workers have, or about which a record is being written. They come from the schedule, and
- * return to it or are settled once a majority of the voters has the record that says so.
+ * The messages of a group that workers have, or about which a record is being written. These messages come from the
+ * schedule, and return to it or are settled once a majority of the voters has the record that says so.
  */
 export class InFlight {
   readonly leases = new Leases();
@@ -28,8 +28,8 @@ export class InFlight {
   /** Messages in the states `leased` and `deciding`. */
   #size = 0;
   /**
-   * How many of those messages are being settled without a worker, by `drop`. They do not count for `maxInFlight`, or a
-   * steady flow of skipped messages would halt the group.
+   * How many of the `#size` messages are being settled without a worker, by `drop`. They do not count towards
+   * `maxInFlight`, or a steady flow of skipped messages would halt the group.
    */
   #dropping = 0;
 
@@ -39,7 +39,7 @@ export class InFlight {
     this.#backlog = backlog;
   }
 
-  /** The messages that count for `maxInFlight`. */
+  /** The messages that count towards `maxInFlight`. */
   get count(): number {
     return this.#size - this.#dropping;
   }
@@ -95,7 +95,7 @@ export class InFlight {
     if (records.length > 0) this.#ports.write(records, [], () => {});
   }
 
-  /** Forgets a message whose lease has ended. It has to be read again unless it is settled. */
+  /** Forgets a message whose lease has ended. Unless the message is settled, it has to be read again. */
   remove(message: Message, now: Now): void {
     this.#size--;
     this.#backlog.remove(message, now);
@@ -118,8 +118,8 @@ export class InFlight {
   }
 
   /**
-   * Separates the failures whose dead letters cannot be written now, because they would make the write of all others
-   * fail. Their workers keep these messages, as after a failed write.
+   * Separates the failures whose dead letters cannot be written now, because these letters would make the write of all
+   * other failures fail. Their workers keep these messages, as after a failed write.
    */
   deferUnreadable(failures: readonly FailedMessage[], now: Now): Record<'failed' | 'deferred', FailedMessage[]> {
     const { state, canCopy } = this.#ports;
@@ -160,7 +160,7 @@ export class InFlight {
       if (confirmation === 'held') {
         for (const message of settled) this.remove(message, then);
         for (const { message, failure } of retried) this.#retry(message, failure, then);
-        // If a replay came during the write, the records do not count for the replayed messages, which are due again.
+        // If a replay came during the write, the records do not apply to the replayed messages, which are due again.
         if (compareTokens(state.replay, replay) !== 0) this.#backlog.readAgain(then);
       } else if (confirmation === 'failed') {
         for (const message of settled) this.#restore(message, then);
@@ -194,7 +194,8 @@ export class InFlight {
     this.#ports.write(records, [], (confirmation, then) => {
       if (confirmation === 'held' && message.lease !== undefined) message.lease.isCancelled = true;
       if (confirmation !== 'lost') this.#restore(message, then);
-      // A waiting message has left the memory, where later ones with its key must not stay without it.
+      // A waiting message has been removed from memory. Later messages with its key must not stay in memory without it,
+      // so the backlog is read again.
       if (confirmation === 'failed') this.#backlog.readAgain(then);
       confirmed(confirmation, then);
     });
@@ -213,7 +214,9 @@ export class InFlight {
     return [{ kind: 'hold', group: state.group, replay: state.replay, holds }];
   }
 
-  /** Whether an earlier owner has released the message, in a record that arrived after this one had read the lease. */
+  /**
+   * Whether an earlier owner has released the message, in a record that arrived after this owner had read the lease.
+   */
   #wasReleased({ position, lease }: Message): boolean {
     const hold = this.#ports.state.hold(position);
     return hold?.leaseMs === 0 && lease !== undefined && compareTokens(hold.token, lease.token) > 0;
@@ -225,7 +228,7 @@ export class InFlight {
     this.#backlog.schedule.add(message, now);
   }
 
-  /** Gives a message back to its worker after a write, or removes it if it has none. */
+  /** Gives a message back to its worker after a write, or removes the message if it has no worker. */
   #restore(message: Message, now: Now): void {
     const { lease } = message;
     if (lease === undefined) this.remove(message, now);

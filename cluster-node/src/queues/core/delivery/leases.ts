@@ -4,15 +4,15 @@ import type { Lease, Message } from '../message.ts';
 
 /**
  * Extensions by less than this many milliseconds change nothing, so that eager workers cannot fill the memory. Workers
- * extend a lease after a third of its length, which has to count for a short lease too.
+ * extend a lease after a third of its length, and such an extension must take effect for a short lease too.
  */
 function minExtensionMs(leaseMs: number): number {
   return Math.min(1_000, leaseMs / 10);
 }
 
 /**
- * The longest default lease in the groups of the bridge, in milliseconds. When a bridge is killed, the keys of its
- * jobs wait until the leases end, so these are short. That is enough: copying a message is quick, and the bridge
+ * The longest default lease in the groups of the bridge, in milliseconds. When a bridge is killed, the keys of its jobs
+ * wait until the leases end, so these leases are short. That is enough: copying a message is quick, and the bridge
  * extends its leases.
  */
 const bridgeLeaseMs = 10_000;
@@ -25,7 +25,7 @@ export function leaseMsOf({ state, options }: GroupPorts): number {
 
 /** The messages that workers have, by the time at which their leases end. */
 export class Leases {
-  /** Messages that are delivered together have one end, so a batch costs one timer. */
+  /** Messages that are delivered together have the same end of lease, so a batch costs one timer. */
   readonly #byEnd = new Map<number, Set<Message>>();
   readonly #ends = new Heap<number>((a, b) => a < b);
 
@@ -35,7 +35,10 @@ export class Leases {
     this.#add(message, lease.untilMs);
   }
 
-  /** Returns the end of the lease, which is never earlier than before. `leaseMs` is the length in its group. */
+  /**
+   * Returns the end of the lease, which is never earlier than before. `leaseMs` is the length of leases in the
+   * message's group.
+   */
   extend(message: Message, lease: Lease, untilMs: number, leaseMs: number): number {
     if (untilMs >= lease.untilMs + minExtensionMs(leaseMs)) {
       this.#delete(message, lease.untilMs);
@@ -79,7 +82,8 @@ export class Leases {
     others?.delete(message);
     if (others?.size !== 0) return;
     this.#byEnd.delete(endMs);
-    // Removes the ends that no lease has any more, or the node would wake up for leases that were settled in time.
+    // Removes the ends that no lease has any more, because otherwise the node would wake up for leases that were
+    // settled in time.
     while (this.#ends.top !== undefined && !this.#byEnd.has(this.#ends.top)) this.#ends.pop();
   }
 }

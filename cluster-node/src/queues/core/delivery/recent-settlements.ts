@@ -1,7 +1,7 @@
 import type { DeliveryOutcome, Receipt, Settlement } from '../events.ts';
 import { compareTokens } from '../records/records.ts';
 
-/** Enough for the responses that can be lost when a connection breaks. */
+/** Enough settlements for the responses that can be lost when a connection breaks. */
 const most = 1_000;
 
 /**
@@ -9,13 +9,13 @@ const most = 1_000;
  * get the result `settled`, not `late`.
  */
 export class RecentSettlements {
-  /** A ring. Every job is added and hardly any is looked for, so a map would cost more than it saves. */
+  /** A ring buffer. Every job is added and hardly any job is looked up, so a map would cost more than it saves. */
   readonly #settled: { readonly receipt: Receipt; readonly kind: DeliveryOutcome['kind'] }[] = [];
   #next = 0;
 
   add(settlements: readonly Settlement[]): void {
     for (const { receipt, outcome } of settlements) {
-      // The outcome itself can have a result of 64 KiB.
+      // Only the kind is kept, because the outcome itself can have a result of 64 KiB.
       this.#settled[this.#next] = { receipt, kind: outcome.kind };
       this.#next = (this.#next + 1) % most;
     }

@@ -5,8 +5,8 @@ import type { Message } from '../message.ts';
 export const leaseEndedReason = 'the worker did not settle it in time';
 
 /**
- * Failed attempts from which on a message is a suspect. Workers also die for other reasons, so one failure is not
- * suspicious, unless the group allows too few attempts to wait for a second.
+ * The number of failed attempts that makes a message a suspect. Workers also die for other reasons, so one failure is
+ * not suspicious, unless the group allows too few attempts to wait for a second failure.
  */
 const usualFailures = 2;
 

@@ -15,7 +15,8 @@ import { RecentSettlements } from './recent-settlements.ts';
 import { leaseEndedReason } from './suspects.ts';
 
 /**
- * Handles what workers report about their messages, if their receipts still count: outcomes, extensions and progress.
+ * Handles what workers report about their messages, if their receipts are still valid: outcomes, extensions and
+ * progress.
  */
 export class WorkerReports {
   readonly #ports: GroupPorts;
@@ -98,7 +99,7 @@ export class WorkerReports {
   }
 
   /**
-   * Returns the message if the worker still has it. A receipt from the previous owner counts until this node has
+   * Returns the message if the worker still has it. A receipt from the previous owner is valid until this node has
    * delivered the message itself. Otherwise each change of the owner would repeat all work in progress.
    */
   #held(receipt: Receipt, now: Now): Message | undefined {
@@ -154,7 +155,7 @@ export class WorkerReports {
 
   /** Gives a waiting message to the worker with the receipt, unless the receipt is for another run or copy. */
   #resume(message: Message | undefined, receipt: Receipt, failures: number, now: Now): Message | undefined {
-    // A corrupted message may be a repeated one, and would then be settled for good.
+    // A corrupted message may be a repeated message, and would then be settled permanently.
     if (message?.state !== 'waiting' || message.position.isCorrupted === true) return undefined;
     if (!isAt(message.position, receipt)) return undefined;
     const { state, inherited } = this.#ports;
@@ -168,7 +169,7 @@ export class WorkerReports {
     const recorded = inherited.leaseOf(state.hold(receipt), now.monotonicMs);
     const isRecorded = recorded !== undefined && compareTokens(recorded.token, token) === 0;
     const sinceMs = isRecorded ? recorded.sinceMs : now.monotonicMs;
-    // The group's leases may have been longer when the worker got this one.
+    // The group's leases may have been longer when the worker got this lease.
     const untilMs = Math.max(now.monotonicMs + leaseMsOf(this.#ports), isRecorded ? recorded.untilMs : 0);
     this.#inFlight.resume(message, { token, attempt, sinceMs, untilMs });
     return message;

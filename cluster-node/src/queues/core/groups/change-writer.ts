@@ -62,7 +62,7 @@ export class ChangeWriter {
 
   /**
    * Whether the group may be about to read other messages, or in another order. A settlement under the old rules could
-   * cover messages of the new ones.
+   * cover messages of the new rules.
    */
   isBlocked(group: string): boolean {
     return this.#inDoubt.has(group) || this.#ports.pending.changes(group) === 'reading';
@@ -87,7 +87,8 @@ export class ChangeWriter {
   }
 
   /**
-   * A mark of an earlier owner has arrived after this one started. No majority had it in time, so no records follow it.
+   * A mark of an earlier owner has arrived after this owner started. No majority had the mark in time, so no records of
+   * the change follow the mark.
    */
   arrivedLate(mark: ChangeMark): void {
     if (!mark.hasEnded && !this.#inDoubt.has(mark.group)) this.#ports.effects.write([{ ...mark, hasEnded: true }]);

@@ -60,7 +60,7 @@ function planDefinition(change: Extract<Change, { type: 'define' }>, ports: Chan
   const readsOtherwise = !isSameReading(state.rules, rules);
   if (readsOtherwise && (!isIdle || (state.hasProgress && !isRemoved))) return 'different-topics';
   const records: GroupRecord[] = [{ kind: 'define', group, token: ports.nextToken(), rules }];
-  // What the removed group has settled does not matter to the new one.
+  // What the removed group has settled does not matter to the new group.
   const replay = isRemoved ? ports.nextToken() : state.replay;
   if (isRemoved) records.push(...state.replayRecords(replay, publishedSince(0, ports)), state.holdsEnded(replay));
   const skipped = isNew && change.skipBeforeMs !== undefined ? ports.reader.before(change.skipBeforeMs) : undefined;
@@ -83,7 +83,10 @@ function changedRules(current: GroupRules, given: Partial<GroupRules>): GroupRul
   return filter === undefined ? rules : { ...rules, filter };
 }
 
-/** Returns the topics for which a definition sets `maxDepth`, changes it, or may extend it to further messages. */
+/**
+ * Returns the topics for which a definition sets `maxDepth`, changes it, or may extend the limit to additional
+ * messages.
+ */
 function newlyLimited(before: GroupRules, after: GroupRules): readonly string[] {
   if (after.maxDepth === undefined) return [];
   const keepsFilter = before.filter === undefined || JSON.stringify(before.filter) === JSON.stringify(after.filter);
@@ -102,8 +105,8 @@ function planReplay(fromMs: number, ports: ChangePorts, now: Now): ChangePlan | 
   const { state, exists } = ports.queue;
   if (state.isRemoved || !exists) return 'no-group';
   const token = ports.nextToken();
-  // The current leases are written again with the replay's token. A lease from before the replay would count as ended
-  // if its message has ever been settled.
+  // The current leases are written again with the replay's token. A lease from before the replay would be treated as
+  // ended if its message has ever been settled.
   const leases = ports.queue.leaseRecords(token, now);
   return { records: [...leases, ...state.replayRecords(token, publishedSince(fromMs, ports))], changes: 'progress' };
 }

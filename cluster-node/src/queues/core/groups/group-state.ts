@@ -17,7 +17,7 @@ import {
 import { Replays } from './replays.ts';
 
 const usualAttempts = 5;
-/** Below this number of entries, settled ones are not worth removing. */
+/** Below this number of entries, the entries of settled messages are not worth removing. */
 const smallMap = 64;
 /** The highest position that a record can name. */
 const endOfLog = 2 ** 48 - 1;
@@ -35,9 +35,9 @@ interface Known<Item extends Place> {
 }
 
 /**
- * What the records say about a group. Every node keeps it, because any node may become the owner, and retention depends
- * on it. Each part only moves in one direction, so the order of the records does not matter, and a record can be
- * applied twice.
+ * What the records say about a group. Every node keeps this state, because any node may become the owner, and retention
+ * depends on the state. Each part only moves in one direction, so the order of the records does not matter, and a
+ * record can be applied twice.
  */
 export class GroupState {
   readonly group: string;
@@ -45,13 +45,13 @@ export class GroupState {
   readonly usualRules: GroupRules;
   #defined: { readonly token: Token; readonly rules: GroupRules } | undefined;
   readonly #settled = new PlaceSet();
-  /** What the records `finish` name. A replay takes nothing away from it. */
+  /** The jobs that `finish` records name. A replay removes nothing from this set. */
   readonly #finished = new PlaceSet();
   readonly #failures = new PlaceMap<Known<Failure>>();
   readonly #holds = new PlaceMap<Known<Hold>>();
   /**
-   * For each message, the call that asked for its last delivery. That matters only for seconds, so checkpoints leave it
-   * out.
+   * For each message, the call that asked for its last delivery. That matters only for seconds, so checkpoints leave
+   * the calls out.
    */
   readonly #calls = new PlaceMap<Known<Delivered & { readonly call: string }>>();
   readonly #replays = new Replays();
@@ -118,7 +118,7 @@ export class GroupState {
   }
 
   apply(record: GroupRecord): void {
-    // A `finish` only accompanies a settlement, and the two count as one.
+    // A `finish` only accompanies a settlement, and the two count as one record.
     if (record.kind !== 'finish') this.#records++;
     switch (record.kind) {
       case 'define':
@@ -160,8 +160,8 @@ export class GroupState {
   }
 
   /**
-   * Whether the message was settled as a job. False if a settlement has only covered it, or if a node of release 0.7.0
-   * has settled it.
+   * Whether the message was settled as a job. False if a settlement has only covered the message's position, or if a
+   * node of release 0.7.0 has settled it.
    */
   hasFinished(place: Place): boolean {
     return this.#finished.has(place) && this.isSettled(place);
@@ -172,13 +172,13 @@ export class GroupState {
     return this.#finished.has(place) || this.#failures.has(place) || this.#holds.has(place);
   }
 
-  /** Returns the first entry of a log, from a place on, that is not settled. */
+  /** Returns the first entry of a log, at or after a position, that is not settled. */
   settledUntil(place: Place): number {
     if (!this.isSettled(place)) return place.seq;
     return Math.min(this.#settled.endAt(place), this.#replays.unsettled().firstAt(place));
   }
 
-  /** For each log, a number of first entries in which everything is settled. */
+  /** For each log, a length of a prefix in which everything is settled. */
   floor(): Vector {
     const floor = new Map(this.#settled.floor());
     const again = this.#replays.unsettled();
@@ -186,7 +186,7 @@ export class GroupState {
     return floor;
   }
 
-  /** The last failed attempt. Those from before a replay do not count. */
+  /** The last failed attempt. Attempts from before a replay do not count. */
   failure(place: Place): Failure | undefined {
     const known = this.#failures.get(place);
     const isOutdated = known !== undefined && this.#replays.includesAfter(place, known.replay);
@@ -243,7 +243,7 @@ export class GroupState {
     return seq < (this.#replaced.get(origin) ?? 0);
   }
 
-  /** Returns records that say the same as all those that were applied. */
+  /** Returns records that say the same as all records that were applied. */
   summary(): readonly GroupRecord[] {
     this.#prune();
     const { group } = this;
@@ -263,8 +263,8 @@ export class GroupState {
 
   /**
    * Returns the records that make the messages in `places` unsettled again, to be written in this order. The replay
-   * also includes all other settled messages, and the first record settles those again at once. Earlier replays then
-   * have to be remembered only for their messages that are still unsettled.
+   * also includes all other settled messages, and the first record settles those other messages again at once. Earlier
+   * replays then have to be remembered only for their messages that are still unsettled.
    */
   replayRecords(token: Token, places: readonly LogRanges[]): GroupRecord[] {
     const { group } = this;
@@ -309,7 +309,7 @@ export class GroupState {
     this.#pruneIfLarge();
   }
 
-  /** Settled messages are removed when the maps have doubled, so each costs the same on average. */
+  /** Settled messages are removed when the maps have doubled, which keeps the amortized cost per message constant. */
   #pruneIfLarge(): void {
     if (this.#failures.size + this.#holds.size < this.#pruneAt) return;
     this.#prune();
@@ -346,7 +346,7 @@ function compareRuns(a: Known<Failure | Hold>, b: Known<Failure | Hold>): number
 
 /**
  * Two owners in succession can record the same attempt. It does not matter which record wins, as long as all nodes
- * choose the same.
+ * choose the same record.
  */
 function compareFailures(a: Known<Failure>, b: Known<Failure>): number {
   const order = compareRuns(a, b) || a.item.attempts - b.item.attempts;

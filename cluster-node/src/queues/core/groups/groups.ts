@@ -12,9 +12,9 @@ export interface GroupTopics {
 /** The state of every group that the log mentions, or that has workers. */
 export class Groups {
   readonly #groups = new Map<string, GroupState>();
-  /** The groups of each topic. It has only groups that the log mentions. */
+  /** The groups of each topic. The map has only groups that the log mentions. */
   readonly #byTopic = new Map<string, Set<GroupState>>();
-  /** The topics in all definitions that were applied, including those that later ones have replaced. */
+  /** The topics in all definitions that were applied, including definitions that later definitions have replaced. */
   readonly #definedTopics = new Set<string>();
 
   /** The names of all groups, in alphabetical order. */
@@ -26,7 +26,7 @@ export class Groups {
     return this.#groups.values();
   }
 
-  /** The topics of each group that the log mentions, unless it is one for dead letters. */
+  /** The topics of each group that the log mentions, except the groups of dead letters. */
   topicsOfAll(): GroupTopics[] {
     return Array.from(this.all())
       .filter((state) => !state.isEmpty && !isDeadLetterTopic(state.group))
@@ -42,7 +42,7 @@ export class Groups {
     return this.#groups.getOrInsertComputed(group, () => new GroupState(group));
   }
 
-  /** The group has no workers any more. */
+  /** Call this when the group has no workers any more. */
   forget(state: GroupState): void {
     if (state.isEmpty) this.#groups.delete(state.group);
   }
@@ -73,7 +73,8 @@ export class Groups {
   }
 
   /**
-   * Whether some group still has to process a message. Retention must not erase it, but can send `expire` to the owner.
+   * Whether some group still has to process a message. Retention must not erase such a message, but can send `expire`
+   * to the owner.
    */
   isNeeded(topic: string, place: Place): boolean {
     // Retention asks this for every message that it erases, and most topics have no groups.

@@ -12,7 +12,7 @@ import {
 
 /**
  * Whether a group with this filter skips a message. A redriven dead letter is never skipped: the original message has
- * passed the filter, and the copy can lack some of its headers.
+ * passed the filter, and the copy can be missing some of its headers.
  */
 export function isSkippedBy(filter: MessageFilter | undefined, message: Filterable): boolean {
   if (filter === undefined) return false;

@@ -1,14 +1,14 @@
 import type { Change, ChangePlan } from './group-changes.ts';
 
 /**
- * The most changes that can wait in one group. Each takes a flush on a majority, so further ones would not be done
- * before their requests time out.
+ * The most changes that can wait in one group. Each change takes a flush on a majority, so additional changes would not
+ * be done before their requests time out.
  */
 const maxWaiting = 1_000;
 
 /**
- * Lets the changes of a group happen one after another. The records of each are built from the state of the group,
- * which includes an earlier change only after its flush.
+ * Lets the changes of a group happen one after another. The records of each change are built from the state of the
+ * group, which includes an earlier change only after its flush.
  */
 export class PendingChanges {
   /** By group, while one of its changes is not confirmed. */
@@ -32,7 +32,7 @@ export class PendingChanges {
     this.#pending.set(group, { changes, waiting: this.#pending.get(group)?.waiting ?? [] });
   }
 
-  /** Keeps a change until the pending one has ended. Returns false if there is no room. */
+  /** Keeps a change until the pending change has ended. Returns false if too many changes are waiting. */
   defer(change: Change): boolean {
     const waiting = this.#pending.get(change.group)?.waiting ?? [];
     return waiting.length < maxWaiting && waiting.push(change) > 0;

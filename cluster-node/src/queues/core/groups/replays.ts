@@ -5,17 +5,19 @@ export interface Replay {
   readonly token: Token;
   /** The messages that the replay makes unsettled. */
   readonly places: PlaceSet;
-  /** The messages that were settled while this was the last replay. They count as settled for earlier replays too. */
+  /**
+   * The messages that were settled while this was the last replay. They are treated as settled for earlier replays too.
+   */
   readonly settled: PlaceSet;
 }
 
 /**
  * The replays of a group. A message that a replay includes is unsettled until a settlement names this replay or a later
- * one.
+ * replay.
  */
 export class Replays {
   /**
-   * The latest first. Each replay keeps only the messages that no later one includes, so there are at most about as
+   * The latest first. Each replay keeps only the messages that no later replay includes, so there are at most about as
    * many replays as unsettled messages.
    */
   #all: Replay[] = [];
@@ -45,7 +47,7 @@ export class Replays {
     return false;
   }
 
-  /** The places for which `isUnsettled` is true. */
+  /** The positions for which `isUnsettled` is true. */
   unsettled(): Pick<PlaceSet, 'firstAt' | 'ranges'> {
     if (this.#unsettled !== undefined) return this.#unsettled;
     const unsettled = new PlaceSet();
@@ -79,7 +81,10 @@ export class Replays {
     return replay;
   }
 
-  /** Removes each message from all replays but the latest that includes it, because only that one matters. */
+  /**
+   * Removes each message from all replays but the latest replay that includes the message, because only that replay
+   * matters.
+   */
   #trim(): void {
     const later = new PlaceSet();
     this.#all = this.#all.flatMap((replay, i) => {

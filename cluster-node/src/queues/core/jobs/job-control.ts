@@ -9,8 +9,8 @@ import type { GroupRecord } from '../records/records.ts';
 import { type JobResult, resultOf } from './job-result.ts';
 
 /**
- * Settles a job as cancelled, with all its further runs. A worker that has it keeps its lease, and so its key, until it
- * reports or the lease ends, but can neither extend it nor change the result.
+ * Settles a job as cancelled, including all its later runs. A worker that has the job keeps its lease, and so the job's
+ * key, until it reports or the lease ends. That worker can neither extend the lease nor change the result.
  */
 export function cancelJob(
   queue: GroupQueue,
@@ -20,7 +20,7 @@ export function cancelJob(
   const { ports, waiting, inFlight } = queue;
   const { state, inherited, nextToken, effects } = ports;
   const message = waiting.lookUp(place, now);
-  // Workers may have messages from an earlier owner that has not written that down.
+  // Workers may have messages from an earlier owner that has not written the leases down.
   const mayRun = message?.state === 'leased' || now.monotonicMs < inherited.endOf(leaseMsOf(ports));
   const respond = (): void => effects.emit({ type: 'job-cancelled', ticket, token: mayRun ? nextToken() : undefined });
   if (message?.state === 'deciding') effects.refuse(ticket, 'not-confirmed');
@@ -33,7 +33,7 @@ export function cancelJob(
   }
 }
 
-/** Leases one job, whatever it waits for. Responds without a delivery if it is settled or not of this group. */
+/** Leases one job, whatever it waits for. Responds without a delivery if the job is settled or not of this group. */
 export function leaseJob(
   queue: GroupQueue,
   { ticket, place, call }: Extract<QueueEvent, { type: 'lease-job' }>,

@@ -8,13 +8,13 @@ export interface Ending {
   readonly attempts: number;
   /** What its worker returned, as JSON. */
   readonly value?: string | undefined;
-  /** Why it is dead, or why a job that is done lacks the value for which it asked. */
+  /** Why the job is dead, or why a job that is done does not have the value that it asked to keep. */
   readonly reason?: string | undefined;
 }
 
 /**
- * The ending of a job in the log. It is written before the job's settlement. Of several, the one with the latest token
- * counts.
+ * The ending of a job in the log. The result is written before the job's settlement. Of several results, the result
+ * with the latest token counts.
  */
 export interface JobResult extends Place, Ending {
   readonly kind: 'result';
@@ -26,8 +26,8 @@ export interface JobResult extends Place, Ending {
 export interface ResultReader {
   isErased(job: Place): boolean;
   /**
-   * Returns the results of a job, in any order; `damaged` while one of them cannot be read. It may return only the
-   * latest of `lastEpoch`, if that has one.
+   * Returns the results of a job, in any order; `damaged` while one of them cannot be read. If the epoch `lastEpoch`
+   * has a result, the method may return only the latest result of that epoch.
    */
   resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged';
   /** Searches for the dead letter of a job. Release 0.2.0 wrote no results. */
@@ -37,11 +37,11 @@ export interface ResultReader {
 export interface ResultPorts {
   readonly state: GroupState;
   readonly results: ResultReader;
-  /** Returns a token that is later than all before. */
+  /** Returns a token that is later than all earlier tokens. */
   readonly nextToken: () => Token;
 }
 
-/** Returns a result that is later than all others of the job. */
+/** Returns a result that is later than all other results of the job. */
 export function resultOf(
   { state: { group }, nextToken }: Pick<ResultPorts, 'state' | 'nextToken'>,
   { origin, seq }: Place,

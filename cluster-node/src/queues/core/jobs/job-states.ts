@@ -10,7 +10,7 @@ import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-r
 export interface JobQuery extends Place {
   /** Whether its message asks for a result. */
   readonly keepsResult: boolean;
-  /** If a repeated publish was stored twice: all its copies in topic order, this one included. */
+  /** If a repeated publish was stored twice: all its copies in topic order, including this copy. */
   readonly copies?: readonly JobQuery[] | undefined;
 }
 
@@ -50,12 +50,12 @@ const unrecorded: Ending = {
 };
 
 /**
- * Tells readers what has become of the jobs in a slot, for as long as this node owns it.
+ * Tells readers what has become of the jobs in a slot, for as long as this node owns the slot.
  *
  * Two owners in succession can each write a result for one job, and the first owner's result can arrive at any later
  * time. So, as in Paxos, an owner shows only a result that a majority of the voters has under the owner's own epoch. If
  * the latest result is from an earlier epoch, the owner first writes it again. Every later owner then finds that result
- * as the latest, and all readers get the same.
+ * as the latest, and all readers get the same result.
  */
 export class JobStates {
   /** For each job whose latest result a majority does not have yet, the readers that wait for the confirmation. */
@@ -64,7 +64,7 @@ export class JobStates {
   #awaitedSinceMs = new PlaceMap<number>();
 
   /**
-   * Call this for every write about a group. Returns what has to be called with its confirmation instead of
+   * Call this for every write about a group. Returns the callback that has to get the write's confirmation instead of
    * `confirmed`.
    */
   writing(records: readonly (GroupRecord | JobResult)[], confirmed: Confirmed): Confirmed {
@@ -80,9 +80,9 @@ export class JobStates {
   }
 
   /**
-   * Responds once with the states of the jobs. If results of them are being written, it first waits for one of those
-   * writes, and responds with undefined if that is not confirmed. A job whose state is still not certain is reported as
-   * open, with the reason `recording`.
+   * Responds once with the states of the jobs. If results of these jobs are being written, first waits for one of those
+   * writes, and responds with undefined if that write is not confirmed. A job whose state is still not certain is
+   * reported as open, with the reason `recording`.
    */
   read(
     ports: JobStatePorts,
@@ -103,7 +103,7 @@ export class JobStates {
     }
   }
 
-  /** Adds a result to `restated` if it has to be written before it can be shown. */
+  /** Adds a result to `restated` if the result has to be written before it can be shown. */
   #stateOf(ports: JobStatePorts, job: JobQuery, now: Now, restated: JobResult[]): JobState {
     const { state } = ports;
     if (ports.results.isErased(job)) return { state: 'erased' };

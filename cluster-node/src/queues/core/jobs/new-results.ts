@@ -19,7 +19,7 @@ export function newResults(ports: ResultPorts, done: readonly Message[], decisio
     if (position.keepsResult === true || state.rules.keepsResults === true) {
       add(position, { state: 'done', attempts, value: lease?.result });
     } else if (wasReplayed && ports.results.resultsOf(state.group, position).length > 0) {
-      // The job has a result from before a replay, such as `dead`, which would stay the latest without a new one.
+      // The job has a result from before a replay, such as `dead`, which would stay the latest without a new result.
       add(position, { state: 'done', attempts });
     }
   }

@@ -19,27 +19,27 @@ interface Pending {
   readonly confirmed: Confirmed;
   /** The size of this node's log that includes the records; infinite until they are flushed. */
   size: number;
-  /** The monotonic time since which a majority has copies, but too few have endorsed them. */
+  /** The monotonic time since which a majority has the records, but too few voters have endorsed them. */
   unendorsedSinceMs: number | undefined;
   /** Whether the voters were asked for their endorsements. */
   isAskedFor: boolean;
 }
 
 /**
- * Endorsements usually come with the nudges that acknowledge the copies. Otherwise the voters are asked after this many
- * milliseconds, because a vote endorses too.
+ * Endorsements usually come with the nudges that acknowledge the replicas. Otherwise the voters are asked after this
+ * many milliseconds, because a vote endorses too.
  */
 const askAfterMs = 5;
 /**
  * An owner that gives way waits at least this many milliseconds for endorsements of what a majority has copied. After
- * that, they will hardly come, and the next owner should not wait.
+ * that, the endorsements will hardly come, and the next owner should not wait.
  */
 const giveUpAfterMs = 200;
 
 /**
  * Records that a majority of the voters has to endorse before a response can rely on them. Each of these voters had the
- * records before it let any later owner start. That owner needs a majority too, and so fetches them from one of these
- * voters, whatever the clocks show. Other nodes do not count, however many have the records.
+ * records before it let any later owner start. That owner needs a majority too, and so fetches the records from one of
+ * these voters, whatever the clocks show. Other nodes do not count, however many have the records.
  */
 export class Confirmations {
   readonly #majority: number;
@@ -111,14 +111,17 @@ export class Confirmations {
     else if (endorsement.size > size && endorsement.slots !== 0n) this.#endorsements.set(name, endorsement);
   }
 
-  /** The other voters have to endorse again, because one that was gone may be back with an empty disk. */
+  /**
+   * Voters that are not `available` have to endorse again, because a voter that was gone may be back with an empty
+   * disk.
+   */
   keepEndorsementsOf(available: readonly string[]): void {
     for (const name of this.#endorsements.keys()) if (!available.includes(name)) this.#endorsements.delete(name);
   }
 
   /**
-   * Completes what enough voters have endorsed. `mayConfirm`: whether they have agreed to this owner lately. Otherwise
-   * it could hand out a lease that a later owner has already seen end.
+   * Completes what enough voters have endorsed. `mayConfirm`: whether the voters have agreed to this owner lately.
+   * Otherwise this owner could hand out a lease that a later owner has already seen end.
    */
   review(mayConfirm: (slot: number) => boolean, now: Now): void {
     this.askAtMs = Number.POSITIVE_INFINITY;
@@ -133,7 +136,7 @@ export class Confirmations {
     }
   }
 
-  /** Returns whether the voters have to be asked for endorsements. It does so once for each write. */
+  /** Returns whether the voters have to be asked for endorsements. Returns true once per write. */
   takeNeedForVotes(nowMs: number): boolean {
     if (nowMs < this.askAtMs) return false;
     for (const pending of this.#pending.values()) pending.isAskedFor = pending.unendorsedSinceMs !== undefined;

@@ -27,7 +27,7 @@ export class Inheritance {
     return { token, attempt, sinceMs: this.#startedMs - heldMs, untilMs: this.endOf(leaseMs) };
   }
 
-  /** Returns until when a worker may have a message although no record says so; undefined if none can. */
+  /** Returns until when a worker may have a message although no record says so; undefined if no worker can. */
   unknownUntilMs({ origin, seq }: Place, nowMs: number): number | undefined {
     const untilMs = this.endOf(this.#unknown.leaseMs);
     return nowMs < untilMs && seq < (this.#unknown.messages.get(origin) ?? 0) ? untilMs : undefined;

@@ -5,7 +5,7 @@ import type { Place } from '../records/records.ts';
 import type { VoteResponse } from './voter.ts';
 
 interface Round {
-  /** Responses to this request and to later ones count. */
+  /** Responses to this request and to later requests count. */
   readonly requestId: number;
   /** What this node had when it sent that request. */
   readonly applied: Vector;
@@ -14,17 +14,18 @@ interface Round {
 }
 
 /**
- * Tells whether this node has the predecessors of a job, which an ordered group needs to know before it delivers it.
+ * Tells whether this node has the predecessors of a job, which an ordered group needs to know before it delivers the
+ * job.
  *
- * Suppose a publisher gets a majority of copies for job 1 at one node, and then publishes job 2 at another. Job 2 can
- * reach the owner first. But if the owner then asks a majority of the voters what they have, one of them has job 1. So
- * job 2 may be delivered once the owner has fetched all that they report. Owners ask for votes regularly, so only a job
- * that has just arrived needs a request of its own.
+ * Suppose a publisher stores job 1 at one node, waits until a majority has it, and then publishes job 2 at another
+ * node. Job 2 can reach the owner first. But if the owner then asks a majority of the voters what they have, one of
+ * them has job 1. So job 2 may be delivered once the owner has fetched all that they report. Owners ask for votes
+ * regularly, so only a job that has just arrived needs a request of its own.
  */
 export class MajoritySync {
   readonly #voters: readonly string[];
   readonly #applied: Vector;
-  /** This node has the predecessors of all messages that this covers. */
+  /** This node has the predecessors of all messages that this vector covers. */
   #synced: Vector = new Map();
   #round: Round | undefined;
   #isWanted = false;
@@ -42,7 +43,7 @@ export class MajoritySync {
 
   /** Returns whether this node has the predecessors of a message. If not, it `needsVotes`. */
   hasPredecessorsOf({ origin, seq }: Place): boolean {
-    // Of one or two voters, every majority includes this node.
+    // With one or two voters, every majority includes this node.
     const hasAll = this.#voters.length <= 2 || seq < (this.#synced.get(origin) ?? 0);
     this.#isWanted ||= !hasAll;
     return hasAll;

@@ -39,11 +39,11 @@ export type OwnershipEffect =
 
 /**
  * - `writing`: the claim is not yet on this node's disk.
- * - `claiming`: it is not yet known to a majority.
+ * - `claiming`: the claim is not yet known to a majority.
  * - `waiting`: the previous owner may still have its right.
  * - `sampling`: this node fetches what a majority has.
- * - `active`: it delivers while it has the right.
- * - `releasing`: it delivers nothing any more, but responses are still due.
+ * - `active`: this node delivers while it has the right.
+ * - `releasing`: this node delivers nothing any more, but responses are still due.
  */
 type TenureState = 'writing' | 'claiming' | 'waiting' | 'sampling' | 'active' | 'releasing';
 
@@ -51,9 +51,9 @@ type TenureState = 'writing' | 'claiming' | 'waiting' | 'sampling' | 'active' | 
 interface Tenure {
   readonly claim: Claim;
   state: TenureState;
-  /** When it began to write the claim, or to sample. */
+  /** When this process began to write the claim, or to sample. */
   waitingSinceMs: number;
-  /** For each voter, when this node sent the last request to which it agreed. The agreement lasts from then. */
+  /** For each voter, when this node sent the last request to which that voter agreed. The agreement lasts from then. */
   readonly agreedMs: Map<string, number>;
   /** When a majority had agreed for the first time. */
   majorityMs: number | undefined;
@@ -70,14 +70,14 @@ interface SentRequest {
 /** Voters are asked this many times while an agreement lasts, so that a few lost datagrams do no harm. */
 const requestsPerVote = 5;
 /**
- * Time until voters are asked again about a new claim, in milliseconds; each further time, it doubles. The claim
- * may reach them just after the first request, and workers of a new group wait for it.
+ * Time until voters are asked again about a new claim, in milliseconds; the time doubles with each repetition. The
+ * claim may reach the voters just after the first request, and workers of a new group wait for the claim.
  */
 const firstPauseMs = 10;
 /**
- * While this node's claims to a slot do not make it the owner, the pause between them doubles, because each claim stays
- * in the log. It doubles at most this many times, to half a minute on average. Longer pauses would save little, and a
- * cluster that has healed could wait longer for an owner.
+ * While this node's claims to a slot do not make it the owner, the pause between the claims doubles, because each claim
+ * stays in the log. The pause doubles at most this many times, to half a minute on average. Longer pauses would save
+ * little, and a cluster that has healed could wait longer for an owner.
  */
 const maxDoublings = 4;
 
@@ -87,11 +87,12 @@ const maxDoublings = 4;
  * 1. Claims are records in the log, and only the highest counts.
  * 2. A voter agrees only to the highest claim on its disk.
  * 3. After the first majority, a claimant waits until the right of every earlier owner has lapsed, unless the owner
- *    released the slot to it. Then it fetches everything that a majority has, which includes every confirmed
- *    settlement.
- * 4. It delivers only while a majority agreed to requests that it sent within `voteMs`.
+ *    released the slot to the claimant. Then the claimant fetches everything that a majority has, which includes every
+ *    confirmed settlement.
+ * 4. The owner delivers only while a majority agreed to requests that it sent within `voteMs`.
  *
- * That rests on clocks, and so only avoids repeated deliveries. Decisions do not rely on it: see `Confirmations`.
+ * These rules depend on clocks, and so serve only to avoid repeated deliveries. The safety of decisions does not rely
+ * on them: see `Confirmations`.
  */
 export class Ownership {
   readonly #options: OwnershipOptions;
@@ -102,24 +103,24 @@ export class Ownership {
    * Slots that this node has given up, with the time until which it does not claim them back. After a release, the
    * other node may just have started. A new claim would void the release, and the next owner would have to wait as
    * after a crash. After a stall, the takeover has to end first. Otherwise a node that keeps stalling would interrupt
-   * each one.
+   * each takeover.
    */
   readonly #yieldedUntilMs = new Map<number, number>();
   /** While false, this node claims nothing, and neither starts nor delivers. It still votes, and releases its slots. */
   mayDecide = true;
   /** The voters that take part. */
   #available: readonly string[] = [];
-  /** Those of them that should own slots. */
+  /** The available voters that should own slots. */
   #owners: readonly string[] = [];
   readonly #lag: VoterLag;
   /**
-   * Since when this node has lacked much of what a majority has; infinite if it does not. A claim would then stop the
-   * owner long before this node could start.
+   * Since when this node has been missing much of what a majority has; infinite if it is not behind. A claim by a node
+   * that is behind would stop the owner long before this node could start.
    */
   #behindSinceMs = Number.POSITIVE_INFINITY;
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
-  /** The requests of the last `voteMs`, by id. A response to an older one would give no right. */
+  /** The requests of the last `voteMs`, by id. A response to an older request would give no right. */
   readonly #requests = new Map<number, SentRequest>();
   #requestId = 0;
   #nextAskMs = 0;
@@ -171,7 +172,10 @@ export class Ownership {
     return !this.#owners.includes(this.#options.name) && !this.mayConfirm(slot, nowMs);
   }
 
-  /** Since when this node has lacked votes or entries that its slots need. It is in the future if it lacks none. */
+  /**
+   * Since when this node has been missing votes or entries that its slots need. The time is in the future if nothing is
+   * missing.
+   */
   get stalledSinceMs(): number {
     const sinceMs = ({ state, waitingSinceMs, rightUntilMs }: Tenure): number =>
       state === 'writing' || state === 'claiming' || state === 'sampling' ? waitingSinceMs : rightUntilMs;
@@ -180,8 +184,8 @@ export class Ownership {
   }
 
   /**
-   * This node needs an owner for the slot. Slots that nobody has used have none, so that clusters without queues
-   * neither write claims nor ask for votes.
+   * Call this when this node needs an owner for the slot. Slots that nobody has used have no owner, so that clusters
+   * without queues neither write claims nor ask for votes.
    */
   request(slot: number): void {
     if (this.#hasQuorum && this.#ports.board.highest(slot) === undefined) this.#requested.add(slot);
@@ -285,7 +289,7 @@ export class Ownership {
     if (highest !== undefined && compareClaims(highest, claim) > 0) {
       this.#giveWay(tenure, highest, nowMs);
     } else if (state !== 'active' && board.isHighest(claim) && board.isTied(claim.slot)) {
-      // Tokens begin with the epoch, so the next owner needs one that no owner before it can have had.
+      // Tokens begin with the epoch, so the next owner needs an epoch that no earlier owner can have had.
       this.#tenures.delete(claim.slot);
       this.#nextClaimMs.delete(claim.slot);
     } else if (state === 'writing' && board.isHighest(claim)) {
@@ -299,8 +303,8 @@ export class Ownership {
       tenure.state = 'waiting';
       this.#review(tenure, nowMs);
     } else if (state === 'waiting') {
-      // A claim with epoch 1 need not wait for an earlier owner. If there were one, a majority would know that owner's
-      // claim, and the two claims would be tied.
+      // A claim with epoch 1 need not wait for an earlier owner. If there were an earlier owner, a majority would know
+      // that owner's claim, and the two claims would be tied.
       const isFree = claim.epoch === 1 || board.releaseTo(claim) !== undefined;
       if (!isFree && nowMs < (tenure.majorityMs ?? nowMs) + this.#waitMs) return;
       tenure.state = 'sampling';
@@ -327,8 +331,8 @@ export class Ownership {
     const { slot } = tenure.claim;
     const wasActive = tenure.state === 'active' || tenure.state === 'releasing';
     const hasRight = wasActive && nowMs < tenure.rightUntilMs;
-    // The release waits until the pending records are confirmed. They are then on the disks of a majority, from which
-    // the next owner fetches them.
+    // The release waits until the pending records are confirmed. The records are then on the disks of a majority, from
+    // which the next owner fetches them.
     if (hasRight && this.#ports.isConfirming(slot, nowMs)) {
       tenure.state = 'releasing';
       return;
@@ -368,7 +372,7 @@ export class Ownership {
     if (claims.length > 0) this.#effects.push({ type: 'claim', claims });
   }
 
-  /** Has the next `advance` ask the voters. */
+  /** Makes the next `advance` ask the voters. */
   askNow(nowMs: number): void {
     this.#nextAskMs = nowMs;
     this.#pauseMs = firstPauseMs;

@@ -1,18 +1,24 @@
 /**
- * A wait for the other voters is late after this many milliseconds. A conditional publish needs up to five of them
- * within 8 s, and on a busy machine each takes some tenths of a second at worst.
+ * A wait for the other voters is late after this many milliseconds. A conditional publish needs up to five such waits
+ * within 8 s, and on a busy machine each wait takes some tenths of a second at worst.
  */
 const lateMs = 1_000;
 /** A voter hands over once all its waits have been late for this long, in milliseconds. A takeover takes as long. */
 const patienceMs = 3_000;
-/** It does so only if another voter is this many times as fast. Where all are slow, moving slots does not help. */
+/**
+ * A voter hands over only if another voter is this many times as fast. If all voters are slow, moving slots does not
+ * help.
+ */
 const fasterBy = 4;
 /**
  * A voter under load hands over only if a wait takes this many milliseconds, which is half of a caller's time. Its load
  * would move along with its slots, and idle voters, which are timed with small writes, always seem faster.
  */
 const lateUnderLoadMs = 4_000;
-/** A write of so many bytes is load: a sound voter can take much longer for it than for a small one. */
+/**
+ * A write of at least this many bytes is treated as load: a healthy voter can take much longer for such a write than
+ * for a small write.
+ */
 const largeBytes = 64 * 1024;
 /** A wait says something about a voter for this many milliseconds after its end. */
 const recentMs = 3_000;
@@ -30,17 +36,17 @@ const relapseMs = 300_000;
 /** A write of this node, on its way to the disks of a majority. */
 export interface OpenWrite {
   readonly startedMs: number;
-  /** The size of this node's log that includes it; infinite until it is flushed. */
+  /** The size of this node's log that includes the write; infinite until the write is flushed. */
   size: number;
 }
 
 /**
- * Judges whether a voter is too slow to own slots. It looks at how long the voter waits for a majority, whether the
+ * Judges whether a voter is too slow to own slots. The measure is how long the voter waits for a majority, whether the
  * cause is its disk, its CPU or its link. Times are monotonic.
  */
 export class Progress {
   #isSlow = false;
-  /** In the order of the log. Their callers wait for them, which limits their number. */
+  /** In the order of the log. The callers wait for these writes, which limits their number. */
   readonly #writes = new Set<OpenWrite>();
   #largeWriteMs = Number.NEGATIVE_INFINITY;
   #lastWriteEndedMs = Number.NEGATIVE_INFINITY;
@@ -61,12 +67,15 @@ export class Progress {
     return this.#writes.size > 0;
   }
 
-  /** The longest recent wait in milliseconds, which this voter tells the others. Undefined if it had none. */
+  /**
+   * The longest recent wait in milliseconds, which this voter reports to the other voters. Undefined if there was no
+   * recent wait.
+   */
   get waitMs(): number | undefined {
     return this.#longestBySecond.size === 0 ? undefined : Math.max(...this.#longestBySecond.values());
   }
 
-  /** The caller has to set the size of the result, or to call `failed`. */
+  /** The caller has to set `size` in the returned object, or to call `failed`. */
   begin(bytes: number, nowMs: number): OpenWrite {
     if (bytes >= largeBytes) this.#largeWriteMs = nowMs;
     const write = { startedMs: nowMs, size: Number.POSITIVE_INFINITY };
@@ -83,15 +92,14 @@ export class Progress {
   held(size: number, nowMs: number): void {
     const [oldest] = this.#writes;
     if (oldest === undefined || oldest.size > size) return;
-    // Later writes that end with it were only lucky.
+    // Only the oldest write is timed. Later writes that end together with it were only lucky.
     this.#noteWait(oldest.startedMs, nowMs);
     for (const write of this.#writes) if (write.size <= size) this.#end(write, nowMs);
   }
 
   /**
-   * `stalledSinceMs`: since when this node has waited for votes or entries; in the future if it does not.
-   * `othersMs`: the `waitMs` of the other voters that are eligible.
-   * `isBusy`: whether this node lacks spare CPU time.
+   * `stalledSinceMs`: since when this node has waited for votes or entries; in the future if it is not waiting.
+   * `othersMs`: the `waitMs` of the other voters that are eligible. `isBusy`: whether this node has no spare CPU time.
    */
   review(stalledSinceMs: number, othersMs: readonly number[], nowMs: number, isBusy: boolean): void {
     for (const second of this.#longestBySecond.keys()) {
@@ -110,7 +118,10 @@ export class Progress {
     }
   }
 
-  /** Whether this voter has to write something only to time it: for its own sake, or for a late one to compare. */
+  /**
+   * Whether this voter has to write a probe, only to time the write: to measure its own speed, or so that a late voter
+   * has a figure to compare with.
+   */
   needsProbe(othersMs: readonly number[], nowMs: number): boolean {
     if (this.isWaiting || nowMs < this.#lastWriteEndedMs + probeMs) return false;
     return this.#isSlow || othersMs.some((ms) => ms >= lateMs);
@@ -118,7 +129,7 @@ export class Progress {
 
   #noteWait(startedMs: number, nowMs: number): void {
     const waitedMs = nowMs - startedMs;
-    // Two late waits with a long rest between them are no lasting state.
+    // Two late waits with a long rest between them do not show that the voter stays slow.
     if (waitedMs < lateMs || this.#longestBySecond.size === 0) this.#lateSinceMs = undefined;
     const second = secondOf(nowMs);
     this.#longestBySecond.set(second, Math.max(waitedMs, this.#longestBySecond.get(second) ?? 0));

@@ -6,7 +6,7 @@ import { nameHash } from '@grapevine/shared/contracts/queues/name-hash.ts';
  */
 export const slots = 64;
 
-/** Never changes for a group: nodes that disagreed about it would both deliver its messages. */
+/** A group's slot never changes: nodes that disagreed about the slot would both deliver the group's messages. */
 export function slotOf(group: string): number {
   return nameHash(group) % slots;
 }

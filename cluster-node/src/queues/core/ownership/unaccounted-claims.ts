@@ -2,8 +2,9 @@ import type { Claim } from '../records/records.ts';
 
 /**
  * Claims under which workers may have messages of an ordered group that no record names. Data of release 0.2.0 has such
- * claims: it delivered messages without writing the leases down. Nodes of later releases write an `accounted` record
- * with each of their own claims, and one for each earlier claim of the slot once its leases have ended.
+ * claims: that release delivered messages without writing the leases down. Nodes of later releases write an `accounted`
+ * record with each of their own claims, and one such record for each earlier claim of the slot once its leases have
+ * ended.
  */
 export class UnaccountedClaims {
   readonly #claims = new Map<string, Claim>();

@@ -1,7 +1,8 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 
 /**
- * A node that lacks what a voter had this many milliseconds earlier is behind it. Voters report at least every second.
+ * This node is behind a voter if it is missing entries that the voter had this many milliseconds earlier. Voters report
+ * at least every second.
  */
 const maxLagMs = 3_000;
 
@@ -10,13 +11,13 @@ interface Reports {
   newestMs: number;
   /** The time of the last report of which this node has everything. */
   coveredMs: number;
-  /** The oldest report of which this node still lacks entries. */
+  /** The oldest report of which this node is still missing entries. */
   open: { readonly vector: Vector; readonly atMs: number } | undefined;
 }
 
 /**
- * Tells from the vectors in their votes whether this node is far behind other voters. It is measured in time, because
- * entries differ in size.
+ * Tells from the vectors in their votes whether this node is far behind other voters. The lag is measured in time,
+ * because entries differ in size.
  */
 export class VoterLag {
   readonly #applied: Vector;
@@ -32,7 +33,8 @@ export class VoterLag {
     this.#reports.set(voter, reports);
     this.#review(reports);
     reports.newestMs = nowMs;
-    // If the voter has lost entries since the open report, they may exist nowhere, so the new report replaces it.
+    // If the voter has lost entries since the open report, those entries may exist nowhere, so the new report replaces
+    // the open report.
     if (reports.open === undefined || !covers(vector, reports.open.vector)) reports.open = { vector, atMs: nowMs };
   }
 

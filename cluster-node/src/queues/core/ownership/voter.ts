@@ -33,9 +33,10 @@ export function endorsementIn({ agreed, vector }: VoteResponse, origin: string):
 }
 
 /**
- * An owner may still count what a voter endorsed before it lost its disk, so that voter has to copy from the owner,
- * which can be any other. Up to this many voters, a majority of the others is enough. Of three, that is both others.
- * Of four, any two majorities have a second voter in common; so a fourth voter can join in place of a dead one.
+ * An owner may still count what a voter endorsed before that voter lost its disk. So the recovering voter has to copy
+ * from the owner, which can be any other voter. Up to this many voters, copying from a majority of the other voters is
+ * enough. With three voters, that majority is both other voters. With four, any two majorities have a second voter in
+ * common; so a fourth voter can join in place of a dead voter.
  */
 const maxVotersToRecoverByMajority = 4;
 
@@ -50,8 +51,9 @@ export class Voter {
   /** Other voters that are recovering too. */
   readonly #alsoRecovering = new Set<string>();
   /**
-   * By origin, the slots for which its claim has got this voter's latest vote that was not preliminary. No higher claim
-   * can have got such a vote, also before this process: a voter agrees only to the highest claim on its disk.
+   * By origin, the slots for which that origin's claim has got this voter's latest vote that was not preliminary. No
+   * higher claim can have got such a vote, not even before this process started: a voter agrees only to the highest
+   * claim on its disk.
    */
   readonly #recognized = new Map<string, bigint>();
 
@@ -94,16 +96,17 @@ export class Voter {
    */
   learn(voter: string, { vector, isRecovering }: VoteResponse): void {
     if (this.#required === undefined || voter === this.#name || !this.#voters.includes(voter)) return;
-    // The other voter has finished its own recovery. The vector that it reported before was incomplete, so its new one
-    // counts.
+    // The other voter has finished its own recovery. The vector that it reported before was incomplete, so its new
+    // vector counts.
     if (this.#alsoRecovering.delete(voter) && !isRecovering) this.#required.delete(voter);
     if (isRecovering) this.#alsoRecovering.add(voter);
     noteVector(this.#required, voter, vector);
   }
 
   /**
-   * Ends the recovery when this node has everything that the other voters had, of which a majority has lost nothing. It
-   * also ends in a new cluster, in which a majority has nothing reliable to remember.
+   * Ends the recovery when this node has everything that the other voters have reported, provided that a majority of
+   * those voters has lost no data. The recovery also ends in a new cluster, in which a majority has nothing reliable to
+   * remember.
    */
   review(): void {
     if (this.#required === undefined) return;

@@ -23,7 +23,7 @@ export interface ErasedMessage {
 /** A request to store a message only if the newest message of its key is still `newest`. */
 export interface ConditionalPublish {
   readonly ticket: number;
-  /** The topic. It belongs to the same slot as a group with its name. */
+  /** The topic. A topic belongs to the same slot as a group with the same name. */
   readonly group: string;
   readonly key: string;
   readonly author: string;
@@ -39,11 +39,11 @@ export type Verdict =
   | { readonly kind: 'stored' | 'repeated'; readonly message: StoredMessage | ErasedMessage }
   /**
    * - `changed`: the condition is false.
-   * - `changed-before`: it was false for another attempt of the same call.
-   * - `too-many-refusals`: it is or was false, but the author has no room for another refusal.
+   * - `changed-before`: the condition was false for another attempt of the same call.
+   * - `too-many-refusals`: the condition is or was false, but the author has reached the limit on remembered refusals.
    * - `reused`: the idempotency key belongs to a message with another topic or key.
    * - `unacceptable`: the request has no draft.
-   * - `ahead`: the newest message has a time in the future, so a new one would not replace it.
+   * - `ahead`: the newest message has a time in the future, so a new message would not replace it.
    * - `unreadable`: a message on which the verdict depends is corrupted, or is not known any more.
    */
   | {
@@ -68,7 +68,9 @@ export interface KeyReader {
   newest(topic: string, key: string): StoredMessage | undefined | 'damaged';
   /** The message that owns an idempotency key, or did so until its erasure. */
   first(author: string, idempotencyKey: string): StoredMessage | ErasedMessage | undefined | 'damaged';
-  /** The ids of a message and of its hidden copies. After a takeover, readers can see either for a while. */
+  /**
+   * The ids of a message and of its hidden copies. After a takeover, readers can see any of these copies for a while.
+   */
   copiesOf(id: string): readonly string[] | 'damaged';
 }
 
@@ -79,13 +81,16 @@ export interface Round {
   readonly messages: EntryDraft[];
   /** The requests that store nothing. */
   readonly decided: Decided[];
-  /** Those of them that no later attempt may store. They are written with the plan. */
+  /** The requests among `decided` that no later attempt may store. Their refusals are written with the plan. */
   readonly refused: RefusedCall[];
   /** The messages have to get higher clock values, or they would not be the newest of their keys. */
   floor: bigint;
 }
 
-/** Decides requests in their order. `deferred` are those that depend on a winner, or for which the plan has no room. */
+/**
+ * Decides requests in their order. `deferred` are the requests that depend on a winner, or that do not fit into the
+ * plan.
+ */
 export function decide(
   requests: readonly ConditionalPublish[],
   keys: KeyReader,
@@ -102,7 +107,8 @@ export function decide(
     const outcome = names.some((name) => taken.has(name)) ? undefined : judge(request, keys, refusals, wallMs);
     if (outcome !== undefined && 'kind' in outcome) {
       round.decided.push({ ticket, verdict: outcome });
-      // Also for the second time: the first record may not have reached a majority, or may end too soon.
+      // A refusal is written again for a repeated attempt too: the first record may not have reached a majority, or may
+      // expire too soon.
       if (outcome.kind === 'changed' || outcome.kind === 'changed-before') round.refused.push(callOf(request));
     } else if (outcome === undefined || bytes + estimatedBytes(outcome.message) > maxPlannedBytes)
       deferred.push(request);
@@ -119,7 +125,7 @@ export function decide(
 
 /**
  * Returns the verdict of a winner whose message has been appended. Call it as late as possible: another node may have
- * stored a message with its idempotency key at the same time, which then hides this one.
+ * stored a message with its idempotency key at the same time, which then hides this message.
  */
 export function verdictOfWinner(winner: ConditionalPublish, keys: KeyReader): Decided {
   const { ticket, author, idempotencyKey } = winner;
@@ -136,7 +142,7 @@ function callOf({ author, idempotencyKey, group, key, newest }: ConditionalPubli
   return refusedCall(author, [idempotencyKey, group, key, newest]);
 }
 
-/** Whether the newest message of a key is not the one that a condition expects. */
+/** Whether the newest message of a key is not the message that a condition expects. */
 function differs(expected: string | null, newest: StoredMessage | undefined, keys: KeyReader): boolean | 'damaged' {
   if (newest === undefined) return expected !== null;
   if (expected === null) return newest.entry.body?.length !== 0;
@@ -151,7 +157,8 @@ function judge(
   refusals: Refusals,
   wallMs: number,
 ): Verdict | { readonly message: EntryDraft; readonly floor: bigint } {
-  // First, because the message of an earlier attempt has made the condition false, or would be stored twice.
+  // This check comes first, because the message of an earlier attempt has made the condition false, or would be stored
+  // twice.
   const first = keys.first(request.author, request.idempotencyKey);
   if (first === 'damaged') return { kind: 'unreadable' };
   if (first !== undefined && !isFor(request, first)) return { kind: 'reused' };

@@ -34,7 +34,7 @@ export class LatestPlans {
     return ceilingOf(renewal) < ceilingOf(plan) ? renewal : plan;
   }
 
-  /** Whether every later owner has a later plan, so that this one can be erased. */
+  /** Whether every later owner has a later plan, so that this plan can be erased. */
   isObsolete(plan: StoredPlan): boolean {
     const confirmed = this.#confirmed.get(plan.slot);
     return confirmed !== undefined && compareRanks(plan, confirmed) < 0;

@@ -4,7 +4,7 @@ import type { Claim } from '../records/records.ts';
 import type { ConditionalPublish } from './conditions.ts';
 import { type RoundPorts, Rounds } from './rounds.ts';
 
-/** The `Rounds` of the slots that this node owns. A slot that has never had a conditional publish has none. */
+/** The `Rounds` of the slots that this node owns. A slot that has never had a conditional publish has no `Rounds`. */
 export class OwnedPlans {
   readonly #ports: RoundPorts;
   readonly #rounds = new Map<number, Rounds>();
@@ -28,7 +28,7 @@ export class OwnedPlans {
 
   /**
    * Completes what earlier owners of a slot have left open. Call it when this node starts to own the slot, and when a
-   * plan arrives: one that was never confirmed can do so at any time.
+   * plan arrives: a plan that was never confirmed can arrive at any time.
    */
   takeOver(claim: Claim, now: Now): void {
     if (this.#rounds.has(claim.slot) || this.#ports.plans.of(claim.slot) === undefined) return;

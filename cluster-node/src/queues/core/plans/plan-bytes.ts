@@ -45,7 +45,7 @@ export function planDraft({ slot, epoch, number, validMs, messages, role }: Plan
   return { topic: plansTopic, author: `node:${name}`, contentType: 'application/octet-stream', headers, body };
 }
 
-/** Returns the plan in an entry; undefined if it has none that this release knows. */
+/** Returns the plan in an entry; undefined if the entry has no plan that this release knows. */
 export function planIn({ topic, hlc, headers, body }: LocalEntry): StoredPlan | undefined {
   if (topic !== plansTopic || body?.[0] !== recordMark) return undefined;
   if (body[1] !== versions.plan && body[1] !== versions.renewal) return undefined;

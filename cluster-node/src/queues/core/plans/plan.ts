@@ -5,13 +5,16 @@ import type { EntryDraft } from '../../../log/entry-draft.ts';
 export interface PlanRank {
   /** The epoch of the claim under which the plan was written. */
   readonly epoch: number;
-  /** From 1. An owner uses the next number only after a majority of the voters has confirmed a plan with this one. */
+  /**
+   * From 1. An owner uses the next number only after a majority of the voters has confirmed a plan with this number.
+   */
   readonly number: number;
 }
 
 /**
- * The conditional publishes that the owner of a slot has accepted in one round, and is about to append. If it fails,
- * the next owner appends them. A plan without messages says that those of all earlier plans are complete.
+ * The conditional publishes that the owner of a slot has accepted in one round, and is about to append. If that owner
+ * fails, the next owner appends the messages. A plan without messages says that the messages of all earlier plans are
+ * complete.
  */
 export interface Plan extends PlanRank {
   readonly slot: number;
@@ -21,7 +24,8 @@ export interface Plan extends PlanRank {
   /**
    * - `renewable`: the messages are appended only after a renewal. So a later owner need not wait for `validMs`, which
    *   can be long, because the plan may be large and the network slow.
-   * - `renewal`: no plan of its own. It lets the messages of the plan with its rank be appended within its `validMs`.
+   * - `renewal`: not a separate plan. A renewal lets the messages of the plan with its rank be appended within the
+   *   renewal's `validMs`.
    */
   readonly role?: 'renewable' | 'renewal';
 }
@@ -41,7 +45,7 @@ const maxValidMs = 300_000;
 
 /**
  * Returns the `validMs` for repeating a plan whose last attempt has failed after `tookMs`. With a fixed time, a large
- * plan on a slow network would always be confirmed too late, and block its slot for ever.
+ * plan on a slow network would always be confirmed too late, and block its slot forever.
  */
 export function validMsAfter(tookMs: number): number {
   return Math.min(maxValidMs, Math.max(usualValidMs, Math.ceil(2 * tookMs)));

@@ -7,21 +7,24 @@ import type { RefusalsRecord, RefusedCall } from '../records/records.ts';
 
 /**
  * How long a refusal is kept at least, in milliseconds. Callers are promised ten minutes; the rest covers the wait for
- * the response, and the difference between right clocks.
+ * the response, and the difference between correct clocks.
  */
 const refusalMs = 11 * 60_000;
-/** Refusals are forgotten together with the others of the same period, in milliseconds. */
+/** Refusals are forgotten together with the other refusals of the same period, in milliseconds. */
 const periodMs = 30_000;
 /**
- * Refusals in the memory of a node, 80 bytes each. One author can have half of them, which is enough for 1,400 a
- * second.
+ * The most refusals in the memory of a node, 80 bytes each. One author can have half of them, which is enough for 1,400
+ * a second.
  */
 const maxRefusals = 2_000_000;
 
 interface Period {
   readonly calls: Set<string>;
   readonly countsByAuthor: Map<string, number>;
-  /** The monotonic time at which it can be forgotten; undefined if it has grown since the last `advance`. */
+  /**
+   * The monotonic time at which the period can be forgotten; undefined if the period has grown since the last
+   * `advance`.
+   */
   endMs: number | undefined;
 }
 
@@ -66,7 +69,7 @@ export class Refusals {
 
   /**
    * Whether a record is old enough to be erased, by the time of most members. If a node went by its own clock and that
-   * were ahead, it would erase the record early, and would not know these refusals after its next start.
+   * clock were ahead, the node would erase the record early, and would not know these refusals after its next start.
    */
   isObsolete({ atMs }: RefusalsRecord): boolean {
     return this.#usualMs() > atMs + refusalMs;
@@ -77,8 +80,9 @@ export class Refusals {
   }
 
   /**
-   * An author may have as many refusals as there is room left, so the more it has, the sooner it is stopped, and room
-   * remains for the others (Choudhury and Hahne, "Dynamic queue length thresholds", 1998). Nothing is ever evicted.
+   * An author may have only as many refusals as the free capacity that is left. So the more refusals an author has, the
+   * sooner it is stopped, and capacity remains for other authors (Choudhury and Hahne, "Dynamic queue length
+   * thresholds", 1998). Nothing is ever evicted.
    */
   hasRoomFor({ author }: RefusedCall): boolean {
     let room = this.#limit;

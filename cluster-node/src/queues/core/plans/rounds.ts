@@ -23,7 +23,7 @@ export interface RoundPorts {
   readonly usualMs: () => number;
   readonly effects: Effects;
   readonly confirmations: Confirmations;
-  /** Has `wake` called at a monotonic time, instead of at the one before. */
+  /** Schedules a call of `wake` at a monotonic time. This replaces the time that was scheduled before. */
   readonly wakeAt: (rounds: Rounds, atMs: number) => void;
 }
 
@@ -31,7 +31,7 @@ export interface RoundPorts {
 const maxWaitingBytes = 4 * maxPlannedBytes;
 /** What a waiting request takes besides its message. */
 const requestBytes = 512;
-/** Time until the second empty plan, in milliseconds. If requests come meanwhile, it is not needed. */
+/** Time until the second empty plan, in milliseconds. If requests come meanwhile, that plan is not needed. */
 const idleMs = 3_000;
 /** Time after a failed write, in milliseconds. A full disk or a wrong clock lasts longer than that. */
 const retryMs = 250;
@@ -44,14 +44,14 @@ const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
  * 1. Decide the waiting requests.
  * 2. Write the winners into a plan, with a record of the refusals, and wait until a majority of the voters has both.
  *    Any later owner then finds them.
- * 3. Respond to the other requests of this round, and to the winners of the previous one.
+ * 3. Respond to the other requests of this round, and to the winners of the previous round.
  * 4. Append the messages, and wait for a majority again.
  *
  * If the plan is confirmed too late for step 4, it is repeated with more time. The messages then also wait for a
  * renewal, which is small, and so needs little time.
  *
  * A new owner starts at step 2, with the messages of the latest plan. If the previous owner has appended them too, its
- * copies sort earlier, and hide the new ones by their idempotency keys.
+ * copies sort earlier, and hide the new copies by their idempotency keys.
  */
 export class Rounds {
   readonly #claim: Claim;
@@ -60,7 +60,8 @@ export class Rounds {
   readonly #floor: bigint;
   /**
    * The monotonic time before which plans fail. The extra time of an inherited plan has to pass instead of being
-   * skipped: other nodes would not follow a clock so far ahead, and date their messages before those they have read.
+   * skipped: other nodes would not follow a clock so far ahead, and would give their messages earlier timestamps than
+   * the messages that they have read.
    */
   readonly #opensAtMs: number;
   #round: Round;
@@ -71,16 +72,19 @@ export class Rounds {
   #plannedAtMs = 0;
   /** For the next plan. Longer than usual only while the messages of `#round` need more time. */
   #validMs = usualValidMs;
-  /** The same for the next renewal, and the time at which the write of the latest one began. */
+  /** The same for the next renewal, and the time at which the write of the latest renewal began. */
   #renewalMs = usualValidMs;
   #renewedAtMs: number | undefined;
   #waiting: ConditionalPublish[] = [];
   #waitingBytes = 0;
   /** The winners of the previous round. Until the next plan is confirmed, a new owner would append them again. */
   #published: ConditionalPublish[] = [];
-  /** Confirmed plans without messages since the last one with messages. After two, all others can be erased. */
+  /**
+   * Confirmed plans without messages since the last plan with messages. After two such plans, all earlier plans can be
+   * erased.
+   */
   #emptyPlans = 0;
-  /** Whether a write is in progress, or the pause after one that has failed. */
+  /** Whether a write is in progress, or the pause after a failed write. */
   #isBusy = false;
 
   constructor(claim: Claim, ports: RoundPorts, now: Now) {
@@ -90,7 +94,8 @@ export class Rounds {
     const floor = limit !== undefined && messages.length > 0 ? ceilingOf(limit) : (latest?.hlc ?? 0n);
     this.#claim = claim;
     this.#ports = ports;
-    // Only a time at which most clocks were wrong can be so far ahead. Waiting for it could take years.
+    // Only a timestamp from a period in which most clocks were wrong can be so far ahead. Waiting for that time could
+    // take years.
     this.#floor = isFarAhead(floor, ports.usualMs()) ? 0n : floor;
     const leftMs = Math.min(limit?.validMs ?? 0, hlcMs(this.#floor) - now.wallMs);
     this.#opensAtMs = now.monotonicMs + leftMs - usualValidMs;
@@ -118,7 +123,7 @@ export class Rounds {
   /** Call this once at the start, unless there is a request, and then as `wakeAt` says. */
   wake(now: Now): void {
     this.#isBusy = false;
-    // Repeating a large plan would only delay the renewals of all slots further.
+    // Repeating a large plan would only delay the renewals of all slots even more.
     if (this.#renewedAtMs !== undefined && this.#ownLimit()?.role === 'renewal') this.#renew(now);
     else if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
   }
@@ -135,7 +140,7 @@ export class Rounds {
       this.#keepWaiting(deferred);
     }
     const { messages, decided, refused, floor } = this.#round;
-    // The room for the messages is checked with their first plan. Afterwards, nothing may refuse them.
+    // The disk space for the messages is checked with their first plan. Afterwards, nothing may refuse them.
     const kind = messages.length > 0 && !this.#isBinding ? 'new' : decided.length > 0 ? 'work' : 'upkeep';
     const plan = { slot, epoch, number: this.#number, validMs: this.#validMs, messages };
     const draft = planDraft(plan.validMs > usualValidMs ? { ...plan, role: 'renewable' } : plan, name);
@@ -191,7 +196,7 @@ export class Rounds {
     });
   }
 
-  /** After a pause, the latest plan can be that of a later owner, which gives this one no time. */
+  /** After a pause, the latest plan can be the plan of a later owner, which gives this owner no time to append. */
   #ownLimit(): StoredPlan | undefined {
     const limit = this.#ports.plans.limitOf(this.#claim.slot);
     return limit?.epoch === this.#claim.epoch ? limit : undefined;
@@ -210,7 +215,8 @@ export class Rounds {
     const { effects, wakeAt } = this.#ports;
     const { winners, decided, refused } = this.#isBinding ? noRound() : this.#round;
     for (const { ticket } of winners) effects.refuse(ticket, 'store-failed');
-    // A disk without room for new messages can take a plan without them, for which retries and earlier winners wait.
+    // A disk without space for new messages can still take a plan without messages. Retries and earlier winners wait
+    // for such a plan.
     if (winners.length > 0 && (decided.length > 0 || this.#emptyPlans < 2)) {
       this.#round = { ...noRound(), decided, refused };
       this.#plan(now, true);
@@ -241,9 +247,9 @@ function bytesOf({ draft }: ConditionalPublish): number {
 }
 
 /**
- * The clock values that a plan may get. They are near the time of most members, so that an owner with a wrong clock
- * writes none: later owners would have to wait for its time. Right clocks can be `maxForwardMs` ahead, because they
- * follow the entries of others.
+ * The clock values that a plan may get. These values are near the time of most members, so that an owner with a wrong
+ * clock writes no plan: later owners would have to wait for its time. Correct clocks can be `maxForwardMs` ahead,
+ * because they follow the entries of other nodes.
  */
 function planWindow(floors: readonly bigint[], usualMs: number): ClockWindow {
   const floor = floors.reduce((a, b) => (a > b ? a : b), packHlc(usualMs - maxForwardMs, 0));

@@ -6,26 +6,26 @@ export interface NewCheckpoint {
   /** Records that repeat the state of the group. They are written first. */
   readonly summary: readonly GroupRecord[];
   /**
-   * Makes the older records obsolete. It is written only once a majority of the voters has `summary`, which could be
-   * lost until then.
+   * Makes the older records obsolete. This record is written only once a majority of the voters has `summary`, which
+   * could be lost until then.
    */
   readonly end: GroupRecord;
 }
 
 /** Below this number of records, a group without workers needs no checkpoint. */
 const minRecords = 16;
-/** A group with workers counts as idle once it has had no record for this long, in milliseconds. */
+/** A group with workers is treated as idle once it has had no record for this long, in milliseconds. */
 const quietMs = 10_000;
 /** Failures and leases that take about as much space in a checkpoint as one record with its signature. */
 const itemsPerRecord = 4;
 
-/** Decides when the owner of groups summarizes their records, so that older ones can be erased. */
+/** Decides when the owner of groups summarizes their records, so that older records can be erased. */
 export class Checkpoints {
   readonly #every: number;
   readonly #applied: Vector;
   /** For each group, the number of new records at which the next checkpoint is due. */
   readonly #dueAt = new Map<string, number>();
-  /** For each group with workers, since when it has had this number of new records. */
+  /** For each group with workers, since when the group has had this number of new records. */
   readonly #unchanged = new WeakMap<GroupState, { readonly records: number; readonly sinceMs: number }>();
 
   /**
@@ -44,7 +44,7 @@ export class Checkpoints {
 
   /**
    * Whether the workers of a group have had nothing to do for a while, and a checkpoint would take less space than it
-   * frees. Call it whenever one asks for jobs.
+   * frees. Call it whenever a worker asks for jobs.
    */
   isQuiet(state: GroupState, nowMs: number): boolean {
     const { newRecords: records, summarySize } = state;
@@ -59,8 +59,8 @@ export class Checkpoints {
   next(state: GroupState, isIdle = false): NewCheckpoint | undefined {
     const { group, newRecords } = state;
     if (!this.isDue(state, isIdle)) return undefined;
-    // This checkpoint can be lost, or take a while to be confirmed. Meanwhile, the next is due only after further
-    // records.
+    // This checkpoint can be lost, or take a while to be confirmed. Meanwhile, the next checkpoint is due only after
+    // additional records.
     this.#dueAt.set(group, newRecords + this.#every);
     return { summary: state.summary(), end: { kind: 'checkpoint', group, replaces: new Map(this.#applied) } };
   }

@@ -23,7 +23,7 @@ export class KnownRecords {
   }
 
   /**
-   * Applies records that are on disk. Those from before the first event come in parts, because there can be too many
+   * Applies records that are on disk. Records from before the first event come in parts, because there can be too many
    * for one event.
    */
   apply(records: readonly PlacedRecord[]): void {
@@ -39,7 +39,7 @@ export class KnownRecords {
     }
   }
 
-  /** Whether a record says nothing that later ones do not say, so that it can be erased. */
+  /** Whether a record says nothing that later records do not say, so that it can be erased. */
   isObsolete({ record, ...place }: PlacedRecord): boolean {
     if (record.kind === 'claim' || record.kind === 'accounted') return this.board.isObsolete(record.claim);
     if (record.kind === 'change') return this.marks.isObsolete(record);
@@ -50,7 +50,7 @@ export class KnownRecords {
 
   /**
    * Returns the leases that earlier owners of the slot may have granted without writing them down; undefined if there
-   * are none. A release names these leases. Without one, any known message may be leased for `leaseMs`.
+   * are none. A release names these leases. Without a release, any known message may be leased for `leaseMs`.
    */
   unknownLeasesBefore(claim: Claim, leaseMs: number): UnknownLeases | undefined {
     if (this.unaccounted.before(claim).length === 0) return undefined;

@@ -1,4 +1,4 @@
-/** The rules of a group as JSON. Readers ignore names that they do not know, so a release can add optional ones. */
+/** The rules of a group as JSON. Readers ignore names that they do not know, so a release can add optional rules. */
 import { currentSettingsSchema } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { z } from 'zod';

@@ -72,7 +72,7 @@ const kinds = [
 ] as const;
 
 const callBytes = 8;
-/** With 96 bits, no call is ever taken for another one. Authors are only counted. */
+/** With 96 bits, no call is ever mistaken for another call. Authors are only counted. */
 export const refusalBytes = { author: 6, call: 12 } as const;
 /**
  * Ranges, failures, holds or refusals in one entry. With the longest reasons, 256 failures take 215 KB, which fits into
@@ -88,7 +88,7 @@ export function encodeRecord(record: QueueRecord): Uint8Array[] {
   return partsOf(record).map(encodeOne);
 }
 
-/** Returns the record in the body of an entry; undefined if it is none that this release knows. */
+/** Returns the record in the body of an entry; undefined if the body is no record that this release knows. */
 export function decodeRecord(body: Uint8Array): QueueRecord | undefined {
   if (body[0] !== recordMark || body[1] !== version) return undefined;
   const reader = new ByteReader(body.subarray(2));

@@ -35,15 +35,18 @@ type PlainRules = Omit<
 
 /** How a group delivers. `group-settings.ts` describes the settings that are not listed here. */
 export interface GroupRules extends Readonly<PlainRules> {
-  /** None: the group was removed. */
+  /** Empty if the group was removed. */
   readonly topics: readonly string[];
   /** Other messages of the topics are settled without a worker. In the form of `normalFilter`. */
   readonly filter?: MessageFilter | undefined;
   /** Whether messages with the same key are delivered in order, one at a time. */
   readonly isOrdered: boolean;
-  /** Whether keys count without their authors, so that `~ada~A1` and `~bob~A1` are one. Only with `isOrdered`. */
+  /**
+   * Whether keys are compared without their authors, so that `~ada~A1` and `~bob~A1` are the same key. Only with
+   * `isOrdered`.
+   */
   readonly isOrderedAcrossAuthors?: boolean | undefined;
-  /** Whether the results of all jobs are kept, also of those that do not ask for it. */
+  /** Whether the results of all jobs are kept, even of jobs that do not ask for that. */
   readonly keepsResults?: boolean | undefined;
   /** Whether messages stay where they are until the group continues. */
   readonly isPaused: boolean;
@@ -96,7 +99,7 @@ export interface ChangeMark {
 export interface UnknownLeases {
   /** Any message that this vector covers may have such a lease. */
   readonly messages: Vector;
-  /** How long they could still last when this was written. */
+  /** How long these leases could still last when this was written. */
   readonly leaseMs: number;
 }
 
@@ -111,8 +114,8 @@ export interface Release {
 }
 
 /**
- * Ranges of one log, for example those in which every message of the group is settled. They also cover entries that do
- * not concern the group.
+ * Ranges of one log, for example the ranges in which every message of the group is settled. They also cover entries
+ * that do not concern the group.
  */
 export interface LogRanges {
   readonly origin: string;
@@ -141,8 +144,8 @@ export type GroupRecord =
    */
   | { readonly kind: 'call'; readonly group: string; readonly call: string; readonly deliveries: readonly Delivered[] }
   /**
-   * Everything in `places` has to be settled again. Only settlements that name this replay or a later one count for
-   * it.
+   * Everything in `places` has to be settled again. Only settlements that name this replay or a later replay settle
+   * these messages.
    */
   | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
   /**
@@ -154,7 +157,7 @@ export type GroupRecord =
 /** A conditional publish that has got `KEY_CHANGED`. Both members are digests in hex, so no text of a user is kept. */
 export interface RefusedCall {
   readonly author: string;
-  /** Of the author, the idempotency key, the topic, the key and the condition. */
+  /** A digest of the author, the idempotency key, the topic, the key and the condition. */
   readonly call: string;
 }
 

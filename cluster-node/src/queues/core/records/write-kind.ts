@@ -3,7 +3,10 @@ import type { DeadLetter } from '../events.ts';
 import type { JobResult } from '../jobs/job-result.ts';
 import type { GroupRecord } from './records.ts';
 
-/** Returns how records about jobs count for the disk's reserve. Without any, only a checkpoint is written. */
+/**
+ * Returns the kind of write as which records about jobs are charged to the disk's reserve. Without any records, only a
+ * checkpoint is written.
+ */
 export function writeKindOf(
   records: readonly (GroupRecord | JobResult)[],
   deadLetters: readonly DeadLetter[],

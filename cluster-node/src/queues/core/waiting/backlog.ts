@@ -10,13 +10,13 @@ import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { Schedule } from './schedule.ts';
 
 /**
- * Messages of one lane in memory, besides postponed ones. It is several times the number that can be in flight, because
- * messages also wait for others with their key. At about 300 bytes each, a group takes 5 MB.
+ * Messages of one lane in memory, not counting postponed messages. This is several times the number that can be in
+ * flight, because messages also wait for other messages with their key. At about 300 bytes each, a group takes 5 MB.
  */
 const laneSize = 4_096;
 /**
- * Messages that can wait for a later time without taking the place of others. Every node keeps their failures in
- * memory, and every checkpoint repeats them: about 2 MB for this number.
+ * Messages that can wait for a later time without displacing other messages from memory. Every node keeps their
+ * failures in memory, and every checkpoint repeats them: about 2 MB for this number.
  */
 const maxPostponed = 20_000;
 /**
@@ -32,13 +32,13 @@ interface LaneProgress {
   after: Vector;
   /** Messages of this lane in memory. */
   loaded: number;
-  /** Whether all that the disk has was read. */
+  /** Whether all messages of this lane on the disk have been read. */
   isAtEnd: boolean;
 }
 
 /** The unsettled messages of a group that its owner has in memory. The rest of the backlog stays on disk. */
 export class Backlog {
-  /** The order in which they are delivered. */
+  /** The order in which the messages are delivered. */
   readonly schedule: Schedule;
   readonly copies: JobCopies;
   readonly #state: GroupState;
@@ -48,7 +48,7 @@ export class Backlog {
   readonly #scheduledLane: LaneProgress | undefined;
   /** In an ordered group, the keys that have more messages than fit into memory. */
   readonly #overflow = new KeyOverflow();
-  /** The repeated ones among the messages, by key. */
+  /** The repeated messages in memory, by key. */
   readonly #repeated = new Map<string, Set<Message>>();
   /** How many of the messages are repeated, with or without a key. */
   #repeatedCount = 0;
@@ -73,7 +73,7 @@ export class Backlog {
 
   /**
    * Returns the job of the message at a position, from disk if necessary, if it belongs to the group. The job can be
-   * another copy of the message, in another place.
+   * another copy of the message, at another position.
    */
   find(place: Place): Message | undefined {
     const loaded = this.#messages.get(place);
@@ -83,15 +83,15 @@ export class Backlog {
   }
 
   /**
-   * Reads a corrupted message again. Returns the same object if it is still corrupted or a copy of it is in progress, a
-   * new one if it was repaired, or undefined if it was erased.
+   * Reads a corrupted message again. Returns the same object if the message is still corrupted or a copy of it is in
+   * progress, a new object if the message was repaired, or undefined if the message was erased.
    */
   reread(corrupted: Message): Message | undefined {
     const position = this.#findOnDisk(corrupted.position);
     if (position === undefined) return undefined;
     const isCopyLoaded = !isAt(position, corrupted.position) && this.#messages.has(position);
     if (position.isCorrupted === true || isCopyLoaded) return corrupted;
-    // The schedule can have it twice, and must not deliver the repaired message once more.
+    // The schedule can contain the message twice, and must not deliver the repaired message once more.
     corrupted.state = 'gone';
     this.#delete(corrupted);
     const repaired = messageAt(position, laneOf(position, this.#lanes));
@@ -129,12 +129,12 @@ export class Backlog {
     return Math.min(now.monotonicMs + this.#skippedDueMs - now.wallMs, this.schedule.wakeAtMs(now));
   }
 
-  /** Reads more messages if there is room. Returns the new ones. */
+  /** Reads more messages if they fit into memory. Returns the new messages. */
   load(wallMs: number): Message[] {
     const loaded: Message[] = [];
     this.#returnToSkipped(wallMs);
     if (this.#overflow.next !== undefined) this.#readMore(this.#overflow.next, loaded);
-    // Usually, all lanes have reached the same place, and one read serves all of them.
+    // Usually, all lanes have reached the same position, and one read serves all of them.
     const starts = new Set(this.#lanes.filter((lane) => this.#isDue(lane)).map(({ after }) => after));
     for (const after of starts) this.#read(after, loaded);
     // While messages keep arriving, a lane is at its end only at this moment.
@@ -147,7 +147,7 @@ export class Backlog {
     return loaded.filter(({ state }) => state !== 'gone');
   }
 
-  /** Whether an earlier message of an ordered group may be on disk, because it has found no room in memory. */
+  /** Whether an earlier message of an ordered group may be on disk, because that message did not fit into memory. */
   mayHaveUnreadBefore(message: Message): boolean {
     if (this.#overflow.has(message.position.key)) return true;
     return this.#lanes.some(({ after, isAtEnd }) => {
@@ -206,8 +206,8 @@ export class Backlog {
   }
 
   /**
-   * Reads the next messages for the lanes that have reached `after` and have room. A lane that is already at the end of
-   * the disk joins them when this read catches up with it.
+   * Reads the next messages for the lanes that have reached `after` and have free capacity. A lane that is already at
+   * the end of the disk joins these lanes when this read reaches that lane's position.
    */
   #read(after: Vector, loaded: Message[]): void {
     const { positions, reached } = this.#readAfter(after);
@@ -220,14 +220,14 @@ export class Backlog {
     }
     const names = lanes.map(({ lane }) => lane);
     for (const position of positions) {
-      // A corrupted message may belong to any of these lanes, and they do not come back to it.
+      // A corrupted message may belong to any of these lanes, and the lanes never read its position again.
       const lane = position.isCorrupted === true ? names[0] : laneOf(position, this.#lanes);
       if (lane !== undefined && names.includes(lane) && !this.#overflow.has(position.key))
         this.#take(position, lane, loaded);
     }
   }
 
-  /** Reads messages of a key that did not fit into memory, and the corrupted ones, which may have that key. */
+  /** Reads messages of a key that did not fit into memory, and the corrupted messages, which may have that key. */
   #readMore({ key, after }: KeyProgress, loaded: Message[]): void {
     const { positions, reached } = this.#readAfter(after);
     const found = positions.filter(
@@ -282,10 +282,10 @@ export class Backlog {
   }
 
   /**
-   * Whether more messages of a lane may be read. An ordinary lane has to be half empty, so that a full one is not
-   * refilled message by message. In the scheduled lane, `#skipLatest` makes room for messages that may be due earlier,
-   * so that lane is full only if thousands are due already. Repeated messages do not count for its size: if workers are
-   * too slow for them, they stay due.
+   * Whether more messages of a lane may be read. An ordinary lane has to be half empty, so that a full lane is not
+   * refilled message by message. In the scheduled lane, `#skipLatest` frees capacity for messages that may be due
+   * earlier, so that lane is full only if thousands are due already. Repeated messages do not count towards the lane's
+   * size: if workers are too slow for them, they stay due.
    */
   #hasRoom({ lane, loaded }: LaneProgress): boolean {
     return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraRoom;
@@ -299,7 +299,7 @@ export class Backlog {
     return Math.min(this.schedule.postponed, maxPostponed);
   }
 
-  /** Any number of messages can be scheduled. Only the earliest stay in memory. */
+  /** Any number of messages can be scheduled. Only the earliest messages stay in memory. */
   #skipLatest(wallMs: number): void {
     const waiting = [...this.#messages.values()]
       .filter(({ state, runMs }) => state === 'waiting' && runMs > wallMs)
@@ -312,8 +312,8 @@ export class Backlog {
   }
 
   /**
-   * Keys with many messages leave room for others, which could be delivered meanwhile. Their earliest messages stay in
-   * memory.
+   * Makes keys with many messages leave capacity for other keys, whose messages could be delivered meanwhile. The
+   * earliest messages of each key stay in memory.
    */
   #shareMemory(): void {
     const byKey = Map.groupBy(this.#messages.values(), ({ position }) => countedKey(position));
@@ -351,8 +351,8 @@ function messageAt(position: MessagePosition, lane: Lane): Message {
 }
 
 /**
- * Returns the key for whose share of the memory a message counts. A repeated message counts for none: it is never
- * settled, so the rest of its key would never be read.
+ * Returns the key to whose share of the memory a message is charged. A repeated message is charged to no key: it is
+ * never settled, so the other messages of its key would never be read.
  */
 function countedKey({ key, repetition }: MessagePosition): string | undefined {
   return repetition === undefined ? key : undefined;

@@ -4,12 +4,12 @@ import { isEarlier, type Message, type MessagePosition, type MessageReader } fro
 import type { GroupRecord, LogRanges, Place } from '../records/records.ts';
 
 /**
- * A publish that is repeated at another node can be stored twice. This makes its *copies* one job of a group
- * (decision 96).
+ * A publish that is repeated at another node can be stored twice. This makes its *copies* one job of a group (decision
+ * 96).
  *
- * Readers see only the first copy in topic order, and the others are hidden. But a group may have delivered a later
- * copy before the first one arrived, for example from a node that had crashed. The job then stays that later copy, with
- * its id, attempts and result, and the first copy is settled together with it.
+ * Readers see only the first copy in topic order, and the other copies are hidden. But a group may have delivered a
+ * later copy before the first copy arrived, for example from a node that had crashed. The job then stays that later
+ * copy, with its id, attempts and result, and the first copy is settled together with it.
  */
 export class JobCopies {
   readonly #state: GroupState;
@@ -23,7 +23,7 @@ export class JobCopies {
     this.#isLoaded = isLoaded;
   }
 
-  /** Returns the copy whose state is that of the job. `copies` are in topic order. */
+  /** Returns the copy whose state is the state of the job. `copies` are in topic order. */
   chosenOf<Copy extends Place>(copies: readonly Copy[]): Copy | undefined {
     const open = copies.filter((copy) => !this.#state.isSettled(copy));
     return (
@@ -35,8 +35,8 @@ export class JobCopies {
   }
 
   /**
-   * Returns the copy that the backlog takes for a message that was read: the chosen one, unless that has finished. The
-   * first copy is then taken, only to be settled.
+   * Returns the copy that the backlog takes for a message that was read: the chosen copy, unless that copy has
+   * finished. In that case the first copy is taken, only to be settled.
    */
   jobOf(read: MessagePosition): MessagePosition {
     if (read.copies === undefined) return read;
@@ -48,7 +48,7 @@ export class JobCopies {
     return { ...job, copies: all.filter((copy) => copy !== job) };
   }
 
-  /** Whether the job has finished as another copy, so that no worker may get this one. */
+  /** Whether the job has finished as another copy, so that no worker may get this copy. */
   isSuperseded({ copies }: Message): boolean {
     return copies?.some((copy) => this.#state.hasFinished(copy)) === true;
   }
@@ -56,9 +56,9 @@ export class JobCopies {
   /**
    * Returns the records that settle jobs with their copies.
    *
-   * A settlement also covers the entries since the group's previous message (`MessagePosition.from`), and those can
-   * include a hidden copy of another job. So being settled does not show that a copy has run. Only the record `finish`
-   * does, whose ranges leave out hidden entries.
+   * A settlement also covers the entries since the group's previous message (`MessagePosition.from`), and those entries
+   * can include a hidden copy of another job. So being settled does not show that a copy has run. Only the record
+   * `finish` does, whose ranges leave out hidden entries.
    */
   settlementOf(jobs: readonly Message[]): GroupRecord[] {
     if (jobs.length === 0) return [];
@@ -86,8 +86,8 @@ export class JobCopies {
   }
 
   /**
-   * Whether the group returns to an unsettled copy that it has begun. It finds that copy only by reading the `first`
-   * one, and never reads a settled message. For example, a replay can start at a time between the two.
+   * Whether the group returns to an unsettled copy that it has begun. The group finds that copy only by reading the
+   * `first` copy, and never reads a settled message. For example, a replay can start at a time between the two copies.
    */
   #isResumed(copy: Place, first: Place | undefined): boolean {
     return this.#state.hasBegun(copy) && (first === undefined || !this.#state.isSettled(first));
@@ -98,7 +98,7 @@ export function isAt(a: Place, b: Place): boolean {
   return a.origin === b.origin && a.seq === b.seq;
 }
 
-/** The entries of a log from `from` up to and including a place. */
+/** The entries of a log from `from` up to and including a position. */
 function rangeOf({ origin, seq }: Place, from: number): LogRanges {
   return { origin, ranges: [[from, seq + 1]] };
 }

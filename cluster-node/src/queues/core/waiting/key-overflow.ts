@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 
-/** A key whose further messages have to be read from disk. */
+/** A key whose remaining messages have to be read from disk. */
 export interface KeyProgress {
   readonly key: string;
   /** Where reading continues. Every message of the key that this vector covers is settled or in memory. */
@@ -8,7 +8,8 @@ export interface KeyProgress {
 }
 
 /**
- * Keys of an ordered group with more messages than fit into memory. The rest is read once those in memory are settled.
+ * Keys of an ordered group with more messages than fit into memory. The rest is read once the messages in memory are
+ * settled.
  */
 export class KeyOverflow {
   readonly #keys = new Map<string, Vector>();
@@ -28,7 +29,7 @@ export class KeyOverflow {
     return key !== undefined && this.#keys.has(key);
   }
 
-  /** Later messages of the key were removed from memory. They come after `after`. */
+  /** Call this when later messages of the key were removed from memory. These messages come after `after`. */
   add(key: string, after: Vector): void {
     if (!this.#keys.has(key)) this.#keys.set(key, after);
   }
@@ -42,14 +43,14 @@ export class KeyOverflow {
     }
   }
 
-  /** A message is in memory. */
+  /** Call this when a message is loaded into memory. */
   added(key: string | undefined): void {
     if (key === undefined) return;
     this.#loaded.set(key, (this.#loaded.get(key) ?? 0) + 1);
     this.#due.delete(key);
   }
 
-  /** A message is not in memory any more. */
+  /** Call this when a message is removed from memory. */
   removed(key: string | undefined): void {
     if (key === undefined) return;
     const left = (this.#loaded.get(key) ?? 1) - 1;

@@ -5,7 +5,7 @@ import type { MessagePosition } from '../message.ts';
 export const rereadMs = 5_000;
 /**
  * Longest wait for the repair of one message, in milliseconds. A repair takes seconds, and is tried again every minute
- * if no peer has a copy. Without any copy, the group must not stop for good.
+ * if no peer has a copy. Without any copy, the group must not stop permanently.
  */
 const maxWaitMs = 120_000;
 
@@ -38,7 +38,8 @@ export class RepairWait {
   }
 
   /**
-   * The message was repaired or erased. The backlog has to be read again, which finds others that are still corrupted.
+   * The message was repaired or erased. The backlog has to be read again, which finds any other messages that are still
+   * corrupted.
    */
   end(corrupted: MessagePosition): void {
     this.#foundMs.delete(corrupted);

@@ -6,7 +6,7 @@ import type { Message } from '../message.ts';
 import type { Failure } from '../records/records.ts';
 
 export const maxRetryDelayMs = limits.retryDelayMs;
-/** Longest delay that workers did not ask for. Longer ones would hide jobs that can be processed again. */
+/** Longest delay that workers did not ask for. Longer delays would hide jobs that can be processed again. */
 const maxBackoffMs = 600_000;
 
 /**
@@ -22,6 +22,6 @@ export function applyFailure(message: Message, { runMs, attempts, retryAtMs }: F
   message.runMs = runMs;
   message.failures = attempts;
   const isNextRun = attempts === 0 && retryAtMs === runMs;
-  // A wrong clock must not delay it for longer than any retry.
+  // A wrong clock must not delay the message for longer than any retry.
   message.retryMs = isNextRun ? 0 : now.monotonicMs + Math.min(maxRetryDelayMs, retryAtMs - now.wallMs);
 }

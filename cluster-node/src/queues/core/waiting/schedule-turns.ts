@@ -2,8 +2,8 @@ import type { Message } from '../message.ts';
 
 interface Turn {
   /**
-   * The messages of the series that workers have. There are several only if the previous owner had delivered one that
-   * this node did not know then.
+   * The messages of the series that workers have. There are several only if the previous owner had delivered a message
+   * that this node did not know then.
    */
   readonly running: Set<Message>;
   readonly waiting: Set<Message>;
@@ -11,7 +11,7 @@ interface Turn {
 
 /**
  * Keeps a repeated message from running while a worker still has an earlier message of the same series, which the new
- * one replaces. Only series with a run in progress take memory, because any number of messages can be repeated.
+ * message replaces. Only series with a run in progress take memory, because any number of messages can be repeated.
  */
 export class Turns {
   readonly #turns = new Map<string, Turn>();

@@ -8,13 +8,16 @@ import type { WaitingReason } from './waiting-reason.ts';
 /** Messages with the same key, in a group that delivers them in order. */
 interface Line {
   readonly waiting: Heap<Message>;
-  /** Those that workers have: one, or more if the previous owner had delivered one that this node did not know then. */
+  /**
+   * The messages that workers have. There are several only if the previous owner had delivered a message that this node
+   * did not know then.
+   */
   readonly current: Set<Message>;
-  /** Monotonic time until which a worker of the previous owner may have one of them. */
+  /** Monotonic time until which a worker of the previous owner may have one of these messages. */
   heldUntilMs: number;
 }
 
-/** Below this number of queued messages, those that are gone are not worth removing. */
+/** Below this number of queued messages, the messages that are gone are not worth removing. */
 const smallHeap = 4_096;
 
 interface Timed {
@@ -23,8 +26,8 @@ interface Timed {
 }
 
 /**
- * The order in which waiting messages are delivered: by priority, then in topic order, in which a scheduled one takes
- * its place when its time has come.
+ * The order in which waiting messages are delivered: by priority, then in topic order. A scheduled message joins that
+ * order when its time has come.
  */
 export class Schedule {
   readonly #ready = new Heap<Message>(isMoreUrgent);
@@ -41,14 +44,14 @@ export class Schedule {
   }
 
   /**
-   * About how many messages wait for a later time. Without order, scheduled ones do not count, because they have their
-   * own lane.
+   * About how many messages wait for a later time. Without order, scheduled messages do not count, because they have
+   * their own lane.
    */
   get postponed(): number {
     return this.#retries.size + (this.#lines === undefined ? 0 : this.#scheduled.size);
   }
 
-  /** Adds a message, or returns one whose attempt failed. */
+  /** Adds a message, or puts back a message whose attempt failed. */
   add(message: Message, now: Now): void {
     message.state = 'waiting';
     this.#endTurn(message, now);
@@ -100,7 +103,7 @@ export class Schedule {
     return undefined;
   }
 
-  /** Removes a message that is settled. The next one with its key can be delivered. */
+  /** Removes a message that is settled. The next message with its key can be delivered. */
   remove(message: Message, now: Now): void {
     message.state = 'gone';
     this.#endTurn(message, now);
@@ -148,7 +151,7 @@ export class Schedule {
     if (message?.state === 'waiting') this.#enqueue(message, now);
   }
 
-  /** Queues the first message of a line, unless another one is being delivered. */
+  /** Queues the first message of a line, unless another message of the line is being delivered. */
   #continue(line: Line, now: Now): void {
     while (line.waiting.top?.state === 'gone') line.waiting.pop();
     const first = line.waiting.top;
@@ -201,7 +204,10 @@ function waitsSinceMs({ position, runMs }: Message): number {
   return Math.max(hlcMs(position.hlc), runMs);
 }
 
-/** Repeated messages come last, by their next runs. They are never settled, so others would wait for them forever. */
+/**
+ * Repeated messages come last, by their next runs. They are never settled, so other messages would wait for them
+ * forever.
+ */
 function isAheadInLine(a: Message, b: Message): boolean {
   const order = turnOf(a) - turnOf(b);
   return order === 0 ? isEarlier(a, b) : order < 0;

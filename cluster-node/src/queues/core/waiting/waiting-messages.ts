@@ -14,10 +14,13 @@ import type { WaitingReason } from './waiting-reason.ts';
 
 /**
  * The messages of a group from the disk to their delivery. Schedules them with what the records say about them, and
- * settles those that no worker will get: skipped, erased, replaced and expired ones, and copies of finished jobs.
+ * settles the messages that no worker will get: skipped, erased, replaced and expired messages, and copies of finished
+ * jobs.
  */
 export class WaitingMessages {
-  /** Whether the last `take` has left the next message waiting, because earlier ones with its key may be missing. */
+  /**
+   * Whether the last `take` has left the next message waiting, because earlier messages with its key may be missing.
+   */
   awaitsPredecessors = false;
   readonly #ports: GroupPorts;
   readonly #backlog: Backlog;
@@ -38,7 +41,7 @@ export class WaitingMessages {
     this.#repairWait = new RepairWait(ports.corruptionFoundMs);
   }
 
-  /** Reads messages if there is room for more. */
+  /** Reads messages if more fit into memory. */
   load(now: Now): void {
     if (!this.#hasLoaded && this.#ports.state.rules.isOrdered) this.#loadHeld(now);
     this.#hasLoaded = true;
@@ -100,12 +103,14 @@ export class WaitingMessages {
     return message;
   }
 
-  /** Moves those of the messages that no worker has to the dead-letter topic. Each job gets one letter. */
+  /**
+   * Moves the expired messages to the dead-letter topic, except messages that a worker has. Each job gets one letter.
+   */
   expire(ticket: number, places: readonly Place[], now: Now): void {
     const { state, isGone, canCopy, effects, write } = this.#ports;
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
-    /** Messages that only need a settlement: erased ones, and hidden copies that lead to no unsettled job. */
+    /** Messages that only need a settlement: erased messages, and hidden copies that lead to no unsettled job. */
     const jobless: Place[] = [];
     for (const named of places) {
       if (state.isSettled(named)) continue;
@@ -124,7 +129,8 @@ export class WaitingMessages {
     }
     const decided = expired.length + gone.length;
     const confirmed: Confirmed = (confirmation, then) => {
-      // The expired messages have left the memory, where later ones with their keys must not stay without them.
+      // The expired messages have been removed from memory. Later messages with their keys must not stay in memory
+      // without them, so the backlog is read again.
       if (confirmation === 'failed') this.#backlog.readAgain(then);
       effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? decided + jobless.length : 0 });
     };
@@ -134,7 +140,10 @@ export class WaitingMessages {
       this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');
   }
 
-  /** Settles an erased message at once. If it waited for its time first, it would keep others with its key waiting. */
+  /**
+   * Settles an erased message at once. If it waited for its time first, it would keep other messages with its key
+   * waiting.
+   */
   erased(place: Place, now: Now): void {
     const message = this.#backlog.get(place);
     if (message?.state === 'waiting') this.#drop([message], now);
@@ -164,7 +173,9 @@ export class WaitingMessages {
     return inherited.leaseOf(state.hold(position), now.monotonicMs) === undefined;
   }
 
-  /** Keeps a message from workers, unless one has it or a record about it is being written. Returns whether it did. */
+  /**
+   * Keeps a message from workers, unless a worker has it or a record about it is being written. Returns whether it did.
+   */
   #withhold(message: Message): boolean {
     if (message.state === 'leased' && message.lease?.isOver === true) {
       this.#inFlight.takeBack(message);
@@ -178,8 +189,8 @@ export class WaitingMessages {
   }
 
   /**
-   * Loads the messages that workers still have from an earlier owner. Each must block its key, however far back in the
-   * backlog it is.
+   * Loads the messages that workers still have from an earlier owner. Each such message must block its key, however far
+   * back in the backlog it is.
    */
   #loadHeld(now: Now): void {
     const { state, inherited } = this.#ports;

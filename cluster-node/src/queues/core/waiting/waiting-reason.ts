@@ -5,7 +5,7 @@ export type WaitingReason =
   /** The message is due, and the next worker that asks gets it. */
   | { readonly kind: 'no-worker' }
   | { readonly kind: 'in-flight'; readonly untilMs: number; readonly progress?: string }
-  /** What became of it is being written to the log. */
+  /** The message's outcome is being written to the log. */
   | { readonly kind: 'recording' }
   | { readonly kind: 'retry'; readonly atMs: number }
   | { readonly kind: 'scheduled'; readonly atMs: number }
@@ -21,5 +21,5 @@ export type WaitingReason =
   | { readonly kind: 'rate-limit'; readonly untilMs: number }
   /** The group is paused. */
   | { readonly kind: 'paused' }
-  /** So many messages come before this one that the owner has not read it into memory yet. */
+  /** So many messages come before this message that the owner has not read it into memory yet. */
   | { readonly kind: 'backlog' };

@@ -45,7 +45,7 @@ export interface Backlogs {
   readonly inFlight: number;
   readonly deadLetters: number;
   /**
-   * The longest time for which any message has been waiting for a worker. Messages of paused groups, and those that
+   * The longest time for which any message has been waiting for a worker. Messages of paused groups, and messages that
    * wait for a rate limit, do not count.
    */
   readonly oldestReadyMs: number;
@@ -57,8 +57,8 @@ export interface Backlogs {
  */
 const maxAgeMs = 10_000;
 /**
- * Messages that one count reads, so that a long backlog takes at most a few hundredths of a core. Once they are used
- * up, each further group is still counted up to `minCounted`.
+ * Messages that one count reads, so that a long backlog takes at most a few hundredths of a core. Once this budget is
+ * used up, each additional group is still counted up to `minCounted`.
  */
 const maxCounted = 200_000;
 const minCounted = 100;
@@ -66,7 +66,10 @@ const minCounted = 100;
 const sliceSize = 128;
 /** Groups that are counted before other work of the node continues, even if they have few messages. */
 const sliceGroups = 8;
-/** Cron jobs of one group whose first run a count computes, each in about a millisecond. Further ones count as due. */
+/**
+ * Cron jobs of one group whose first run a count computes, each in about a millisecond. Additional cron jobs are
+ * treated as due.
+ */
 const maxFirstRuns = 100;
 
 /** Reasons that do not end by themselves or by the work in progress: more workers are needed. */
@@ -83,7 +86,7 @@ interface Counted {
   readonly first: Waiting | undefined;
 }
 
-/** The first message of a group that only lacks a worker, with the time from which on it waits. */
+/** The first message of a group that waits only for a worker, with the time since which it has waited. */
 interface Waiting extends Place {
   readonly sinceMs: number;
 }
@@ -176,8 +179,8 @@ export class BacklogFigures {
   }
 
   /**
-   * Returns what to remember of a group. A message from before the group's first count, such as a replayed one, counts
-   * as waiting only from the count that first finds it at the front, not from its publication.
+   * Returns what to remember of a group. A message from before the group's first count, such as a replayed message, is
+   * treated as waiting only from the count that first finds it at the front, not from its publication.
    */
   #look({ group, replay }: GroupState, ready: Waiting | undefined): Counted {
     const nowMs = this.#parts.driver.now().wallMs;
@@ -196,7 +199,7 @@ export class BacklogFigures {
     for await (const message of unsettledMessages(store, state)) {
       const now = driver.now();
       const reason = driver.queues.explain(state.group, message, now);
-      // The messages after it wait for the same limit.
+      // The messages after this message wait for the same limit.
       if (reason?.kind === 'rate-limit') return undefined;
       // A group without workers is not in memory, so `explain` returns no reason for its messages.
       if (message.isSkipped !== true && (reason === undefined || needsWorker.has(reason.kind))) {

@@ -14,8 +14,8 @@ export interface DepthEstimateParts {
 }
 
 /**
- * The pause after a count is `restMs` plus `restMsPerMessage` for each message counted, so that counting takes at most
- * about a twentieth of a core.
+ * The pause after a count is `restMs` plus `restMsPerMessage` per message counted, so that counting takes at most about
+ * a twentieth of a core.
  */
 const restMs = 10;
 const restMsPerMessage = 0.02;
@@ -27,7 +27,7 @@ const maxWaitMs = 50;
 
 /**
  * How many messages a group has not settled, as far as this node knows: its last count, and what has come since.
- * Settlements only lower the true number, so nothing has to be counted while there is much room.
+ * Settlements only lower the true number, so nothing has to be counted while the group is far below `maxDepth`.
  */
 export class DepthEstimate {
   readonly #state: GroupState;
@@ -50,12 +50,12 @@ export class DepthEstimate {
     this.#parts = parts;
   }
 
-  /** How many more messages the group takes. */
+  /** How many more messages the group accepts. */
   get room(): number {
     return this.#maxDepth - this.#counted - this.#arrived - this.#writing;
   }
 
-  /** Takes room for the messages of a publish until they are on the disk, or the returned function is called. */
+  /** Reserves capacity for the messages of a publish until they are on the disk, or the returned function is called. */
   reserve(messages: number): () => void {
     const publish = { unwritten: messages };
     this.#publishes.add(publish);
@@ -66,8 +66,8 @@ export class DepthEstimate {
   }
 
   /**
-   * Notes that a message has reached the disk. `wasReserved`: whether it was published at this node. Its reservation
-   * then ends now, although the publish may still wait for other nodes, so that it does not take room twice.
+   * Records that a message has reached the disk. `wasReserved`: whether it was published at this node. Its reservation
+   * then ends now, although the publish may still wait for other nodes, so that the message is not counted twice.
    */
   arrived(wasReserved: boolean): void {
     this.#arrived++;
@@ -78,8 +78,8 @@ export class DepthEstimate {
   }
 
   /**
-   * Counts again if `coming` messages would use half of the room that the last count found. Returns a promise if
-   * they should wait for it.
+   * Counts again if `coming` messages would use half of the free capacity that the last count found. Returns a promise
+   * if these messages should wait for the count.
    */
   refresh(coming: number): Promise<void> | undefined {
     const { rules, replay } = this.#state;

@@ -20,8 +20,8 @@ type StoredMessage = Message & { readonly origin: string };
 const retryAfterSeconds = 1;
 
 /**
- * Refuses new messages for groups that have `maxDepth` unsettled ones. Each node decides by what it has on its disk,
- * without asking others.
+ * Refuses new messages for groups that have `maxDepth` unsettled messages. Each node decides by what it has on its
+ * disk, without asking other nodes.
  */
 export class DepthLimits implements Admission {
   /** Messages that were refused since this node started. */
@@ -54,7 +54,7 @@ export class DepthLimits implements Admission {
       if (isExempt(draft)) continue;
       const estimates = this.#estimatesFor(draft);
       // A later message of the topic is refused even if it is no job. The sender would otherwise publish it before the
-      // refused one.
+      // refused message.
       if (topics.has(draft.topic) || estimates.some((one) => one.room <= (taken.get(one) ?? 0))) {
         refused.push(i);
         topics.add(draft.topic);
@@ -101,7 +101,7 @@ export class DepthLimits implements Admission {
   }
 }
 
-/** Takes room for a number of messages in each group. */
+/** Reserves capacity for a number of messages in each group. */
 function reserve(messages: ReadonlyMap<DepthEstimate, number>): Admitted {
   const ends = Array.from(messages, ([estimate, count]) => estimate.reserve(count));
   const end = (): void => {

@@ -22,7 +22,10 @@ interface NewQueuesParts {
   readonly views: Pick<Views, 'topic'>;
 }
 
-/** Most queues that lack a group. Each is a problem for an operator, so more would tell nothing new. */
+/**
+ * The most queues without a group that are tracked. Each such queue is a problem for an operator, so more would tell
+ * nothing new.
+ */
 const maxQueues = 100;
 /** Time between two attempts to give the new queues an owner, in milliseconds. An attempt can take about as long. */
 const claimMs = 2_000;
@@ -30,8 +33,8 @@ const claimMs = 2_000;
 const recountMs = 1_000;
 
 /**
- * Knows the topics that have jobs, but no group yet, by a note in the log. A note only makes the queue visible. It is
- * no group, so retention keeps nothing for it, and it ends for good once any group reads the topic.
+ * Knows the topics that have jobs, but no group yet, by a note in the log. A note only makes the queue visible. A note
+ * is not a group, so retention keeps nothing for it. The note ends permanently once any group reads the topic.
  */
 export class NewQueues {
   /** A service that keeps inventing topics would otherwise fill the disks with notes. */
@@ -45,7 +48,7 @@ export class NewQueues {
     everyMs: 300_000,
   };
   readonly #parts: NewQueuesParts;
-  /** The topics of the notes that may still count; undefined if these have to be read again. */
+  /** The topics of the notes that may still count; undefined if the notes have to be read again. */
   #noted: Set<string> | undefined;
   readonly #writing = new Set<string>();
   #claimAtMs = 0;
@@ -59,7 +62,7 @@ export class NewQueues {
     return [...this.#notes()].filter((topic) => this.#lacksGroup(topic));
   }
 
-  /** Call this after a publish. Only those who may write a topic make it a queue, not end users. Never rejects. */
+  /** Call this after a publish. Only callers who may write a topic make it a queue, not end users. Never rejects. */
   async note(identity: Identity, messages: readonly Draft[]): Promise<void> {
     const { driver, node } = this.#parts;
     if (!messages.some(isJob) || driver.clock.monotonicMs() < this.#fullUntilMs) return;
@@ -98,7 +101,7 @@ export class NewQueues {
     this.#claimAtMs = driver.clock.monotonicMs() + claimMs;
     for (const topic of this.#notes()) if (this.#hasHadGroup(topic)) this.#noted?.delete(topic);
     for (const topic of this.names().filter((name) => driver.queues.ownerOf(name) === undefined)) {
-      // The request fails at all nodes but the one that should be the owner.
+      // The request fails at all nodes but the node that should be the owner.
       new OwnerRequests(this.#parts).requireOwnership(topic).catch(() => undefined);
     }
   }
@@ -118,7 +121,7 @@ export class NewQueues {
     return (unlessCorrupted(() => views.topic(topic))?.count ?? 0) > 0;
   }
 
-  /** An empty topic may get jobs again, so its note stays until enough newer ones have displaced it. */
+  /** An empty topic may get jobs again, so its note stays until enough newer notes have displaced it. */
   #isObsolete(note: LocalEntry, store: KeyValueReader): boolean {
     const open = topicsIn(note).filter((topic) => !this.#hasHadGroup(topic));
     if (open.length === 0) return true;
@@ -140,7 +143,7 @@ function topicsIn(note: Pick<LocalEntry, 'body'>): string[] {
   return [jsonIn(note)].flat().filter((topic) => typeof topic === 'string');
 }
 
-/** Only a worker returns a result or waits for a time, so a message that asks for either is meant for one. */
+/** Only a worker returns a result or waits for a time, so a message that asks for either is meant for a worker. */
 function isJob({ headers }: Draft): boolean {
   return asksForResult(headers) || timeHeaders.some((name) => headers[name] !== undefined);
 }

@@ -13,13 +13,16 @@ const sliceSize = 4_096;
 /** A filter needs the message itself instead of its posting, which takes about this many times as long. */
 const filterCost = 16;
 /**
- * Messages that one walk compares with a filter, in about a second. Later ones count as waiting, so that a report comes
- * in time.
+ * Messages that one walk compares with a filter, in about a second. Later messages are treated as waiting, so that a
+ * report comes in time.
  */
 const maxFiltered = 50_000;
 
 export interface UnsettledMessage extends PostedMessage {
-  /** The filter of the group skips it, so it waits for nothing. The owner settles it when a worker asks for jobs. */
+  /**
+   * The filter of the group skips this message, so the message waits for nothing. The owner settles it when a worker
+   * asks for jobs.
+   */
   readonly isSkipped?: boolean;
 }
 

@@ -22,7 +22,9 @@ interface Worker {
  * forgotten.
  */
 const maxWorkers = 10_000;
-/** The most workers that a group's report names, so that a list of 100 groups stays small. Totals include all. */
+/**
+ * The most workers that a group's report names, so that a list of 100 groups stays small. Totals include all workers.
+ */
 const maxReported = 20;
 const keptSeconds = 60;
 /** Ended leases are counted under this name, which no principal has. Their workers are not known. */

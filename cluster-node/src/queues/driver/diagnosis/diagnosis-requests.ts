@@ -25,7 +25,7 @@ interface Parts extends DiagnosisParts {
 
 /**
  * Tells operators why jobs fail. It runs at the owner of a group, because that node has all confirmed records. The
- * methods throw like those of `WorkerRequests`.
+ * methods throw like the methods of `WorkerRequests`.
  */
 export class DiagnosisRequests {
   readonly #parts: Parts;

@@ -13,11 +13,11 @@ import type { PacedReads } from './paced-reads.ts';
 
 /** Entries that one page searches, in about a tenth of a second. All groups have their results in one topic. */
 const maxSearched = 5_000;
-/** Characters of a result in a list. A whole one can have 64 KiB. */
+/** Characters of a result in a list. A whole result can have 64 KiB. */
 const shownResult = 200;
 
 /**
- * Returns the jobs of a group whose ending is recorded, newest first. `isVisible` gets the id of each. Throws
+ * Returns the jobs of a group whose ending is recorded, newest first. `isVisible` gets the id of each job. Throws
  * `INVALID_CURSOR`.
  */
 export async function finishedJobs(
@@ -44,7 +44,7 @@ export async function finishedJobs(
   return { jobs, next: null };
 }
 
-/** Whether a result only repeats the previous one. A new owner writes a result again when a client reads it. */
+/** Whether a result only repeats the previous result. A new owner writes a result again when a client reads it. */
 function isRestated({ store, views }: DiagnosisParts, id: string, place: TopicPlace, result: JobResult): boolean {
   const previous = unlessCorrupted(() => {
     for (const other of resultPlaces(store, id)) {

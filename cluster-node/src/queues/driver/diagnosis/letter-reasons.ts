@@ -1,4 +1,4 @@
-/** Counts the dead letters of a group by their reasons, and finds the counted ones again. */
+/** Counts the dead letters of a group by their reasons, and finds the counted letters again. */
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type {
@@ -21,15 +21,15 @@ import type { PacedReads } from './paced-reads.ts';
 import { reasonPattern } from './reason-pattern.ts';
 
 /**
- * The dead letters that a summary has counted: those that `vector` covers, up to `last` in topic order. The place alone
- * would not do, because a letter from another node can arrive later and still come before it.
+ * The dead letters that a summary has counted: the letters that `vector` covers, up to `last` in topic order. The
+ * position `last` alone would not do, because a letter from another node can arrive later and still come before `last`.
  */
 interface LetterSnapshot {
   readonly vector: Vector;
   readonly last: TopicPlace;
 }
 
-/** Patterns that one summary counts, about 1 kB each. Letters with further ones count only for the total. */
+/** Patterns that one summary counts, about 1 kB each. Letters with additional patterns count only towards the total. */
 const maxCounted = 10_000;
 /** Patterns in a response: as many as an operator reads. */
 const maxReported = 20;
@@ -40,7 +40,7 @@ interface Range {
   readonly last?: TopicPlace;
 }
 
-/** `state` is that of the group that reads the dead letters. Corrupted letters are left out. */
+/** `state` is the state of the group that reads the dead letters. Corrupted letters are left out. */
 export async function summarizeLetters(
   parts: DiagnosisParts,
   reads: PacedReads,
@@ -111,7 +111,7 @@ async function* lettersIn(
   }
 }
 
-/** The text begins with a letter, so that no command takes it for an option. */
+/** The text begins with a letter, so that no command mistakes it for an option. */
 function encodeSnapshot({ vector, last }: LetterSnapshot): string {
   return `s~${cursorOf(last)}~${encodeToken(vector)}`;
 }

@@ -1,11 +1,14 @@
 import { stripVTControlCharacters } from 'node:util';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 
-/** Long reasons are cut off at places that depend on the length of their ids, so only their start is compared. */
+/** Long reasons are cut off at points that depend on the length of their ids, so only their start is compared. */
 const comparedCharacters = 120;
 
 const sealed = /^"gv1:[^"]+"$/;
-/** A terminal shows these as escapes, so a pattern that an operator copies from it would be another one. */
+/**
+ * A terminal shows these characters as escapes, so a pattern that an operator copies from the terminal would differ
+ * from the original.
+ */
 const controls = /[\p{Cc}\p{Bidi_Control}]/gu;
 const mailAddress = /[\w.+-]{1,64}@[\w-]+(?:\.[\w-]+)+/g;
 /** An HTTP status, which tells causes apart and is kept, or else any word. */

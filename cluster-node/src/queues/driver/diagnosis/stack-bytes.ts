@@ -6,7 +6,8 @@
  *      · worker u16 length + UTF-8 · reason u16 length + UTF-8 · stack in UTF-8, to the end
  * ```
  *
- * The key of the entry names the job. Results have their version in the second byte, so their readers skip these.
+ * The key of the entry names the job. Results have their version in the second byte, so their readers skip these
+ * records.
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';

@@ -12,7 +12,9 @@ import { parseReceipt } from '../requests/receipts.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { decodeStack, encodeStack, type StackRecord } from './stack-bytes.ts';
 
-/** Once a job has this many stacks, only those of its last attempts are stored. Further retries mostly fail alike. */
+/**
+ * Once a job has this many stacks, only the stacks of its last attempts are stored. Later retries mostly fail alike.
+ */
 const maxOfRetries = 10;
 /** The most stacks that a group keeps of one job. A repeated or replayed job can have any number of last attempts. */
 const maxOfJob = 20;
@@ -22,7 +24,7 @@ interface WriterParts extends DiagnosisParts {
   readonly node: Pick<QueueNode, 'append'>;
 }
 
-/** Stores one stack for each failed attempt. A worker can send a settlement again, also before it has a response. */
+/** Stores one stack per failed attempt. A worker can send a settlement again, also before it has a response. */
 export class StackWriter {
   readonly #parts: WriterParts;
   /** The deliveries whose stacks are being written, which the store does not show yet. */
@@ -64,7 +66,7 @@ export class StackWriter {
   }
 }
 
-/** Returns the stacks of the job `id`, newest first. Corrupted ones are left out. */
+/** Returns the stacks of the job `id`, newest first. Corrupted stacks are left out. */
 export function stacksOf({ store, views }: DiagnosisParts, group: string, id: string): (StackRecord & FailedAttempt)[] {
   const places = unlessCorrupted(() => [...resultPlaces(store, id)]) ?? [];
   return places.flatMap(({ origin, firstSeq, seq, hlc }) => {

@@ -20,7 +20,7 @@ interface Stored {
 
 /**
  * The most newer messages of a key that are read before each run of a repeated message, which takes some milliseconds.
- * Earlier runs have checked the older ones.
+ * Earlier runs have checked the older messages.
  */
 const maxNewer = 1_000;
 
@@ -35,8 +35,8 @@ export function isGone(stored: Stored, group: string, { origin, seq }: Place, ru
 }
 
 /**
- * Whether a newer message with the same key has replaced a repeated one for this group. This is how clients change or
- * end a repetition. If the newer message is identical, it replaces only the runs after its own publication, which is
+ * Whether a newer message with the same key has replaced a repeated message for this group. This is how clients change
+ * or end a repetition. If the newer message is identical, it replaces only the runs after its own publication, which is
  * where its own runs begin. If corrupted data hides the answer, the repetition continues, because ending it cannot be
  * undone.
  */
@@ -57,7 +57,7 @@ function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntr
 
 /**
  * Whether two messages have the same content. Of an archived or encrypted body, only the length is known here. Bodies
- * of equal length then count as equal, so that in doubt a run that was due takes place.
+ * of equal length then are treated as equal, so that in doubt a run that was due takes place.
  */
 function isUnchanged(a: LocalEntry, b: LocalEntry): boolean {
   const lengthOf = (entry: LocalEntry): number => (entry.body === undefined ? entry.bodyLength : entry.body.length);

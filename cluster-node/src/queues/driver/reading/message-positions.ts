@@ -43,7 +43,10 @@ export class MessagePositions implements MessageReader {
   readonly #recent: RecentMessages;
   readonly #onCorruption: (corruption: DataCorruption) => void;
   readonly #copies: CopyReader;
-  /** Whether the store had any hidden copy at the start of this read. Most have none, and need no search for copies. */
+  /**
+   * Whether the store had any hidden copy at the start of this read. Most stores have none, and need no search for
+   * copies.
+   */
   #hasCopies = false;
 
   constructor(
@@ -117,7 +120,7 @@ export class MessagePositions implements MessageReader {
     );
   }
 
-  /** Whether a message is hidden by another one of its topic, which is among `topics`. */
+  /** Whether a message is hidden by another message of its topic, which is among `topics`. */
   #isHiddenCopy(topics: readonly string[], { origin, firstSeq, seq }: PostedMessage): boolean {
     if (!isHidden(this.#reader, { origin, seq })) return false;
     const entry = unlessCorrupted(() => this.#entry(origin, firstSeq, seq), this.#onCorruption);
@@ -150,13 +153,13 @@ export class MessagePositions implements MessageReader {
       const position = this.#withCopies(topics, entry, next.get(origin) ?? this.#afterPrevious(topics, entry), filter);
       next.set(origin, seq + 1);
       positions.push(position);
-      // A scheduled message may wait for long, and a skipped one is never delivered, so neither stays in memory.
+      // A scheduled message may wait for long, and a skipped message is never delivered, so neither stays in memory.
       if (position.deliverAtMs > 0 || position.isSkipped === true) this.#recent.take(topics, position);
     }
     return { positions, reached };
   }
 
-  /** `from` is undefined if the message before in the same log is not known. */
+  /** `from` is undefined if the previous message in the same log is not known. */
   #positionOf(
     topics: readonly string[],
     message: PostedMessage,
@@ -221,8 +224,8 @@ export class MessagePositions implements MessageReader {
   }
 
   /**
-   * Returns a vector that covers every message before the last argument, which is the first one that was not returned.
-   * It need not cover all entries of other topics before that message.
+   * Returns a vector that covers every message before the last argument, which is the first message that was not
+   * returned. The vector need not cover all entries of other topics before that message.
    */
   #reached(after: Vector, positions: readonly MessagePosition[], { hlc }: PostedMessage): Vector {
     const reached = new Map(after);

@@ -20,7 +20,7 @@ const maxGroups = 1_000;
 /** What was committed for one group since the last read. */
 interface GroupMessages {
   readonly topics: readonly string[];
-  /** What the last read covered. The next one continues there, or has to read from the disk. */
+  /** What the last read covered. The next read continues there, or has to read from the disk. */
   reached: Vector;
   /** For each log, the entry after the last message of these topics, as far as it is known. */
   readonly next: Map<string, number>;
@@ -62,7 +62,9 @@ export class RecentMessages {
     }
   }
 
-  /** Call this when the end of a forked log was removed, so that reads do not cover entries that it no longer has. */
+  /**
+   * Call this when the end of a forked log was removed, so that reads do not cover entries that the log no longer has.
+   */
   logReplaced(origin: string): void {
     this.#grown.delete(origin);
     this.clear();

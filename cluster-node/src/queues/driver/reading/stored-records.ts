@@ -17,8 +17,8 @@ const pagePlans = 50;
 
 /**
  * Yields the records of the work queues on disk in pages, between which the node does other work. It may miss records
- * that are committed meanwhile. Throws `DataCorruption` if one cannot be read: without it, a settled message would
- * return. Ends early when `stop` is aborted.
+ * that are committed meanwhile. Throws `DataCorruption` if a record cannot be read: without that record, a settled
+ * message would return. Ends early when `stop` is aborted.
  */
 export function readQueueRecords(reader: KeyValueReader, stop: AbortSignal): AsyncGenerator<PlacedRecord[]> {
   return readPages(reader, queuesTopic, pageRecords, stop, ({ origin, seq, body }) => {
@@ -42,7 +42,7 @@ async function* readPages<Item>(
   for (let after: TopicPlace | undefined; !stop.aborted; await eventLoopRound()) {
     const places = walkForward(reader, topic, after).take(pageEntries).toArray();
     const items: Item[] = [];
-    // It checks each entry against the tree. A flipped bit could otherwise settle jobs that never ran.
+    // The cache checks each entry against the tree. A flipped bit could otherwise settle jobs that never ran.
     const segments = new SegmentCache(reader, nodeTreeHash);
     for (const { origin, firstSeq, seq } of places) {
       const entry = segments.entry(origin, firstSeq, seq)?.entry;

@@ -14,16 +14,18 @@ import {
 } from '../../../views/postings.ts';
 import type { Place } from '../../core/records/records.ts';
 
-/** After this many settled messages in a row, it is faster to look for the next one that is not settled. */
+/** After this many settled messages in a row, it is faster to look for the next message that is not settled. */
 const maxSettled = 512;
 
-/** Returns the sequence number of the first entry of a log, from a place on, that a group may not have settled. */
+/**
+ * Returns the sequence number of the first entry of a log, at or after a position, that a group may not have settled.
+ */
 export type SettledUntil = (place: Place) => number;
 
 /**
- * Like `walkTopics`, without the messages that are settled. Skips long ranges of them, such as those after a job
- * that waits for a year. `next` gets the entry after the previous message of each log, settled or not; it lacks the
- * logs for which that is not known.
+ * Like `walkTopics`, without the messages that are settled. Skips long ranges of them, such as those after a job that
+ * waits for a year. `next` gets the entry after the previous message of each log, settled or not; `next` has no entry
+ * for the logs for which that is not known.
  */
 export function* walkUnsettled(
   reader: KeyValueReader,
@@ -50,7 +52,10 @@ export function* walkUnsettled(
   }
 }
 
-/** Returns a place after `last` and before everything after it that is not settled; undefined if everything is. */
+/**
+ * Returns a position after `last` and before all later messages that are not settled; undefined if all later messages
+ * are settled.
+ */
 function nextUnsettled(
   reader: KeyValueReader,
   last: PostedMessage,
@@ -64,7 +69,7 @@ function nextUnsettled(
   return start !== undefined && start.hlc <= last.hlc ? last : start;
 }
 
-/** The messages of all these topics after a place, in topic order. */
+/** The messages of all these topics after a position, in topic order. */
 function* walkTopics(reader: KeyValueReader, topics: readonly string[], after: TopicPlace): Generator<PostedMessage> {
   const walks = topics.map((topic) => walkForward(reader, topic, after));
   const heads = walks.map((walk) => walk.next().value ?? undefined);
@@ -96,7 +101,7 @@ export function topicAmong(
 }
 
 /**
- * A place before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend
+ * A position before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend
  * within a log.
  */
 export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace | undefined {
@@ -115,10 +120,11 @@ export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace 
 
 /**
  * Returns how many entries of a log come before a clock value, considering only the first `size`. Corrupted entries
- * count only if a later, readable one comes before that value too.
+ * count only if a later, readable entry comes before that value too.
  */
 export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
-  // A check can cost a signature. If the two segments around the result are sound, the others make no difference.
+  // A check can cost a signature. If the two segments around the result are sound, the other segments make no
+  // difference.
   const count = searchByClock((seq) => readableFrom(reader, origin, seq, checkedIfPrunedRange), size, hlc);
   const around = [count - 1, count].filter((seq) => seq >= 0 && seq < size);
   if (around.every((seq) => unlessCorrupted(() => datedSegmentAt(reader, origin, seq)) !== undefined)) return count;
@@ -143,7 +149,7 @@ function searchByClock(segmentFrom: (seq: number) => Segment | undefined, size: 
   return Math.min(size, low);
 }
 
-/** Returns the segment with entry `seq` or, if that is corrupted, the next one that can be read. */
+/** Returns the segment with entry `seq` or, if that is corrupted, the next segment that can be read. */
 function readableFrom(
   reader: KeyValueReader,
   origin: string,

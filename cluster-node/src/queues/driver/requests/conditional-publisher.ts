@@ -29,11 +29,11 @@ interface ConditionalPublisherParts {
   readonly views: Pick<Views, 'vector'>;
   /** The number of voters. */
   readonly voters: number;
-  /** Applies the rules for new messages, and throws if one refuses it. */
+  /** Applies the rules for new messages, and throws if a rule refuses the message. */
   readonly admit: (author: string, message: ConditionalDraft) => Promise<AdmittedDraft>;
 }
 
-/** Takes the place of the version while a message is measured. */
+/** Stands in for the version while a message is measured. */
 const longestVersion = String(Number.MAX_SAFE_INTEGER);
 
 /** Serves conditional publishes at this node. */
@@ -45,8 +45,8 @@ export class ConditionalPublisher {
   }
 
   /**
-   * Throws `KEY_CHANGED` if the condition is false, `INVALID_ARGUMENT` if the idempotency key is that of another topic
-   * or key, the errors of a publish, and those of `WorkerRequests`: only the owner of the topic's slot can decide.
+   * Throws `KEY_CHANGED` if the condition is false, `INVALID_ARGUMENT` if the idempotency key belongs to another topic
+   * or key, the errors of a publish, and the errors of `WorkerRequests`: only the owner of the topic's slot can decide.
    */
   async publish(author: string, request: ConditionalPublication): Promise<PublishIfResponse> {
     const { owner } = this.#parts;

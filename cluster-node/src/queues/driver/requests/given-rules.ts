@@ -45,7 +45,7 @@ function givenOrder(isOrdered: boolean | undefined, acrossAuthors: boolean | und
   return { ...definedOnly({ isOrdered }), ...(ends && { isOrderedAcrossAuthors: undefined }) };
 }
 
-/** Returns those of the `addedSettings` that a request turns on. */
+/** Returns the `addedSettings` that a request turns on. */
 export function addedSettingsIn(settings: Settings): AddedSetting[] {
   const names = Object.keys(addedSettings) as AddedSetting[];
   return names.filter((name) => (settings[name] ?? false) !== false);

@@ -30,7 +30,7 @@ export interface JobControlParts {
 /** How often a request that waits for cancellations checks that this node still owns the group, in milliseconds. */
 const ownerCheckMs = 2_000;
 
-/** Serves the requests about single jobs at this node. The methods throw like those of `WorkerRequests`. */
+/** Serves the requests about single jobs at this node. The methods throw like the methods of `WorkerRequests`. */
 export class JobControlRequests {
   readonly #parts: JobControlParts;
   readonly #cancellations: RecentCancellations;

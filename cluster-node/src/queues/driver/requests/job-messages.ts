@@ -14,15 +14,15 @@ export interface JobMessagesParts {
   readonly recent: Pick<RecentMessages, 'take'>;
 }
 
-/** What is on disk in the place of a message; undefined if it was erased. */
+/** What is on disk at the position of a message; undefined if it was erased. */
 export type Found<Entry extends StoredEntry> = Entry | 'damaged' | undefined;
 
 /** Reads the messages that are being delivered: from memory, the disk or the archive. */
 export class JobMessages {
   readonly #parts: JobMessagesParts;
   /**
-   * True from a failed fetch until the next successful one. Workers do not wait for the archive then, so that they get
-   * the other messages.
+   * True from a failed fetch until the next successful fetch. Workers do not wait for the archive then, so that they
+   * get the other messages.
    */
   #isArchiveDown = false;
 
@@ -30,7 +30,7 @@ export class JobMessages {
     this.#parts = parts;
   }
 
-  /** Returns as many of the messages, from the first one on, as fit into one response: at least one. */
+  /** Returns as many of the messages, counted from the first message, as fit into one response: at least one. */
   async read(topics: readonly string[], places: readonly Place[]): Promise<readonly Found<CompleteEntry>[]> {
     const found: Found<StoredEntry>[] = [];
     let bytes = 0;

@@ -19,7 +19,7 @@ const noJobReasons = {
 } as const;
 
 export interface FoundJob extends JobQuery {
-  /** The ids of all its copies. Workers may know the job by any of them. */
+  /** The ids of all copies of the job. Workers may know the job by any of these ids. */
   readonly ids: readonly string[];
 }
 

@@ -15,7 +15,7 @@ interface OwnerRequestsParts {
 const ownerWaitMs = 2_000;
 /**
  * Time between two attempts of a request that found no owner, at first and at most: the first owner of a group needs
- * some milliseconds, a new one seconds.
+ * some milliseconds, and a takeover needs seconds.
  */
 const firstRetryMs = 5;
 const retryMs = 100;
@@ -95,7 +95,7 @@ export class OwnerRequests {
     }
   }
 
-  /** Gives the group an owner if it has none, and throws `NOT_OWNER` if that is another node. */
+  /** Gives the group an owner if the group has no owner, and throws `NOT_OWNER` if the owner is another node. */
   async requireOwnership(group: string): Promise<void> {
     // An empty request changes nothing.
     await this.confirmed({ type: 'extend', group, receipts: [] });
@@ -109,8 +109,8 @@ export class OwnerRequests {
   }
 
   /**
-   * The node that should own a group has to be the first to claim it: if another one did, the group would change its
-   * owner immediately, and its workers would wait for two seconds.
+   * The node that should own a group has to be the first to claim it: if another node claimed it first, the group would
+   * change its owner immediately, and its workers would wait for two seconds.
    */
   #requireFirstOwner(group: string): void {
     const { driver } = this.#parts;
@@ -158,7 +158,7 @@ export class OwnerRequests {
     }
   }
 
-  /** Returns the name of the node with the origin of an owner, unless it is this one or not alive. */
+  /** Returns the name of the node with the origin of an owner, unless that node is this node, or is not alive. */
   #otherOwner(origin: string | undefined): string | undefined {
     const { driver, node } = this.#parts;
     const name = node.members().find((member) => member.origin === origin && member.state === 'alive')?.name;

@@ -5,8 +5,8 @@ import { agingBy, type Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
 
 /**
- * The most groups whose cancellations are kept. Workers of further groups notice a cancellation when they next extend
- * their lease.
+ * The most groups whose cancellations are kept. Workers of additional groups notice a cancellation when they next
+ * extend their lease.
  */
 const maxGroups = 1_000;
 /**
@@ -33,8 +33,8 @@ export class RecentCancellations {
   }
 
   /**
-   * Returns the cancellations with a higher token than `after`. If there are none, waits for one for `waitMs`, or until
-   * a signal is aborted.
+   * Returns the cancellations with a higher token than `after`. If there are none, waits for a cancellation for
+   * `waitMs`, or until a signal is aborted.
    */
   async after(group: string, after: bigint, waitMs: number, signals: readonly AbortSignal[]): Promise<Cancellation[]> {
     const find = () => (this.#byGroup.get(group) ?? []).filter(({ fencingToken }) => BigInt(fencingToken) > after);

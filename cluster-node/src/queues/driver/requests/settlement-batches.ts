@@ -10,9 +10,9 @@ interface Batch {
 }
 
 /**
- * Settles the jobs of several workers together if their requests arrived in one batch, even those of different callers,
- * which `respondToEach` serves separately. They then share one record in the log, and a record costs more than a
- * settlement in it. This delays no request.
+ * Settles the jobs of several workers together if their requests arrived in one batch, even requests of different
+ * callers, which `respondToEach` serves separately. The settlements then share one record in the log, and a record
+ * costs more than a settlement in it. This delays no request.
  */
 export class SettlementBatches {
   readonly #settle: Settle;
@@ -25,7 +25,7 @@ export class SettlementBatches {
 
   async settle(group: string, settlements: readonly Settlement[]): Promise<SettlementResult[]> {
     const open = this.#open.get(group);
-    // A record has room for the settlements of the longest request.
+    // A record has space for the settlements of the longest request.
     const hasRoom = open !== undefined && open.settlements.length + settlements.length <= limits.leasedJobs;
     const batch = hasRoom ? open : this.#begin(group);
     const from = batch.settlements.length;

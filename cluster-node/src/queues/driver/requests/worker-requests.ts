@@ -54,13 +54,13 @@ import { SettlementBatches } from './settlement-batches.ts';
 export interface LeaseWait {
   /** Maximum number of jobs to return. */
   readonly count: number;
-  /** Time to wait for the first. */
+  /** Time to wait for the first job. */
   readonly waitMs: number;
   /** Aborted when the worker has disconnected. */
   readonly signal: AbortSignal;
   /**
    * The id of the request, to which `abandon` can refer. If workers share the request, it has an id for each of them,
-   * and the jobs are in the order of these.
+   * and the jobs are in the order of these ids.
    */
   readonly calls?: readonly string[] | undefined;
 }
@@ -77,7 +77,8 @@ export interface WorkerRequestsParts extends JobMessagesParts {
 
 /**
  * The work queues of a node for the HTTP layer. Only the owner of a group can serve it: the methods throw `NOT_OWNER`
- * with its name, `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
+ * with the owner's name, `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no
+ * owner.
  */
 export class WorkerRequests {
   readonly control: JobControlRequests;
@@ -169,7 +170,7 @@ export class WorkerRequests {
       for (const delivery of deliveries.slice(0, signal.aborted ? 0 : stored.length)) {
         const job = this.#jobOf(group, delivery, stored[used++]);
         if (job !== undefined) jobs.push(job);
-        // Jobs are matched with `calls` by position. After a missing job, the next would go to a worker that cannot
+        // Jobs are matched with `calls` by position. After a missing job, the next job would go to a worker that cannot
         // abandon it.
         else if (calls.length > 1) break;
       }
@@ -235,11 +236,12 @@ export class WorkerRequests {
     return this.#parts.driver.jobChanges.wait(group, after, waitMs, AbortSignal.any([signal, this.#stop.signal]));
   }
 
-  /** Takes back the jobs of requests whose responses have reached no worker, and ends those that still wait. */
+  /** Takes back the jobs of requests whose responses have reached no worker, and ends the requests that still wait. */
   async abandon(group: string, calls: readonly string[]): Promise<void> {
     const { driver } = this.#parts;
     await this.#owner.confirmed({ type: 'abandon', group, calls });
-    // If this node is cut off, the next owner may know the leases but not their release. The BFF has to tell it too.
+    // If this node is cut off, the next owner may know the leases but not their release. The BFF has to tell the next
+    // owner too.
     if (!driver.queues.mayDeliver(group, driver.now().monotonicMs)) throw noQuorum(driver);
   }
 
@@ -262,7 +264,7 @@ export class WorkerRequests {
    * Removes a group; repeating that succeeds. Throws `NO_GROUP` if it never existed, as other methods do afterwards.
    */
   async remove(group: string, requireCaller?: () => void): Promise<void> {
-    // A new queue is listed like a group. It has to become one before it can be removed.
+    // A new queue is listed like a group. The queue has to become a group before it can be removed.
     if (this.#parts.newQueues.names().includes(group)) await this.define(group, {}, () => false, requireCaller);
     await this.#owner.confirmed({ type: 'remove', group }, requireCaller);
   }
@@ -306,7 +308,7 @@ export class WorkerRequests {
     return response.type === 'jobs' ? response.states : [];
   }
 
-  /** Any voter can become the owner of a group, and one of an earlier release would not follow this setting. */
+  /** Any voter can become the owner of a group, and a voter of an earlier release would not follow this setting. */
   async #requireKnownToVoters(name: AddedSetting): Promise<void> {
     const old = await this.#parts.driver.voters.lacking(name);
     if (old.length === 0) return;
@@ -316,7 +318,7 @@ export class WorkerRequests {
     );
   }
 
-  /** Returns jobs to the group, because their worker has disconnected or its response has no room for them. */
+  /** Returns jobs to the group, because their worker has disconnected or its response has no space for them. */
   #release(group: string, deliveries: readonly Delivery[]): void {
     if (deliveries.length === 0) return;
     const settlements = deliveries.map((receipt) => ({ receipt, outcome: { kind: 'release' } }) as const);

@@ -6,11 +6,12 @@ import type { Place } from '../../core/records/records.ts';
 import type { Survey } from '../voters.ts';
 
 /**
- * How long the responses of the voters count, in milliseconds. A node that is cut off for longer may miss a new group.
+ * How long the responses of the voters stay valid, in milliseconds. A node that is cut off for longer may miss a new
+ * group.
  */
 const validMs = 10_000;
 /**
- * Least time between two questions to the voters, in milliseconds. Under load, a small size limit always has newer
+ * Minimum time between two questions to the voters, in milliseconds. Under load, a small size limit always has newer
  * messages to erase, and would cause one question after another.
  */
 const pauseMs = 500;
@@ -40,11 +41,11 @@ export class CheckedWork implements UnfinishedWork {
   readonly #parts: CheckedWorkParts;
   /** The last check for which this node has everything that enough voters had. */
   #passed: Check | undefined;
-  /** A later check, for which this node still lacks entries. */
+  /** A later check, for which this node is still missing entries. */
   #open: Check | undefined;
   /** The time of the first check since `#passed` for which entries were missing. */
   #behindSinceMs: number | undefined;
-  /** Whether `isNeeded` has kept a message only for lack of a check. The voters are asked only then. */
+  /** Whether `isNeeded` has kept a message only because no check had passed. The voters are asked only then. */
   #wasUnsure = false;
 
   constructor(parts: CheckedWorkParts) {

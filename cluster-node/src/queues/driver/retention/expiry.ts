@@ -54,7 +54,9 @@ export class Expiry implements UnfinishedWork {
     return (await Promise.all(counts)).some((count) => count > 0);
   }
 
-  /** Returns the messages for one write. Those that a worker is processing will stay, so their bytes do not count. */
+  /**
+   * Returns the messages for one write. Messages that a worker is processing will stay, so their bytes do not count.
+   */
   #firstOf(group: string, places: readonly Place[]): Place[] {
     const first = places.slice(0, maxMessages);
     let bytes = 0;

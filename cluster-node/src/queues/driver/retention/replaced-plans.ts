@@ -11,7 +11,7 @@ import { planIn } from '../../core/plans/plan-bytes.ts';
 /** Plans contain messages, which users may erase. So they are kept for far less time than other records. */
 const keepMs = 60_000;
 
-/** The plans of conditional publishes that later ones have replaced. */
+/** The plans of conditional publishes that later plans have replaced. */
 export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean, keys: KeyReader): ExpiringRecords {
   return {
     name: 'plans',
@@ -23,11 +23,11 @@ export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean, keys: K
     beforeErasing: (entry, { batch }) => {
       const plan = planIn(entry);
       if (plan === undefined || plan.messages.length === 0) return;
-      // The plan has copies of its messages, which their erasure would not find in the archive. So it has to leave the
-      // archive too, where no member needs it.
+      // The plan contains copies of its messages, and an erasure of those messages would not find these copies in the
+      // archive. So the plan has to leave the archive too, where no member needs it.
       noteUrgent(batch, entry);
-      // An erasure that came after the plan may concern one of its messages. Its wipe of this node's files has missed
-      // the copy in the plan, so another wipe is needed.
+      // An erasure that came after the plan may concern one of its messages. That erasure's wipe of this node's files
+      // has missed the copy in the plan, so another wipe is needed.
       const mayBeErased = hlcMs(newestHlc(batch, erasuresTopic)) > hlcMs(plan.hlc) - maxForwardMs;
       if (mayBeErased && !isStillStored(plan, keys)) noteOwnRemains(batch, entry.origin, entry.seq);
     },
@@ -36,7 +36,7 @@ export function replacedPlans(isReplaced: (plan: StoredPlan) => boolean, keys: K
   };
 }
 
-/** Whether no message of a plan was erased. It then needs no wipe, which would delay the wipes for erasures. */
+/** Whether no message of a plan was erased. The plan then needs no wipe, which would delay the wipes for erasures. */
 function isStillStored(plan: StoredPlan, keys: KeyReader): boolean {
   // A message after `latest` does not count: it may have reused the idempotency key, even while a repeated plan was
   // still valid.

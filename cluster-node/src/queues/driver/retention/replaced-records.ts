@@ -4,8 +4,8 @@ import { decodeRecord } from '../../core/records/record-bytes.ts';
 import type { PlacedRecord } from '../../core/records/records.ts';
 
 /**
- * The records of work queues that checkpoints have replaced, and refusals whose time has passed. Without them, the
- * internal topic only grows with the work that is open.
+ * The records of work queues that checkpoints have replaced, and refusals whose time has passed. Once these are erased,
+ * the internal topic grows only with the work that is open.
  */
 export function replacedRecords(isReplaced: (record: PlacedRecord) => boolean): ExpiringRecords {
   return {

@@ -11,16 +11,16 @@ export interface StalledWorkParts {
   readonly told: UnfinishedWork;
   /** What the groups need, after asking the voters whether this node knows all of them. */
   readonly checked: UnfinishedWork;
-  /** Whether this node is behind without room to copy. */
+  /** Whether this node is behind without free space to copy other nodes' logs. */
   isStalled(): boolean;
   /** Asks the other members what they have of a log. Undefined if nodes do not call each other. */
   poll(origin: string, from: number): Promise<Poll> | undefined;
 }
 
 /**
- * Lets retention free the disk of a node that has no room to copy the logs of others. Such a node cannot learn of new
- * groups or settlements, and would wait for them for ever. So it has the voters tell their groups, and takes an
- * expired job for settled once another member has erased it.
+ * Lets retention free the disk of a node that has no space to copy the logs of other nodes. Such a node cannot learn of
+ * new groups or settlements, and would wait for them forever. So the node asks the voters for their groups, and treats
+ * an expired job as settled once another member has erased that job.
  */
 export function unlessStalled({ told, checked, isStalled, poll }: StalledWorkParts): UnfinishedWork {
   /** The jobs that another member has erased. Retention may visit many other topics before it returns to them. */

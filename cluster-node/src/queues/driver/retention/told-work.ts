@@ -9,8 +9,8 @@ export interface ToldWorkParts extends CheckedWorkParts {
 }
 
 /**
- * `CheckedWork` for a node that has no room to copy what the voters have. They tell it their groups instead, and it
- * takes every message for a job if its topic has a group or a replay that it does not know.
+ * `CheckedWork` for a node that has no space to copy what the voters have. The voters report their groups instead. The
+ * node treats every message as a job if the message's topic has a group or a replay that the node does not know.
  */
 export function toldWork({ work, ownGroups, survey, ...parts }: ToldWorkParts): UnfinishedWork {
   let unknownTopics = new Set<string>();

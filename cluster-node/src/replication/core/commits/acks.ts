@@ -7,7 +7,7 @@ export interface AwaitedPublish {
   readonly ticket: number;
   /** The positions of its new messages. */
   readonly placements: readonly Placement[];
-  /** The last message in each log. A node that has it also has everything before it. */
+  /** The last message in each log. A node that has this message also has all earlier entries of that log. */
   readonly last: readonly LogPosition[];
   readonly acks: number;
   readonly deadlineMs: number;
@@ -15,10 +15,10 @@ export interface AwaitedPublish {
   readonly keyedHlc: bigint | undefined;
 }
 
-/** A publish that is flushed on this node and, if requested, on others. */
+/** A publish that is flushed on this node and, if requested, on other nodes. */
 export interface SettledPublish {
   readonly publish: AwaitedPublish;
-  /** Number of nodes that reported all of it as flushed, this node included. */
+  /** Number of nodes that reported all messages of the publish as flushed, this node included. */
   readonly heldBy: number;
   /** False if its timeout passed first. */
   readonly acknowledged: boolean;
@@ -36,8 +36,8 @@ export interface Cluster {
 }
 
 /**
- * A publish that waits for other nodes. `acknowledgedAtMs` is when `acks` nodes were first found to have it, and
- * undefined until then. The wait of at most `maxKeyWaitMs` starts at that time.
+ * A publish that waits for other nodes. `acknowledgedAtMs` is when `acks` nodes were first found to have the publish,
+ * and undefined until then. The wait of at most `maxKeyWaitMs` starts at that time.
  */
 interface Waiting {
   readonly publish: AwaitedPublish;
@@ -47,13 +47,13 @@ interface Waiting {
 /**
  * Longest wait, after enough nodes have the messages, for peers to report whether they have earlier messages with the
  * same idempotency keys, in milliseconds. Live nodes report within a few milliseconds. A node that has just died never
- * does; it counts as suspect after about this time, which also ends the wait.
+ * reports; it becomes suspect after about this time, which also ends the wait.
  */
 const maxKeyWaitMs = 2_000;
 
 /**
  * Tracks publishes until their write concern is met. A peer counts only once its own vector covers the entries. Sending
- * them to it proves nothing. The publisher limits how many publishes wait.
+ * the entries to a peer proves nothing. The publisher limits how many publishes wait.
  */
 export class AckTracker {
   #waiting: Waiting[] = [];
@@ -63,7 +63,7 @@ export class AckTracker {
     this.#waiting.push({ publish, acknowledgedAtMs: undefined });
   }
 
-  /** Ends all waits, because this node is stopping and would not receive further reports. */
+  /** Ends all waits, because this node is stopping and would not receive any more reports. */
   close(): void {
     this.#isClosed = true;
   }

@@ -1,11 +1,11 @@
 /**
  * Time to wait for responses of all peers, in milliseconds. After that, the node writes if the responses so far allow
- * it, because some peers may be gone for good.
+ * it, because some peers may be gone permanently.
  */
 const timeoutMs = 2_000;
 /**
- * Replaces `timeoutMs` after this process was suspended. It is longer, because peers may reject this process if a copy
- * of it was started in the meantime.
+ * Replaces `timeoutMs` after this process was suspended. This time is longer, because peers may reject this process if
+ * a copy of the process was started in the meantime.
  */
 const wakeTimeoutMs = 10_000;
 /** Time after which a request without a response is repeated, in milliseconds. */
@@ -19,8 +19,8 @@ interface SizeRequest {
 }
 
 /**
- * Prevents a node from writing before it knows that its own log is complete. A disk restored from a backup lacks the
- * newest entries. Writing would reuse their sequence numbers and fork the log. So the node first asks its peers how
+ * Prevents a node from writing before it knows that its own log is complete. A disk restored from a backup is missing
+ * the newest entries. Writing would reuse their sequence numbers and fork the log. So the node first asks its peers how
  * much of its log they have. Only responses to these requests count, because other messages may be old or replayed.
  *
  * This protects only while the peers are reachable. A node that can tell that it is a copy takes a new origin instead
@@ -57,8 +57,8 @@ export class AmnesiaGuard {
 
   /**
    * Stops writes after this process was suspended, because a copy of it may have been started in the meantime. Peers
-   * respond only if they do not know of a copy, so responses from half of them are enough. A node that has not
-   * written yet may also lack entries, so it still needs all that it needed before.
+   * respond only if they do not know of a copy, so responses from half of them are enough. A node that has not written
+   * yet may also be missing entries, so it still needs all the responses that it needed before.
    */
   close(): void {
     this.#requests.clear();
@@ -76,8 +76,8 @@ export class AmnesiaGuard {
   }
 
   /**
-   * Whether the peers should be checked now. While many requests are open, they should not: in a cluster of a thousand
-   * nodes, each of a thousand responses would cause a check of a thousand members.
+   * Whether the peers should be checked now. While many requests are open, the peers should not be checked: in a
+   * cluster of a thousand nodes, each of a thousand responses would cause a check of a thousand members.
    */
   isDue(nowMs: number): boolean {
     return !this.#isOpen && (this.#openRequests(nowMs) <= maxOpenRequests / 2 || nowMs >= (this.#deadlineMs ?? nowMs));
@@ -91,13 +91,15 @@ export class AmnesiaGuard {
       return !this.#responded.has(peer) && (request === undefined || !isOpenRequest(request, nowMs));
     });
     const room = Math.max(0, maxOpenRequests - this.#openRequests(nowMs));
-    // Peers take turns. Otherwise those that never respond would take all the room.
+    // Peers take turns. Otherwise peers that never respond would use up `maxOpenRequests`.
     const askedMs = (peer: string): number => this.#requests.get(peer)?.sentAtMs ?? Number.MIN_SAFE_INTEGER;
     const chosen = new Set(open.toSorted((a, b) => askedMs(a) - askedMs(b)).slice(0, room));
     return open.filter((peer) => chosen.has(peer));
   }
 
-  /** Returns the id of the request that `peer` has not responded to. A repetition keeps it, so late responses count. */
+  /**
+   * Returns the id of the request that `peer` has not responded to. A repetition keeps the id, so late responses count.
+   */
   unanswered(peer: string): number | undefined {
     return this.#requests.get(peer)?.requestId;
   }

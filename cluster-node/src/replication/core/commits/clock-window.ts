@@ -12,8 +12,8 @@ interface Write {
 }
 
 /**
- * Moves the clock past the floors of writes that are about to get their clock values together, as far as it may go.
- * Returns the writes whose values could still be outside their windows. These must not be written.
+ * Moves the clock past the floors of writes that are about to get their clock values together, as far as the clock may
+ * go. Returns the writes whose values could still be outside their windows. These writes must not be written.
  */
 export function outsideWindows<One extends Write>(writes: readonly One[], clock: HybridClock, wallMs: number): One[] {
   if (writes.every(({ window }) => window === undefined)) return [];

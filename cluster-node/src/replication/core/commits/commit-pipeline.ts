@@ -3,23 +3,23 @@ import type { CheckedSegment } from '../../../store/log-store.ts';
 import type { PlacedPublish, Writer } from './writer.ts';
 
 /**
- * Maximum number of commits in progress: one is flushed while the next is written. More would only split groups that
- * could share an fsync.
+ * Maximum number of commits in progress: one commit is flushed while the next is written. More commits would only split
+ * groups that could share an fsync.
  */
 const maxInFlight = 2;
 /**
- * While a commit is in progress, the next one waits for at least this many bytes. A write costs as much CPU time
- * as some 10 KB of messages.
+ * While a commit is in progress, the next commit waits for at least this many bytes. A write costs as much CPU time as
+ * some 10 KB of messages.
  */
 const worthwhileBytes = 16 * 1024;
-/** Maximum size of a commit. It limits how long a small publish waits behind a large one. */
+/** Maximum size of a commit. It limits how long a small publish waits behind a large publish. */
 const maxCommitBytes = 4 * 1024 * 1024;
 
 interface PendingCommit {
   readonly commitId: number;
   readonly segments: readonly CheckedSegment[];
   readonly placed: readonly PlacedPublish[];
-  /** Of the segments from peers. */
+  /** The bytes of the segments from peers. */
   readonly foreignBytes: number;
   /** For each log, its size after its first segment in this commit. */
   readonly firstSizes: ReadonlyMap<string, number>;
@@ -76,8 +76,8 @@ export class CommitPipeline {
   }
 
   /**
-   * Returns the next commit. Returns undefined if there is nothing to commit, enough commits are in progress, or one
-   * has failed. Segments of this node's own log are included only if it `mayWrite`.
+   * Returns the next commit. Returns undefined if there is nothing to commit, enough commits are in progress, or a
+   * commit has failed. Segments of this node's own log are included only if it `mayWrite`.
    */
   next(wallMs: number, mayWrite: boolean): { commitId: number; segments: readonly CheckedSegment[] } | undefined {
     if (this.isHalted || this.#inFlight.length >= maxInFlight || this.#mayGrow()) return undefined;
@@ -102,8 +102,9 @@ export class CommitPipeline {
   }
 
   /**
-   * Drops all commits after one has failed, because later ones build on it. Returns the tickets of the lost publishes,
-   * none of which has been acknowledged. No commits follow until `resume`, because a dropped one can still succeed.
+   * Drops all commits after a commit has failed, because later commits build on the failed commit. Returns the tickets
+   * of the lost publishes, none of which has been acknowledged. No commits follow until `resume`, because a dropped
+   * commit can still succeed.
    */
   failed(): number[] {
     const placed = this.#inFlight.flatMap(({ placed }) => placed);
@@ -123,7 +124,7 @@ export class CommitPipeline {
     return this.#dropped !== undefined;
   }
 
-  /** Whether it is halted, and all dropped commits have ended. */
+  /** Whether the pipeline is halted, and all dropped commits have ended. */
   get mayResume(): boolean {
     return this.#dropped?.size === 0;
   }
