@@ -2,7 +2,7 @@ import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 
 /**
- * The time until a task's next step: so many milliseconds, or its `everyMs` if undefined. `more` means that work is
+ * The time until a task's next step: a number of milliseconds, or its `everyMs` if undefined. `more` means that work is
  * left, and pauses for as long as the step took, so that the task takes at most half of the time.
  */
 export type Pause = number | 'more' | undefined;
@@ -12,9 +12,9 @@ export type Hurry = (afterMs: number) => void;
 
 /** Work that a node repeats in the background. `start/upkeep.ts` lists all of it. */
 export interface Task {
-  /** What it does, such as "packing the database". The log says that this has failed. */
+  /** What the task does, such as "packing the database". After a failure, the log line says that this has failed. */
   readonly name: string;
-  /** Time between two steps, in milliseconds. It is also the default of the next two. */
+  /** Time between two steps, in milliseconds. It is also the default of `firstMs` and `retryMs`. */
   readonly everyMs: number;
   readonly firstMs?: number;
   /** Time after a step that has failed. */
@@ -26,12 +26,12 @@ export interface Task {
 }
 
 /**
- * Pauses of at least this many milliseconds end at the nearest multiple of it. An idle node then wakes once for all its
- * tasks, and waking takes more CPU time than their steps.
+ * Pauses of at least this many milliseconds end at the nearest multiple of this number. An idle node then wakes once
+ * for all its tasks, and waking takes more CPU time than their steps.
  */
 const beatMs = 1_000;
 
-/** Runs the steps of tasks until it stops, never two of one task at the same time. */
+/** Runs the steps of tasks until it stops, never two steps of one task at the same time. */
 export class Scheduler {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -63,7 +63,7 @@ export class Scheduler {
 
   #hurry(task: Task, afterMs: number): void {
     const isWaiting = this.#timers.has(task);
-    // Otherwise frequent events would put the step off for ever.
+    // Otherwise frequent events would put the step off forever.
     if (isWaiting && this.#hurried.has(task)) return;
     this.#hurried.set(task, afterMs);
     if (isWaiting) this.#schedule(task, afterMs);

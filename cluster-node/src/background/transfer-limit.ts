@@ -17,7 +17,7 @@ export class TransferLimit {
   #timer: Timer;
   #bytes = 0;
 
-  /** Bytes beyond `maxBytes` earn no time, or the other side could send for ever. */
+  /** Bytes beyond `maxBytes` earn no time, because otherwise the other side could send forever. */
   constructor(clock: Pick<Clock, 'setTimer'>, limitMs: number, maxBytes = maxPeerBytes) {
     const controller = new AbortController();
     const abort = (): void => controller.abort(new DOMException('it took too long', 'TimeoutError'));

@@ -5,13 +5,13 @@ import type { LogPosition } from '../log/log-position.ts';
 import type { OriginSize } from '../network/wire/messages.ts';
 import { closingIn } from './closing-record.ts';
 
-/** A record that closes logs, once this node has all that it closes. */
+/** A record that closes logs. It becomes usable once this node has all entries that it closes. */
 interface Closing {
   readonly writer: string;
   readonly seq: number;
   readonly previous: Closing | undefined;
   readonly logs: readonly OriginSize[];
-  /** Logs in this closing and all before it. */
+  /** Logs in this closing and all earlier closings. */
   readonly count: number;
 }
 
@@ -22,10 +22,10 @@ export type NewestClosing = Readonly<OriginSize>;
 export type SizeOf = (origin: string) => number;
 
 /**
- * The logs of nodes that are gone. Vectors name them together, by the last record of a chain in which each record
- * closes some more. So the length of vectors depends on the number of nodes, not on how many have been replaced.
+ * The logs of nodes that are gone. Vectors name these logs together, by the last record of a chain in which each record
+ * closes some more logs. So the length of vectors depends on the number of nodes, not on how many have been replaced.
  *
- * Closing a log does not end it: a closing only says how many entries it had. If its node returns and writes more,
+ * Closing a log does not end it: a closing only says how many entries the log had. If its node returns and writes more,
  * vectors name the log again. Therefore nothing depends on whether the node is really gone, and two nodes that write
  * closings at the same time do no harm.
  */
@@ -42,7 +42,7 @@ export class ClosedLogs {
   /** What the longest chain closes, in its order. */
   #sizes = new Map<string, number>();
   #newest: NewestClosing | undefined;
-  /** This node's own closings that no other node has yet, and how much of its log others have. */
+  /** This node's own closings that no other node has yet, and how much of its log other nodes have. */
   #uncopied: Closing[] = [];
   #copied: { readonly writer: string; readonly size: number } | undefined;
 
@@ -69,7 +69,7 @@ export class ClosedLogs {
     for (const entry of entries) this.#add(entry);
   }
 
-  /** Notes the entries of a segment that was committed. */
+  /** Call this with the entries of each committed segment. */
   committed(origin: string, entries: readonly (LocalEntry | undefined)[]): void {
     for (const entry of entries) if (entry?.topic === closedLogsTopic) this.#add(entry);
     this.#retry(origin);
@@ -104,9 +104,9 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns the vector without logs that its closing covers, if that is the newest one and no other. A log that is then
-   * missing has been read as far as `closed` says. Returns undefined for vectors with other closings that this node
-   * knows.
+   * Returns the vector without logs that its closing covers, if the vector's only closing is the newest closing. A log
+   * that is then missing has been read as far as `closed` says. Returns undefined for vectors with other closings that
+   * this node knows.
    */
   withNewest(vector: Vector): Map<string, number> | undefined {
     const rest = new Map<string, number>();
@@ -135,8 +135,8 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns logs in the order in which readers should get them: closed ones first, in the order of the closings. A
-   * vector in the middle of them then names few logs.
+   * Returns logs in the order in which readers should get them: closed logs first, in the order of the closings. A
+   * vector in the middle of the closed logs then names few logs.
    */
   inOrder<Log extends { readonly origin: string }>(logs: readonly Log[]): readonly Log[] {
     if (this.#sizes.size === 0) return logs;
@@ -146,9 +146,9 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns the closing that the next one of `writer` continues, and what is closed up to there. The later of two
-   * closings of one writer must cover the earlier one, because tokens are combined by taking the higher number. Returns
-   * undefined while an earlier one cannot be used, because this node has lost some of what it closes.
+   * Returns the closing that the next closing of `writer` continues, and what is closed up to there. The later of two
+   * closings of one writer must cover the earlier closing, because tokens are combined by taking the higher number.
+   * Returns undefined while an earlier closing cannot be used, because this node has lost some of what it closes.
    */
   continuedBy(writer: string): { readonly previous: LogPosition | undefined; readonly closed: Vector } | undefined {
     if (this.#waiting.values().some((entries) => entries.some(({ origin }) => origin === writer))) return undefined;
@@ -159,8 +159,9 @@ export class ClosedLogs {
   }
 
   /**
-   * Notes that other nodes have the first `size` entries of this node's own log, that of `writer`. Vectors name its
-   * closings only up to there: if its disk were lost, no node would understand the tokens of its clients.
+   * Records that other nodes have the first `size` entries of this node's own log, whose origin is `writer`. Vectors
+   * name this node's closings only up to that size: otherwise, if this node's disk were lost, no node would understand
+   * the tokens of its clients.
    */
   copied(writer: string, size: number): void {
     this.#copied = { writer, size };
@@ -233,12 +234,12 @@ function placeOf(closing: Closing | undefined): LogPosition | undefined {
   return closing && { origin: closing.writer, seq: closing.seq };
 }
 
-/** Every node prefers the same one of two chains. */
+/** Every node prefers the same chain. */
 function isLonger(a: Closing, b: Closing): boolean {
   return a.count === b.count ? a.writer < b.writer : a.count > b.count;
 }
 
-/** The closing and all before it, the last one first. */
+/** The closing and all earlier closings of its chain, the latest first. */
 function* chainOf(closing: Closing | undefined): Generator<Closing> {
   for (let one = closing; one !== undefined; one = one.previous) yield one;
 }
@@ -247,7 +248,7 @@ function* allIn(closing: Closing | undefined): Generator<OriginSize> {
   for (const { logs } of chainOf(closing)) yield* logs;
 }
 
-/** What these closings close, in their order. A later one can name a log again, with more entries. */
+/** What these closings close, in their order. A later closing can name a log again, with more entries. */
 function sizesIn(closings: readonly Closing[]): Map<string, number> {
   return new Map(closings.flatMap(({ logs }) => logs.map(({ origin, size }) => [origin, size])));
 }

@@ -12,21 +12,21 @@ const headerBytes = 2 + 1 + originLength + 6;
 const logBytes = originLength + 6;
 
 /**
- * Logs in one closing: a reader that is in the middle of them has a token with an entry for each, so that it takes at
- * most 1,000 characters.
+ * The most logs in one closing. A reader that is in the middle of these logs has a token with one entry per log, and
+ * this limit keeps that token within 1,000 characters.
  */
 export const maxLogsPerClosing = 32;
 
 /** A record that closes logs of nodes that are gone. */
 export interface ClosingRecord {
-  /** The closing that this one continues. */
+  /** The closing that this closing continues. */
   readonly previous: LogPosition | undefined;
   readonly logs: readonly OriginSize[];
 }
 
 /**
  * Returns a record with the body `0xff · version u8 = 1 · hasPrevious u8 (0 or 1) · previous (origin 16 · seq
- * u48)`, and for each log `origin 16 · size u48`. Without a previous closing, its place is 0.
+ * u48)`, and for each log `origin 16 · size u48`. Without a previous closing, the field `previous` is 0.
  */
 export function closingRecord(author: string, { previous, logs }: ClosingRecord): EntryDraft {
   const writer = new ByteWriter(headerBytes + logs.length * logBytes);

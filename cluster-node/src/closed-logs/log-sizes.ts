@@ -2,8 +2,8 @@ import { covers, type Vector } from '@grapevine/shared/contracts/positions/consi
 import type { ClosedLogs, NewestClosing } from './closed-logs.ts';
 
 /**
- * The sizes of a node's logs, as a vector with an entry for each log and as one that names closed logs together. Both
- * are kept up to date, so reading the second one takes the same time however many logs are closed.
+ * The sizes of a node's logs, as a vector with an entry for each log and as a vector that names closed logs together.
+ * Both are kept up to date, so reading the second vector takes the same time however many logs are closed.
  */
 export class LogSizes {
   readonly #closedLogs: ClosedLogs;
@@ -22,7 +22,7 @@ export class LogSizes {
   }
 
   set(origin: string, size: number): void {
-    // A log that became shorter may lack what a closing covers.
+    // A log that became shorter may be missing entries that a closing covers.
     if (size < (this.#all.get(origin) ?? 0)) this.delete(origin);
     this.#all.set(origin, size);
     this.#summarise(origin, size);

@@ -25,7 +25,7 @@ export interface ArchivedEntry extends Omit<Entry, 'body'> {
 /** An entry as this node has it. */
 export type LocalEntry = Entry | ArchivedEntry;
 
-/** The length field of the body, which is the end of an entry with an empty one. */
+/** The length field of the body. It is the end of an entry whose body is empty. */
 const bodyLengthBytes = 4;
 
 /** Returns the record without its body. */
@@ -54,7 +54,7 @@ export function isRecordOf({ fields, bodyLength }: ArchivedRecord, bytes: Uint8A
   );
 }
 
-/** Throws `DecodeError` if the fields are not those of an entry. */
+/** Throws `DecodeError` if the fields are not the fields of an entry. */
 export function archivedEntry({ fields, bodyLength }: ArchivedRecord): ArchivedEntry {
   return { ...decodeEntry(fields), body: undefined, bodyLength };
 }

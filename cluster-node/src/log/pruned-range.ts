@@ -13,8 +13,8 @@ import type { GrownTree, NodeRun } from './grown-tree.ts';
 import { encodePrunedRange, type PrunedRange, prunedRangeNodes } from './segment.ts';
 
 /**
- * The pruned range from `firstSeq` to `head`, with hashes from `tree`. Undefined if they do not lead to the root of
- * `head`.
+ * The pruned range from `firstSeq` to `head`, with hashes from `tree`. Undefined if the hashes do not lead to the root
+ * of `head`.
  */
 export function prunedRangeOf(
   hash: TreeHash,
@@ -51,8 +51,8 @@ export function treeAfterPrunedRange(hash: TreeHash, prunedRange: PrunedRange): 
 }
 
 /**
- * Returns one pruned range from the start of `earlier` to the end of `later`, which starts inside it and ends after it.
- * Undefined if the two are of different branches of the log.
+ * Returns one pruned range from the start of `earlier` to the end of `later`, which starts inside `earlier` and ends
+ * after `earlier`. Undefined if the two are of different branches of the log.
  */
 export function joinPrunedRanges(hash: TreeHash, earlier: PrunedRange, later: PrunedRange): PrunedRange | undefined {
   const known = new Map<string, Uint8Array>();

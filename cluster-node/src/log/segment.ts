@@ -42,7 +42,7 @@ export interface Segment {
   readonly bytes: Uint8Array;
 }
 
-/** What replaces neighbouring segments whose entries are all erased. It has the head of the last one. */
+/** What replaces neighbouring segments whose entries are all erased. It has the head of the last segment. */
 export interface PrunedRange extends Segment {
   readonly prunedHashes: Uint8Array;
 }
@@ -52,8 +52,8 @@ export function isPrunedRange(segment: Segment | undefined): segment is PrunedRa
 }
 
 /**
- * The tree nodes that a pruned range contains: the subtrees that make up the log before it, then those that it
- * replaces.
+ * The tree nodes that a pruned range contains: the subtrees that make up the log before the range, then the subtrees
+ * that the range replaces.
  */
 export function prunedRangeNodes(firstSeq: number, endSeq: number): NodeId[] {
   return [...peaks(firstSeq), ...subtreesBetween(firstSeq, endSeq)];
@@ -87,7 +87,7 @@ const wrongLength = 'A hash, key or signature of the segment has the wrong lengt
 /** Size of a pruned range with one hash. Records take more. */
 export const minSegmentBytes = headerBytes + hashBytes;
 
-/** Encodes a pruned range. `hashes` are those of its `prunedRangeNodes`. */
+/** Encodes a pruned range. `hashes` are the hashes of its `prunedRangeNodes`. */
 export function encodePrunedRange(firstSeq: number, head: SignedHead, hashes: readonly Uint8Array[]): PrunedRange {
   const length = headerBytes + hashes.length * hashBytes;
   const writer = new ByteWriter(length, length);
@@ -105,7 +105,10 @@ export function encodeSegment(segment: Omit<Segment, 'bytes'>): Uint8Array {
   return encodeBodiless(segment);
 }
 
-/** Like `encodeSegment`, but for a segment that may lack archived bodies. Only `decodeReceived` accepts the result. */
+/**
+ * Like `encodeSegment`, but for a segment that may be missing archived bodies. Only `decodeReceived` accepts the
+ * result.
+ */
 export function encodeBodiless(segment: Omit<Segment, 'bytes'>): Uint8Array {
   const { firstSeq, head, records } = segment;
   const recordBytes = records.reduce((sum, record) => sum + recordLength(record), 0);
@@ -119,14 +122,14 @@ export function encodeBodiless(segment: Omit<Segment, 'bytes'>): Uint8Array {
   return writer.take();
 }
 
-// One of each is enough for all calls, because encoding is synchronous.
+// One writer of each kind is enough for all calls, because encoding is synchronous.
 const entryWriter = new ByteWriter(headerBytes + entryHeaderBytes + maxEntryBytes, maxSharedRecordBytes);
 const headerWriter = new ByteWriter(headerBytes);
 const blankHeader = new Uint8Array(headerBytes);
 
 /**
- * Encodes new entries directly into the bytes of their segment, whose head depends on their hashes. `close` adds it.
- * Both steps throw like `encodeEntry` and `encodeSegment`.
+ * Encodes new entries directly into the bytes of their segment, whose head depends on their hashes. `close` adds the
+ * head. Both steps throw like `encodeEntry` and `encodeSegment`.
  */
 export function beginSegment(
   entries: readonly Entry[],
@@ -216,8 +219,8 @@ export function decodeReceived(bytes: Uint8Array): Segment {
 }
 
 /**
- * Returns the bytes of one entry of what `encodeSegment` has produced, and skips the others. Undefined for an erased
- * entry, a pruned range or another version. Throws `DecodeError`.
+ * Returns the bytes of one entry of what `encodeSegment` has produced, and skips the other entries. Undefined for an
+ * erased entry, a pruned range or another version. Throws `DecodeError`.
  */
 export function entryBytesAt(bytes: Uint8Array, position: number): Uint8Array | undefined {
   const reader = new ByteReader(bytes);
@@ -250,7 +253,7 @@ export function isAllErased({ records }: Segment): boolean {
   return records.every(({ kind }) => kind === 'erased');
 }
 
-/** The leaf hash of a record. It is computed for entries, and not verified for others. */
+/** The leaf hash of a record. It is computed for entries, and not verified for other records. */
 export function leafOf(hash: Pick<TreeHash, 'leaf'>, record: SegmentRecord): Uint8Array {
   return record.kind === 'entry' ? hash.leaf(record.bytes) : record.leafHash;
 }
@@ -263,17 +266,17 @@ export function leavesOf(hash: Pick<TreeHash, 'leaf'>, records: readonly Segment
 }
 
 /**
- * Clock value of a segment's first entry. A pruned range does not have it, and gets the latest possible one. So
- * searches by time can treat a pruned range like a long segment.
+ * Clock value of a segment's first entry. A pruned range does not store that value, and gets the latest possible value.
+ * So searches by time can treat a pruned range like a long segment.
  */
 export function segmentFirstHlc({ firstSeq, head }: Segment): bigint {
   return head.hlc - BigInt(head.size - firstSeq - 1);
 }
 
 /**
- * Decodes the entries of a segment, with `undefined` for erased ones. Returns `undefined` if an entry is malformed or
- * inconsistent with the segment: all entries must have its origin, numbers that ascend from `firstSeq`, and consecutive
- * clock values up to `head.hlc`. Entries share memory with the segment.
+ * Decodes the entries of a segment, with `undefined` for erased entries. Returns `undefined` if an entry is malformed
+ * or inconsistent with the segment: all entries must have its origin, numbers that ascend from `firstSeq`, and
+ * consecutive clock values up to `head.hlc`. Entries share memory with the segment.
  */
 export function checkSegmentContent(segment: Segment): (LocalEntry | undefined)[] | undefined {
   const firstHlc = segmentFirstHlc(segment);

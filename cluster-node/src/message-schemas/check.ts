@@ -67,7 +67,9 @@ export function isolated(check: Check, effort: Effort): Check {
   };
 }
 
-/** Returns the names of an object's properties. V8 sorts those of large objects, which takes several steps for each. */
+/**
+ * Returns the names of an object's properties. V8 sorts the names of large objects, which takes several steps per name.
+ */
 export function namesIn(object: JsonObject, effort: Effort): readonly string[] {
   const names = Object.keys(object);
   effort.spend(names.length * Math.max(1, Math.log2(names.length + 1) / 2));

@@ -63,7 +63,7 @@ function isUnevaluated(step: Step, evaluated: Evaluated | undefined): boolean {
   return evaluated?.has(step) !== true;
 }
 
-/** Returns a check for the item or property at `step`, which counts as evaluated if it matches. */
+/** Returns a check for the item or property at `step`, which is marked as evaluated if it matches. */
 function childCheck(
   schema: Schema,
   compiler: Compiler,

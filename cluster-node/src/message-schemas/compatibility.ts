@@ -27,7 +27,7 @@ const stepsPerPair = 100;
 
 /** A value that a new schema may reject. */
 export interface Incompatibility {
-  /** Where the value is in a message: like a JSON Pointer, with `*` for all items or further properties. */
+  /** Where the value is in a message: like a JSON Pointer, with `*` for all items or additional properties. */
   readonly place: string;
   readonly reason: string;
 }
@@ -62,8 +62,9 @@ const typeOf: Readonly<Partial<Record<Keyword, string>>> = {
 };
 
 /**
- * Returns a value that `next` may reject although `current` accepts it; undefined if there is certainly none. Where the
- * schemas do not show it, this is assumed: deciding it for all schemas takes exponential time.
+ * Returns a value that `next` may reject although `current` accepts it; undefined if there is certainly none. If the
+ * schemas do not show compatibility, such a value is assumed to exist, because deciding the question for all schemas
+ * takes exponential time.
  */
 export function incompatibilityOf(next: SchemaDocument, current: SchemaDocument): Incompatibility | undefined {
   return new Comparison(next, current).run();

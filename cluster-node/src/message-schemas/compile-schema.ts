@@ -10,11 +10,11 @@ import { valueKeywords } from './value-keywords.ts';
 /** Returns the first reason why a JSON value does not match; undefined if it matches. */
 export type Validator = (value: unknown) => Mismatch | undefined;
 
-/** Levels of arrays and objects in a message. Recursive schemas take several stack frames for each. */
+/** Levels of arrays and objects in a message. Recursive schemas take several stack frames per level. */
 const maxLevels = 100;
 /**
- * Steps that the check of a message can take; ordinary ones take 1 to 5 for each character. The limit grows with the
- * message, so that many small messages in one request take hardly longer than a large one.
+ * Steps that the check of a message can take; ordinary checks take 1 to 5 steps per character. The limit grows with the
+ * message, so that many small messages in one request take hardly longer than one large message.
  */
 const maxSteps = { once: 100_000, perCharacter: 32 } as const;
 

@@ -11,7 +11,7 @@ const allTypes: readonly string[] = ['null', 'boolean', 'object', 'array', 'numb
 export function factsIn(schemas: readonly Schema[], compiler: Compiler): Facts | undefined {
   const facts: SchemaObject[] = [];
   const waiting = [...schemas];
-  // Definitions that each name the next one twice would otherwise be visited exponentially often.
+  // Definitions that each name the next definition twice would otherwise be visited exponentially often.
   const visited = new Set<Schema>();
   for (let schema = waiting.pop(); schema !== undefined; schema = waiting.pop()) {
     if (schema === false) return undefined;
@@ -27,7 +27,7 @@ export function factsIn(schemas: readonly Schema[], compiler: Compiler): Facts |
   return facts;
 }
 
-/** These two keywords allow what the others evaluate, so they do not hold for a part of their schema. */
+/** These two keywords allow what the other keywords evaluate, so they do not hold for a part of their schema. */
 function withoutUnevaluated(schema: SchemaObject): SchemaObject {
   const { unevaluatedItems: _items, unevaluatedProperties: _properties, ...rest } = schema;
   return rest;

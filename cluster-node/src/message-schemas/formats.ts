@@ -30,7 +30,7 @@ export const textFormats: ReadonlyMap<string, (text: string) => boolean> = new M
 export const numberFormats: ReadonlyMap<string, (number: number) => boolean> = new Map(
   Object.entries({
     int32: (number) => Number.isInteger(number) && number >= -(2 ** 31) && number < 2 ** 31,
-    // The largest one, 2^63 - 1, is parsed as 2^63.
+    // The largest int64, 2^63 - 1, is parsed as 2^63.
     int64: (number) => Number.isInteger(number) && Math.abs(number) <= 2 ** 63,
     float: () => true,
     double: () => true,
@@ -41,7 +41,7 @@ export const numberFormats: ReadonlyMap<string, (number: number) => boolean> = n
 function isDate(text: string): boolean {
   // With another month, `Date` would guess another order of the numbers, and use the local time zone.
   if (!/^\d{4}-(?:0[1-9]|1[0-2])-\d\d$/.test(text)) return false;
-  // A day after the end of its month moves into the next one.
+  // A day after the end of its month moves into the next month.
   return new Date(text).getUTCDate() === Number(text.slice(8));
 }
 
@@ -78,7 +78,7 @@ function isHostname(text: string): boolean {
   return text.length <= 253 && text.split('.').every(isLabel);
 }
 
-/** A label in Punycode (RFC 5891) must decode to one that URLs allow. */
+/** A label in Punycode (RFC 5891) must decode to a label that URLs allow. */
 function isLabel(label: string): boolean {
   if (!/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/i.test(label)) return false;
   if (!/^xn--/i.test(label)) return true;

@@ -1,4 +1,4 @@
-/** The keywords that apply further schemas to the same value (JSON Schema Core, draft 2020-12, section 10.2). */
+/** The keywords that apply additional schemas to the same value (JSON Schema Core, draft 2020-12, section 10.2). */
 import { type Check, type Compiler, every, forObjects, isolated, type Keywords } from './check.ts';
 import type { Failure } from './mismatch.ts';
 import type { Schema } from './schema.ts';
@@ -24,7 +24,7 @@ export const inPlaceKeywords: Keywords = {
       for (const check of checks) {
         const failure = check(value, evaluated);
         if (failure !== undefined) alternatives.push(failure);
-        // Further alternatives that match can only evaluate more.
+        // Additional alternatives that match can only evaluate more.
         else if (evaluated === undefined) break;
       }
       return alternatives.length < checks.length ? undefined : noneOf('anyOf', alternatives, compiler);
@@ -59,7 +59,7 @@ export const inPlaceKeywords: Keywords = {
   },
 };
 
-/** Compiles a schema that may fail although the one around it matches. What it evaluated then does not count. */
+/** Compiles a schema that may fail although the enclosing schema matches. What it evaluated then does not count. */
 function branch(schema: Schema, compiler: Compiler): Check {
   const check = compiler.checkOf(schema);
   const collecting = isolated(check, compiler.effort);
@@ -69,7 +69,7 @@ function branch(schema: Schema, compiler: Compiler): Check {
   };
 }
 
-/** The failure keeps those of all alternatives in memory, which the steps limit too. */
+/** The failure keeps the failures of all alternatives in memory, which the steps limit too. */
 function noneOf(keyword: 'anyOf' | 'oneOf', alternatives: readonly Failure[], { effort }: Compiler): Failure {
   effort.spend(16 + 4 * alternatives.length);
   return { keyword, alternatives };

@@ -18,7 +18,7 @@ import type { Mismatch } from './mismatch.ts';
 
 /** Patterns with a schema. Each node keeps all schemas in memory: 64 MiB if all have the maximum length. */
 const maxSchemas = 1_000;
-/** Validators in memory. One with many patterns takes megabytes. */
+/** Validators in memory. A validator with many patterns takes megabytes. */
 const maxValidators = 200;
 
 /** The validator and its library for patterns. Only nodes of clusters with schemas load them, to save memory. */
@@ -28,7 +28,10 @@ type Compiler = typeof import('./compiler.ts');
 export class MessageSchemas {
   readonly #schemas: TopicSchemas;
   readonly #write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>;
-  /** Not by the places of their records: after a fork was resolved, another schema can be in the same place. */
+  /**
+   * The validators are not keyed by the positions of their records: after a fork was resolved, another schema can be at
+   * the same position.
+   */
   readonly #validators = new LRUCache<SchemaVersion, Validator>({ max: maxValidators });
   /** Messages that did not match. */
   mismatches = 0;
@@ -72,7 +75,7 @@ export class MessageSchemas {
 
   /**
    * Returns a message with the content type under which it is stored. Under a schema, that is a type of JSON: readers
-   * would take `{"title":"Paint"}` as `text/plain` for a string, although the schema demands an object.
+   * would read `{"title":"Paint"}` with the type `text/plain` as a string, although the schema demands an object.
    */
   withStoredType(message: Draft): Draft {
     if (this.#appliedTo(message) === undefined || isJsonType(message.contentType) || isSealed(message)) return message;

@@ -15,10 +15,10 @@ export type Failure =
 
 /** Longest reason, in characters. */
 const maxShown = 200;
-/** Failed alternatives that are looked at for one reason. Nested ones can be millions. */
+/** Failed alternatives that are looked at for one reason. There can be millions of nested alternatives. */
 const maxAlternatives = 100;
 
-/** `pointer` is the place of the value that failed. */
+/** `pointer` is the location of the value that failed. */
 export function mismatchOf(failure: Failure, pointer = ''): Mismatch {
   if ('step' in failure) return mismatchOf(failure.inner, below(pointer, failure.step));
   if ('reason' in failure) {

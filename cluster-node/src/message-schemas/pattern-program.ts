@@ -6,8 +6,8 @@ import type { Effort } from './effort.ts';
 import type { Lookaround } from './pattern-syntax.ts';
 
 /**
- * An instruction of RE2. `out` is the next one; `arg` is a second one, a slot of a group, or the conditions of an
- * assertion.
+ * An instruction of RE2. `out` is the next instruction; `arg` is a second instruction, a slot of a group, or the
+ * conditions of an assertion.
  */
 export interface Instruction {
   readonly op: number;

@@ -25,8 +25,8 @@ const tokenPattern = new RegExp(String.raw`\\Q.*?(?:\\E|$)|${escapes}|${characte
 const escapePattern = new RegExp(escapes, 'gs');
 
 /**
- * Sets of characters that RE2 lacks or defines differently. Each ends with a range, so that a hyphen can follow it in a
- * class.
+ * Sets of characters that RE2 does not have or defines differently. Each ends with a range, so that a hyphen can follow
+ * it in a class.
  */
 const sets: ReadonlyMap<string, string> = new Map([
   ['\\s', String.raw`\t-\r \xa0\u1680\u202f\u205f\u3000\ufeff\u2000-\u200a\u2028-\u2029`],
@@ -106,7 +106,7 @@ function translated(tokens: readonly string[]): TranslatedPattern {
       source += `(?<${name}>)`;
       i = end;
     } else if (token.startsWith('[')) source += token.replace(escapePattern, escapeInClass);
-    // RE2 takes a count with leading zeros for text.
+    // RE2 reads a count with leading zeros as literal text.
     else if (token.startsWith('{')) source += token.replace(/\b0+\B/g, '');
     else if (sets.has(token)) source += `[${sets.get(token)}]`;
     else source += token === '.' ? dot : escapeAnywhere(token);

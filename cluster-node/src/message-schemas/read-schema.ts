@@ -20,7 +20,7 @@ const maxSubschemas = 1_000;
  * bytes.
  */
 const maxInstructions = 250_000;
-/** Warnings for one schema. Each unknown name gets one. */
+/** Warnings for one schema. Each unknown name gets one warning. */
 const maxWarnings = 20;
 
 const types = ['null', 'boolean', 'object', 'array', 'number', 'integer', 'string'];
@@ -108,9 +108,9 @@ interface SchemaLocation {
 }
 
 /**
- * Reads a JSON Schema of draft 2020-12, or of an earlier one from draft 6 on. Throws `SCHEMA_INVALID` with the place if
- * it is invalid, too large, or refers to other documents or to itself without end. Unknown keywords and formats check
- * nothing, and cause a warning.
+ * Reads a JSON Schema of draft 2020-12, or of an earlier draft from draft 6 on. Throws `SCHEMA_INVALID` with the
+ * location if the schema is invalid, too large, or refers to other documents or to itself without end. Unknown keywords
+ * and formats check nothing, and cause a warning.
  */
 export function readSchema(schema: unknown): SchemaDocument {
   return new SchemaReader(schema).read();
@@ -125,7 +125,7 @@ class SchemaReader {
   readonly #definitions: Schema[] = [];
   /** Numbers of definitions by their pointers. */
   readonly #numbers = new Map<string, number>();
-  /** For each definition, those that apply to the same value. */
+  /** For each definition, the definitions that apply to the same value. */
   readonly #sameValue: Set<number>[] = [];
   #count = 0;
   #instructions = 0;

@@ -9,7 +9,7 @@ export interface Target {
   readonly schema: unknown;
 }
 
-/** The address of a schema without `$id`. Like all others, it is never fetched. */
+/** The address of a schema without `$id`. Like all other addresses, it is never fetched. */
 const defaultBase = 'schema://grapevine/';
 /** Keywords with a schema for each name that are no applicators of draft 2020-12. */
 const containers: ReadonlySet<string> = new Set(['$defs', 'definitions', 'dependencies']);

@@ -50,11 +50,11 @@ export type Keyword = keyof SchemaObject;
 
 /** A schema with everything that it refers to. */
 export interface SchemaDocument {
-  /** The whole schema is the first one. */
+  /** The whole schema is the first definition. */
   readonly definitions: readonly Schema[];
   /** The regular expressions in the definitions, by their source. */
   readonly patterns: ReadonlyMap<string, Pattern>;
-  /** The keywords and formats that check nothing because they are unknown, each with its place. */
+  /** The keywords and formats that check nothing because they are unknown, each with its location. */
   readonly warnings: readonly string[];
 }
 
@@ -64,7 +64,7 @@ export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** The keywords that contain schemas: one, a list, or an object with one for each name. */
+/** The keywords that contain schemas: one schema, a list of schemas, or an object with one schema per name. */
 const applicators = {
   one: [
     'not',

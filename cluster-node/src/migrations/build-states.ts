@@ -49,8 +49,8 @@ export async function buildMissingStates(data: KeyValueStore, onProgress = ignor
 }
 
 /**
- * Notes how far the views have been built, so that an interrupted start does not begin again. The record is
- * `0 · origin 16 · seq u48`: they include all logs before this origin, and its entries before `seq`.
+ * Records how far the views have been built, so that an interrupted start does not begin again. The record is
+ * `0 · origin 16 · seq u48`: the views include all logs before this origin, and its entries before `seq`.
  */
 function viewsUpTo(origin: string, seq: number): Change {
   return { ...outdatedViews, value: Uint8Array.of(0, ...seqKey(origin, seq)) };

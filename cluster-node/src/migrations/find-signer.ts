@@ -6,8 +6,9 @@ import { keyFileBytes, keyIn } from '../store/data-directory/origin-key.ts';
 import { unusable } from '../store/disk/disk-trouble.ts';
 
 /**
- * Returns the signer of an origin if its key is in any file of the data directory: the current one, a retired one, or
- * one that an operator has renamed. Throws `DATA_DIR_UNUSABLE` if it could only be in a file that cannot be read.
+ * Returns the signer of an origin if its key is in any file of the data directory: the current key file, a retired key
+ * file, or a file that an operator has renamed. Throws `DATA_DIR_UNUSABLE` if the key could only be in a file that
+ * cannot be read.
  */
 export function findSigner(dataDir: string, origin: string): HeadSigner | undefined {
   let failure: Error | undefined;

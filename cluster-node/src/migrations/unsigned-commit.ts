@@ -23,9 +23,9 @@ import { readUnsigned, unsignedPlace } from '../store/old-formats/unsigned-recor
 import { findSigner } from './find-signer.ts';
 
 /**
- * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be
- * appended, their messages are saved in the directory `set-aside`. It can be interrupted and repeated. Throws if the
- * disk fails.
+ * Appends the unsigned entries to their log. Call it before anything else writes to the log. If the entries cannot be
+ * appended, their messages are saved in the directory `set-aside`. The call can be interrupted and repeated. Throws if
+ * the disk fails.
  */
 export async function signLastCommit(log: LogStore, dataDir: string, logger: Logger): Promise<void> {
   const entries = unlessCorrupted(() => readUnsigned(log.flushed));

@@ -9,10 +9,13 @@ import {
 } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** Sessions of one principal that are listed before further ones of any: a person has a few devices and tabs. */
+/**
+ * This many sessions of each principal are listed before any additional session of any principal: a person has a few
+ * devices and tabs.
+ */
 const placesPerPrincipal = 5;
 
-/** A BFF has one copy, and for a few seconds two. Each BFF limits the length of its list. */
+/** The most copies of lists. A BFF has one copy, and for a few seconds two. Each BFF limits the length of its list. */
 const maxCopies = 1_024;
 
 interface Copy {
@@ -52,12 +55,12 @@ export class ListCopies {
     return Math.min(...this.#copies.values().map(({ expiresMs }) => expiresMs));
   }
 
-  /** Returns whether the copy exists. Throws `OVERLOADED` if there is no room for a new one. */
+  /** Returns whether the copy exists. Throws `OVERLOADED` if a new copy would exceed the limit. */
   update({ source, copy: number, seq, added, removed }: RelayUpdate, nowMs: number): boolean {
     const id = `${number} ${source}`;
     const copy = this.#copies.get(id) ?? (seq === 0 ? this.#create(id, source) : undefined);
     if (copy === undefined) return false;
-    // The BFF has given up waiting for this update, and has repeated its changes in a later one.
+    // The BFF has given up waiting for this update, and has repeated its changes in a later update.
     if (seq <= copy.seq) return true;
     copy.seq = seq;
     copy.expiresMs = nowMs + listLifeMs;
@@ -146,7 +149,7 @@ function emptyRoom(): Room {
   return { watches: new Map(), claims: new Map(), members: new Map() };
 }
 
-/** Returns the claim that was made last. Of claims with the same time, that is the last one in `claims`. */
+/** Returns the claim that was made last. Of claims with the same time, that is the last claim in `claims`. */
 function newestOf(claims: Iterable<Claim>): Claim | undefined {
   let newest: Claim | undefined;
   for (const claim of claims) if (newest === undefined || claim.madeMs >= newest.madeMs) newest = claim;
@@ -155,7 +158,7 @@ function newestOf(claims: Iterable<Claim>): Claim | undefined {
 
 /**
  * Returns the members that a list shows, in the order in which they joined. One principal with many sessions cannot
- * hide the others.
+ * hide the other principals.
  */
 function listedOf(members: ReadonlyMap<string, RelayedMember>): RelayedMember[] {
   if (members.size <= listedMembers) return [...members.values()];

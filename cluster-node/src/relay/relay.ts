@@ -55,7 +55,9 @@ export class Relay {
     return hasCopy;
   }
 
-  /** Sends the events of a source to `follower`, instead of an earlier one, until the returned function is called. */
+  /**
+   * Sends the events of a source to `follower`, instead of an earlier follower, until the returned function is called.
+   */
   follow(source: string, follower: Follower): () => void {
     this.#following.get(source)?.follower.end();
     const following: Following = { follower, due: new Set(this.#copies.watchedBy(source)) };

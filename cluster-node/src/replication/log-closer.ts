@@ -8,8 +8,9 @@ import type { Replica } from './core/replica.ts';
 /** Time between two searches for logs to close, in milliseconds. */
 const everyMs = 5_000;
 /**
- * Logs of nodes that are gone before they are closed. Until then, each takes 30 characters in tokens and 22 bytes in
- * datagrams. With fewer, most clusters would never need a closing, and the records would cost more than they save.
+ * The number of logs of departed nodes that must accumulate before they are closed. Until then, each such log takes 30
+ * characters in tokens and 22 bytes in datagrams. Most clusters never reach this number, and for fewer logs the records
+ * would cost more than they save.
  */
 const fewestLogs = 16;
 
@@ -24,8 +25,8 @@ export interface LogCloserParts {
 
 /**
  * Closes the logs of nodes that are gone: dead or left for so long that the cluster has forgotten them, or replaced by
- * a node with the same name. One of the members does it for all. If two do because they do not know of each other, only
- * a few bytes are wasted.
+ * a node with the same name. One of the members closes the logs for all members. If two members do so because they do
+ * not know of each other, only a few bytes are wasted.
  */
 export class LogCloser implements Task {
   readonly name = 'closing logs';
@@ -54,7 +55,7 @@ export class LogCloser implements Task {
     return true;
   }
 
-  /** Lets vectors name the closings of this node that another one has, if there is any other. */
+  /** Lets vectors name this node's closings once another node has them, or at once if there is no other node. */
   #noteCopies(): void {
     const { replica, closedLogs } = this.#parts;
     const [self, ...others] = replica.membership.records();

@@ -31,7 +31,7 @@ export function reportMembers(replica: Replica, own: OwnReport): readonly Member
   return listMembers(replica).map((member, index) => (index === 0 ? { ...member, ...own } : member));
 }
 
-/** Returns the members, and the reasons why this node cannot communicate with others. */
+/** Returns the members, and the reasons why this node cannot communicate with other nodes. */
 export function reportMembership(replica: Replica, own: OwnReport, nowMs: number): MembersResponse {
   const { self, superseded } = replica.membership;
   return {

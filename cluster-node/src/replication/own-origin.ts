@@ -10,7 +10,7 @@ import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../sto
 
 /**
  * A data directory that has abandoned this many origins, for any reason, abandons no more because of its clock. Each
- * leaves a log on all nodes, so a clock that keeps jumping must not create them without a limit.
+ * abandoned origin leaves a log on all nodes, so a clock that keeps jumping must not create origins without a limit.
  */
 const maxAbandonedOrigins = 8;
 
@@ -22,14 +22,14 @@ export interface OriginParts {
 
 export interface OwnOrigin {
   readonly signer: HeadSigner;
-  /** Whether no further origin may be created because of the clock. */
+  /** Whether no additional origin may be created because of the clock. */
   readonly keepsOrigin: boolean;
 }
 
 /**
  * Opens the origin under which a starting node writes. If its log ends far in the future, the clock was wrong at an
- * earlier start, and every later entry would be dated after the last one. The node then gets a new origin. Throws the
- * errors of `readOrCreateOriginKey`.
+ * earlier start, and every later entry would get a timestamp after that end. The node then gets a new origin. Throws
+ * the errors of `readOrCreateOriginKey`.
  */
 export function openOwnOrigin(parts: OriginParts, heads: readonly SignedHead[], wallMs: number): OwnOrigin {
   const { directory, random, logger } = parts;

@@ -5,7 +5,10 @@ import { nodeHeadVerifier, verifyOnOtherThread } from './ed25519.ts';
 const lanes = 2;
 
 export interface EarlyVerifier extends HeadVerifier {
-  /** Verifies `heads` in advance, so that `verify` returns at once for valid ones. It still rejects the others. */
+  /**
+   * Verifies `heads` in advance, so that `verify` returns at once for valid heads. `verify` still rejects invalid
+   * heads.
+   */
   verifyAhead(heads: readonly SignedHead[]): Promise<void>;
 }
 

@@ -50,7 +50,10 @@ interface KnownKey {
 
 /** More than the members of a large cluster. Each key takes less than 1 KiB. */
 const maxKnownKeys = 1_024;
-/** Keys that belong to their origins, by origin. Creating one takes a tenth of the time of verifying a signature. */
+/**
+ * Keys that belong to their origins, by origin. Creating a key object takes a tenth of the time of verifying a
+ * signature.
+ */
 const knownKeys = new LRUCache<string, KnownKey>({ max: maxKnownKeys });
 
 /** The public key of a head, or undefined if it does not belong to the origin. */

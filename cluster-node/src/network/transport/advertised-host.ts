@@ -8,7 +8,7 @@ export interface AdvertisedHost {
 }
 
 /**
- * The host at which other nodes reach this one: `advertiseHost`, otherwise `host`. If the node listens on all
+ * The host at which other nodes reach this node: `advertiseHost`, otherwise `host`. If the node listens on all
  * addresses, it is the machine's first address that is neither loopback nor link-local, with IPv4 before IPv6. A
  * machine without any such address uses loopback.
  */

@@ -48,7 +48,7 @@ export class HostLookup {
 
   /**
    * Implements `lookup` of `dgram.createSocket`. Calls back immediately for IP addresses. `family` is 4 or 6. Rejects
-   * addresses that are not those of a single machine with `EADDRNOTAVAIL`, so that neither a member record nor a name
+   * addresses that do not belong to a single machine with `EADDRNOTAVAIL`, so that neither a member record nor a name
    * server can make a node send to many machines.
    */
   lookup(host: string, family: number, callback: LookupCallback): void {
@@ -86,7 +86,8 @@ export class HostLookup {
   #resultFor(host: string, family: number): Promise<LookupAddress> {
     const known = this.#results.get(host);
     if (known !== undefined && this.#clock.monotonicMs() < known.untilMs) return known.result;
-    // The time counts from the result. Queries to a silent name server take longer than that, and would pile up.
+    // `cacheMs` counts from the arrival of the result. Queries to a silent name server take longer than `cacheMs`, and
+    // would pile up.
     const fresh = { untilMs: Number.POSITIVE_INFINITY, result: this.#resolve(host, family) };
     const startExpiry = (): void => {
       fresh.untilMs = this.#clock.monotonicMs() + cacheMs;

@@ -27,7 +27,7 @@ export interface SealedOptions {
   readonly transport: Transport;
   readonly sealer: DatagramSealer;
   readonly opener: DatagramOpener;
-  /** Maximum size of datagrams to send. Larger ones are still received. */
+  /** Maximum size of datagrams to send. Larger datagrams are still received. */
   readonly maxDatagramBytes: number;
 }
 
@@ -88,7 +88,7 @@ export class SealedTransport {
     this.#transport.send(to, datagram);
   }
 
-  /** Sets the listener for messages, replacing the previous one. */
+  /** Sets the listener for messages, replacing the previous listener. */
   onMessage(listener: MessageListener): void {
     this.#transport.onDatagram((datagram, from) => {
       const opened = this.#opener.open(datagram);
@@ -114,12 +114,12 @@ export class SealedTransport {
     });
   }
 
-  /** Sets the listener for unsupported versions, replacing the previous one. */
+  /** Sets the listener for unsupported versions, replacing the previous listener. */
   onForeignVersion(listener: ForeignVersionListener): void {
     this.#onForeignVersion = listener;
   }
 
-  /** Sets the listener for requests for news that this node has sent to itself, replacing the previous one. */
+  /** Sets the listener for requests for news that this node has sent to itself, replacing the previous listener. */
   onOwnRequest(listener: (requestId: number) => void): void {
     this.#onOwnRequest = listener;
   }

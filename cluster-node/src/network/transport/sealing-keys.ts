@@ -37,7 +37,7 @@ export async function sealWithKeys(options: SealingOptions): Promise<{ sealer: S
     sealer.use(sealing);
     logger.info({ sealing: sealing.id, opening: opening.map(({ id }) => id) }, 'the keys of the cluster changed');
   };
-  // Handle changes one after the other. Each uses the keys that are active by then.
+  // Handle changes one after the other. Each change uses the keys that are active by then.
   let following = Promise.resolve();
   file.onChange(() => {
     following = following.then(follow).catch((error: unknown) => {

@@ -105,7 +105,7 @@ export class UdpTransport implements Transport {
   #receive(bytes: Uint8Array, from: Address): void {
     this.counts.receivedDatagrams += 1;
     this.counts.receivedBytes += bytes.length;
-    // Not the Buffer itself: its `slice` returns a view, while that of a Uint8Array returns a copy.
+    // Not the Buffer itself: its `slice` returns a view, while `slice` of a Uint8Array returns a copy.
     this.#listener(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length), from);
   }
 
@@ -138,7 +138,7 @@ async function bind(socket: Socket, options: ListenAddress): Promise<void> {
 }
 
 /**
- * Enlarges the buffers as far as the system allows. Some systems reject a size that is too large, so smaller ones are
+ * Enlarges the buffers as far as the system allows. Some systems reject a size that is too large, so smaller sizes are
  * tried next.
  */
 function enlargeBuffers(socket: Socket): void {
@@ -148,7 +148,7 @@ function enlargeBuffers(socket: Socket): void {
       socket.setSendBufferSize(bytes);
       return;
     } catch {
-      // Try half of it next.
+      // Try half the size next.
     }
   }
 }

@@ -38,6 +38,6 @@ export function aeadOpen(
   } catch {
     return undefined;
   }
-  // Not the Buffer itself: its `slice` returns a view, while that of a Uint8Array returns a copy.
+  // Not the Buffer itself: its `slice` returns a view, while `slice` of a Uint8Array returns a copy.
   return new Uint8Array(plaintext.buffer, plaintext.byteOffset, plaintext.length);
 }

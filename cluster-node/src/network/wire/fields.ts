@@ -93,8 +93,8 @@ export function readPartials(reader: ByteReader): PartialSegment[] {
  * - { kind u8 = 0, length u16, segment }
  * - { kind u8 = 1, origin 16, firstSeq u48, segmentBytes u32, fragmentBytes u16, index u16, bytes }
  *
- * The last fragment contains the rest of `segmentBytes`, all others `fragmentBytes` bytes. A segment has at least two
- * fragments.
+ * The last fragment contains the rest of `segmentBytes`, and all other fragments contain `fragmentBytes` bytes. A
+ * segment has at least two fragments.
  */
 export function writePieces(writer: ByteWriter, pieces: readonly Piece[]): void {
   writer.u16(bounded('number of pieces', pieces.length, 0, limits.maxPieces));

@@ -33,10 +33,10 @@ export function splitSegment(
 }
 
 /**
- * The fragments of one segment that a requester lacks. Returns all if `partial` is of another segment or size.
+ * The fragments of one segment that a requester is missing. Returns all if `partial` is of another segment or size.
  *
- * Also returns all of them if the requester has every one. A requester with the whole segment would not ask, so its
- * fragments belong to a longer form of the segment, from before retention erased a part.
+ * Also returns all fragments if the requester has every fragment. A requester with the whole segment would not ask, so
+ * its fragments belong to a longer form of the segment, from before retention erased a part.
  */
 export function missingFragments(
   fragments: readonly FragmentPiece[],
@@ -76,7 +76,7 @@ const defaultMaxBytes = 4 * 1024 * 1024;
 
 /**
  * Reassembles segments from fragments, whichever peers they come from: a segment has the same bytes everywhere. Keeps
- * at most `maxBytes` of unfinished segments. Beyond that, it drops those that waited longest for a fragment.
+ * at most `maxBytes` of unfinished segments. Beyond that, it drops the segments that waited longest for a fragment.
  */
 export class Reassembly {
   readonly #maxBytes: number;
@@ -97,8 +97,8 @@ export class Reassembly {
   }
 
   /**
-   * Adds a decoded fragment. Returns the whole segment, and drops its fragments, if this was the last missing one. A
-   * fragment of another segment length or fragment size restarts its segment.
+   * Adds a decoded fragment. Returns the whole segment, and drops its fragments, if this was the last missing fragment.
+   * A fragment of another segment length or fragment size restarts its segment.
    */
   add(fragment: FragmentPiece): Uint8Array | undefined {
     const key = keyOf(fragment.origin, fragment.firstSeq);
@@ -111,9 +111,9 @@ export class Reassembly {
   }
 
   /**
-   * The fragments to list in a request: those of segments that start at the end of the requester's logs (`sizeOf`). If
-   * there are too many for a request, returns those with the most recent fragments. Sorted by origin; the bitmaps are
-   * copies.
+   * The fragments to list in a request: the fragments of segments that start at the end of the requester's logs
+   * (`sizeOf`). If there are too many such segments for a request, returns the segments with the most recent fragments.
+   * Sorted by origin; the bitmaps are copies.
    */
   partials(sizeOf: (origin: string) => number): PartialSegment[] {
     return [...this.#assemblies.values()]

@@ -32,7 +32,7 @@ export const maxPartials = 4;
  */
 export const maxPieces = 512;
 
-/** An origin (16 bytes) and its size (6 bytes). The largest datagram has room for 2,976 of them. */
+/** An origin (16 bytes) and its size (6 bytes). The largest datagram has space for 2,976 of them. */
 export const originSizeBytes = 22;
 
 /** A pull request without its vector, partials and members. */
@@ -69,7 +69,7 @@ export const pushedSegmentBytes = 2;
 export const fragmentPieceBytes = 31;
 
 /**
- * Bytes of plaintext that fit into a datagram of `datagramBytes`. Insecure mode has room for more, but uses the same
+ * Bytes of plaintext that fit into a datagram of `datagramBytes`. Insecure mode has space for more, but uses the same
  * limit.
  */
 export function maxPayload(datagramBytes: number): number {

@@ -3,7 +3,7 @@ import type { VersionRange } from './version.ts';
 /** The kinds of messages that nodes exchange over UDP. Only responses to pulls and pushes contain segments. */
 export type NodeMessage = PullRequest | PullResponse | Nudge | MembersRequest | MembersResponse | Push;
 
-/** Asks a peer for the segments that the requester lacks, and tells the peer what the requester has. */
+/** Asks a peer for the segments that the requester is missing, and tells the peer what the requester has. */
 export interface PullRequest {
   readonly type: 'pull-request';
   /** Chosen by the requester and repeated in the response. u32. */
@@ -25,7 +25,9 @@ export interface PullRequest {
    * not fit.
    */
   readonly root: Uint8Array;
-  /** For each log's next segment: the fragments that the requester already has. The peer sends only the others. */
+  /**
+   * For each log's next segment: the fragments that the requester already has. The peer sends only the other fragments.
+   */
   readonly partials: readonly PartialSegment[];
   /** Sorted by name. */
   readonly members: readonly MemberDigest[];
@@ -54,7 +56,7 @@ export interface PartialSegment {
   readonly fragmentBytes: number;
   /**
    * Bit i, starting from the highest bit of byte 0, is set if fragment i was received. 1 to `maxBitmapBytes` bytes; the
-   * last one is not zero.
+   * last byte is not zero.
    */
   readonly have: Uint8Array;
 }
@@ -75,7 +77,7 @@ export interface PullResponse {
   readonly members: readonly MemberDigest[];
 }
 
-/** A whole segment, or a part of one that does not fit a datagram. */
+/** A whole segment, or a part of a segment that does not fit into a datagram. */
 export type Piece = SegmentPiece | FragmentPiece;
 
 export interface SegmentPiece {
@@ -116,16 +118,19 @@ export interface Push extends Omit<Nudge, 'type'> {
   readonly type: 'push';
   /** At least one, in order. */
   readonly segments: readonly Uint8Array[];
-  /** Whether a publish waits for the acknowledgement. Otherwise it can wait for later ones. */
+  /**
+   * Whether a publish waits for the acknowledgement. Otherwise the acknowledgement may wait to be merged with later
+   * acknowledgements.
+   */
   readonly isAwaited: boolean;
 }
 
-/** Asks for records of members that the requester may lack, by comparing sums over parts of the member lists. */
+/** Asks for records of members that the requester may be missing, by comparing sums over parts of the member lists. */
 export interface MembersRequest {
   readonly type: 'members-request';
   /** Chosen by the requester and repeated in the response. u32. */
   readonly requestId: number;
-  /** The request only covers origins from this one on. */
+  /** The request only covers origins from this origin on. */
   readonly from: string;
   /**
    * One sum (see `member-sums.ts`, u32) for each part of the member list. The list has 1, 2, 4 … 64 parts, divided
@@ -166,6 +171,6 @@ export interface MemberDigest {
   readonly http: Address;
   /** Whether its HTTP API requires TLS. */
   readonly tls: boolean;
-  /** Whether it streams missing segments, stands still, or is a slow voter. Calls should go to other nodes. */
+  /** Whether the member streams missing segments, stands still, or is a slow voter. Calls should go to other nodes. */
   readonly catchingUp: boolean;
 }

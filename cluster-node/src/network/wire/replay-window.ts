@@ -1,6 +1,6 @@
 /**
- * How far a datagram's counter may be behind the newest one. Datagrams of one sender overtake each other by a few dozen
- * at most. If one is over a thousand behind, somebody held it back.
+ * How far a datagram's counter may be behind the newest counter. Datagrams of one sender overtake each other by a few
+ * dozen at most. If a datagram is over a thousand behind, somebody held it back.
  */
 export const replayWindowSize = 1_024;
 const wordBits = 32;
@@ -49,7 +49,7 @@ export class ReplayWindow {
   }
 }
 
-// Counters have 48 bits, so use `%` instead of 32-bit operators until they are reduced to a place.
+// Counters have 48 bits, so use `%` instead of 32-bit operators until they are reduced to a bit position.
 function wordOf(place: number): number {
   return (place / wordBits) | 0;
 }

@@ -51,7 +51,8 @@ export interface SealerOptions {
 }
 
 /**
- * Seals this node's datagrams. Create only one per sender and boot epoch, because a second one would reuse its nonces.
+ * Seals this node's datagrams. Create only one sealer per sender and boot epoch, because a second sealer would reuse
+ * its nonces.
  */
 export class Sealer implements DatagramSealer {
   readonly #sender: string;
@@ -114,7 +115,7 @@ interface KnownSender {
   readonly keyId: string;
   readonly subkey: Uint8Array;
   readonly window: ReplayWindow;
-  /** Number of its newest datagram among all opened ones. */
+  /** Number of its newest datagram among all opened datagrams. */
   heardAt: number;
 }
 
@@ -130,7 +131,7 @@ interface Header {
  * verified, so attackers without the key can neither fill nor displace the list of senders.
  *
  * After a restart, the current epochs of senders are unknown. A recorded datagram of an earlier epoch is then accepted
- * until the sender's first new one arrives. That is harmless: messages are only pulls and news, and segments are
+ * until the sender's first new datagram arrives. That is harmless: messages are only pulls and news, and segments are
  * verified separately.
  */
 export class Opener implements DatagramOpener {

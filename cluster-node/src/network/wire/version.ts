@@ -6,7 +6,8 @@ export interface VersionRange {
 
 /**
  * The versions that a node offers to its peers. Raise `highest` for a change that older nodes could misread. Raise
- * `lowest` once no running node sends that version: one of 0.7.0 greets a node that it does not know in version 3.
+ * `lowest` once no running node sends that version: a node of release 0.7.0 greets a node that it does not know in
+ * version 3.
  */
 export const spokenVersions: VersionRange = { lowest: 3, highest: 4 };
 
@@ -17,8 +18,8 @@ export const endorsingVersion = 4;
 export const attestingVersion = 4;
 
 /**
- * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a
- * turn, and logs a warning about a version that it does not support.
+ * Turns for which a node with an unknown range gets the same version. Such a node usually responds to the lowest
+ * version within a turn, and logs a warning about a version that it does not support.
  */
 export const turnsPerVersion = 10;
 
@@ -32,7 +33,7 @@ export function areCompatible(a: VersionRange, b: VersionRange): boolean {
 }
 
 /**
- * The version to use for messages to another node: the highest common one. Returns undefined if there is none; send
+ * The version to use for messages to another node: the highest common version. Returns undefined if there is none; send
  * nothing then. If the other node's range is not known yet, returns each of this node's versions for some turns, from
  * the lowest, so that the other node understands one of them.
  */

@@ -8,7 +8,7 @@ import type { Placement, PublishOrder } from './commits/writer.ts';
 /** Messages that this node has already flushed, and that enough other nodes must have too. */
 export interface HoldersOrder {
   readonly ticket: number;
-  /** At least one. */
+  /** At least one position. */
   readonly places: readonly LogPosition[];
   /** The newest clock value of these messages. All of them have idempotency keys. */
   readonly hlc: bigint;
@@ -33,7 +33,7 @@ export type ReplicaEvent =
   | { readonly type: 'commit-failed'; readonly commitId: number; readonly reason: string }
   /** The store accepts writes again. */
   | { readonly type: 'store-recovered' }
-  /** Whether the disk has room for the segments of other nodes. Without room, none are requested. */
+  /** Whether the disk has free space for the segments of other nodes. Without free space, no segments are requested. */
   | { readonly type: 'room'; readonly hasRoom: boolean }
   /** The registry has new seeds. */
   | { readonly type: 'seeds'; readonly seeds: readonly Address[] }
@@ -42,15 +42,17 @@ export type ReplicaEvent =
   /** A catch-up stream ended, completely or not. */
   | { readonly type: 'stream-ended'; readonly stream: number; readonly isComplete: boolean }
   /**
-   * Another history is about to replace this log, which is not this node's own. No segments of it are accepted until
-   * `log-replaced`.
+   * Another history is about to replace this log, which is not this node's own. No segments of this log are accepted
+   * until `log-replaced`.
    */
   | { readonly type: 'hold-log'; readonly origin: string }
-  /** The log has been replaced, and the store contains its new state. No segments of it are waiting for a commit. */
+  /**
+   * The log has been replaced, and the store contains its new state. No segments of this log are waiting for a commit.
+   */
   | { readonly type: 'log-replaced'; readonly origin: string }
   /** This node's own log has forked. The node writes no more entries to it. */
   | { readonly type: 'retire'; readonly reason: string }
-  /** An operator says that the member is gone for good. Ignored if it is not dead and has not left. */
+  /** An operator says that the member is gone permanently. Ignored unless the member is dead or has left. */
   | { readonly type: 'forget'; readonly name: string }
   /** This node is about to stop. */
   | { readonly type: 'leave' };
@@ -68,7 +70,7 @@ export type ReplicaEffect =
       readonly placements: readonly Placement[];
       readonly heldBy: number;
       readonly acknowledged: boolean;
-      /** Whether this node has every message that could own one of the idempotency keys. True if there are none. */
+      /** Whether this node has every message that could own one of the idempotency keys. True if there are no keys. */
       readonly keysSettled: boolean;
     }
   | {
@@ -95,7 +97,7 @@ export type ReplicaEffect =
   | { readonly type: 'catch-up-end'; readonly stream: number }
   /** A peer sent a segment that the segment's origin cannot have written. */
   | { readonly type: 'refused-segment'; readonly sender: string; readonly reason: RefusalReason }
-  /** `peer`, an origin, has as many entries of every log as this node, but different ones. */
+  /** `peer`, an origin, has as many entries of every log as this node, but different entries. */
   | { readonly type: 'contradicted'; readonly peer: string }
   /**
    * The wall clock was set back so far that this node's log, which ends at `lastMs`, cannot be continued

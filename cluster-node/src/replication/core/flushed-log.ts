@@ -27,7 +27,7 @@ interface ClosedPart {
   readonly latest: string;
 }
 
-/** What this node has flushed of each log. It advertises nothing else. */
+/** What this node has flushed of each log. The node advertises nothing else. */
 export class FlushedLog {
   readonly #hash: TreeHash;
   readonly #heads = new Map<string, SignedHead>();

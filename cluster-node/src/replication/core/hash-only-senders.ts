@@ -1,14 +1,14 @@
 import type { Segment } from '../../log/segment.ts';
 
 /**
- * Only hash-only entries that no other peer has got in time matter, and those are the last ones that their sender has
- * sent. This many take about 2 MB.
+ * The most hash-only entries that are remembered, about 2 MB. The only entries that matter are entries that no other
+ * peer has received in time, and these are the last entries that their sender has sent.
  */
 const maxHashOnlyEntries = 10_000;
 
 /**
- * Remembers which peer has sent an entry as a hash-only entry. That peer lacks the message, even if it responds no
- * more.
+ * Remembers which peer has sent an entry as a hash-only entry. That peer is then known not to have the message, even if
+ * it no longer responds.
  */
 export class HashOnlySenders {
   /** The oldest first. */

@@ -24,7 +24,10 @@ import { unlessClosed } from './unless-closed.ts';
 export interface ReplicaOptions extends GossipOptions {
   /** Bytes of publishes that may wait for a commit. */
   readonly queueBytes: number;
-  /** This node streams a peer's logs if it lacks at least this many bytes of them. Otherwise it pulls datagrams. */
+  /**
+   * This node streams a peer's logs if it is missing at least this many bytes of those logs. Otherwise it pulls
+   * datagrams.
+   */
   readonly catchUpBytes: number;
   /** The lowest age in milliseconds at which a retention rule erases bodies. Infinite if no rule depends on age. */
   readonly smallestRetentionMs: number;
@@ -37,8 +40,8 @@ export interface ReplicaOptions extends GossipOptions {
 /** Time in milliseconds for which publishes are rejected after a failed commit. Then the disk is tried again. */
 const storeRetryMs = 1_000;
 /**
- * Time in milliseconds after that for which the node still reports the failure. It has to end without a commit, because
- * a node in trouble may get no more writes. A failure that persists is renewed by the next attempt.
+ * Time in milliseconds after `storeRetryMs` for which the node still reports the failure. The report has to end without
+ * a commit, because a node in trouble may get no more writes. A failure that persists is renewed by the next attempt.
  */
 const troubleMs = 10_000;
 
@@ -84,12 +87,12 @@ export class Replica {
   readonly #incompatible = new IncompatiblePeers();
   #diskFailure: { readonly reason: string; readonly untilMs: number } | undefined;
   #hasRoom = true;
-  /** Whether copying is paused because the disk failed recently or has no room. */
+  /** Whether copying is paused because the disk failed recently or has no free space. */
   #isPaused = false;
   /** Whether the clock has observed the entries that were on disk at the start. */
   #hasSeenStoredHeads = false;
   /**
-   * Why this node has stopped writing to its log for good, for example because the log has forked or ends too far in
+   * Why this node has stopped writing to its log permanently, for example because the log has forked or ends too far in
    * the future.
    */
   #retired: string | undefined;
@@ -102,7 +105,7 @@ export class Replica {
     this.#keepsOrigin = options.keepsOrigin === true;
     this.flushed = new FlushedLog(hash, log.heads(), log.closedLogs);
     // If a pruned range has overtaken this node's copy of a log, the entries that this node needs next are pruned. The
-    // log's origin then counts as unreachable, because it is no source for their bodies.
+    // log's origin then is treated as unreachable, because it is no source for their bodies.
     const isReachable = (origin: string): boolean =>
       !this.#tips.overtaken.has(origin) && this.#gossip.membership.canPullFrom(origin);
     this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable, options.pruneAfterMs);
@@ -163,7 +166,7 @@ export class Replica {
 
   /**
    * Returns the sizes of logs of which the member with this origin has reported more entries than this node has. If the
-   * member is gone, no other one can send them.
+   * member is gone, no other member can send these entries.
    */
   lackingOf(origin: string): ReadonlyMap<string, number> {
     return this.#gossip.knowledge.undelivered(origin, this.flushed.vector);
@@ -174,7 +177,7 @@ export class Replica {
     return this.#gossip.knowledge.heldBy(origin);
   }
 
-  /** The size of this node's own log up to the last entry whose writer has asked for copies. */
+  /** The size of this node's own log up to the last entry whose writer has asked for replicas. */
   get awaitedSize(): number {
     return this.#gossip.awaitedSize;
   }
@@ -196,7 +199,7 @@ export class Replica {
     return this.#pipeline.oldestTicket;
   }
 
-  /** Whether a peer has reported entries that this node lacks. */
+  /** Whether a peer has reported entries that this node is missing. */
   get isBehind(): boolean {
     return this.#gossip.knowledge.aheadPeers().length > 0;
   }
@@ -235,7 +238,7 @@ export class Replica {
     return this.#gossip.mayWrite && this.#retired === undefined;
   }
 
-  /** No entry of this node can get an earlier date any more, in milliseconds since 1970. */
+  /** The earliest timestamp that a new entry of this node can get, in milliseconds since 1970. */
   get lastDateMs(): number {
     return hlcMs(this.#clock.last);
   }
@@ -362,8 +365,8 @@ export class Replica {
   }
 
   /**
-   * The clock always follows this node's own entries, from its disk or from a peer. It follows those of other nodes
-   * only as far as their time is plausible.
+   * The clock always follows this node's own entries, from its disk or from a peer. The clock follows the entries of
+   * other nodes only as far as their time is plausible.
    */
   #updateClock({ origin, hlc }: SignedHead, now: Now): void {
     if (origin === this.membership.self.origin) this.#clock.recall(hlc);

@@ -10,7 +10,7 @@ export type Place = LogPosition;
 /** A process claims the groups of a slot. Of all claims for a slot, only the highest counts: see `compareClaims`. */
 export interface Claim {
   readonly slot: number;
-  /** One more than that of the highest claim that its writer knew. */
+  /** One more than the epoch of the highest claim that its writer knew. */
   readonly epoch: number;
   readonly origin: string;
   /**

@@ -4,15 +4,18 @@ import type { Now } from '../ports.ts';
 
 /**
  * Time for which other peers are asked for missing bodies that no retention rule explains, in milliseconds. In this
- * time, every peer that is ahead gets its turn. After that, the bodies count as erased everywhere.
+ * time, every peer that is ahead gets its turn. After that, the bodies are treated as erased everywhere.
  */
 const timeoutMs = 10_000;
 /**
- * Once this node has waited `timeoutMs` for the bodies of an origin, it accepts further incomplete segments of that
- * origin without waiting. It waits again if none has been offered for this time, in milliseconds.
+ * Once this node has waited `timeoutMs` for the bodies of an origin, it accepts more incomplete segments of that origin
+ * without waiting. The node waits again if no such segment has been offered for this time, in milliseconds.
  */
 const forgetAfterMs = 60_000;
-/** Maximum number of origins to wait for. Beyond it, the wait restarts for the one that was offered least recently. */
+/**
+ * Maximum number of origins to wait for. Beyond this limit, the wait restarts for the origin that was offered least
+ * recently.
+ */
 const maxWaiting = 1_024;
 
 /** When incomplete segments of an origin were offered. */
@@ -23,16 +26,16 @@ interface Offered {
 
 /**
  * Decides whether to accept a segment with erased entries. The hashes prove that its content is genuine, but not that
- * the bodies are erased everywhere. A peer could withhold them, and this node would then count as one that has the
- * messages. It accepts:
+ * the bodies are erased everywhere. A peer could withhold the bodies, and this node would then be counted as a replica
+ * of messages that it does not have. The guard accepts:
  *
- * - entries that are older than the lowest age in its own retention rules, because every node may erase them;
+ * - entries that are older than the lowest age in this node's retention rules, because every node may erase them;
  * - segments that come from the node that wrote them;
  * - if that node is unreachable, segments that no peer has sent in full within `timeoutMs`, because the log could not
  *   grow otherwise.
  *
  * Entries whose bodies the archive has lost come with fields that no hash covers, so their age does not count. A pruned
- * range counts as old only if this node could have pruned it too.
+ * range is treated as old only if this node could have pruned it too.
  */
 export class ErasureGuard {
   readonly #smallestAgeMs: number;
@@ -80,7 +83,7 @@ export class ErasureGuard {
     const isFresh = known === undefined || nowMs - known.lastMs > forgetAfterMs;
     const offered = isFresh ? { sinceMs: nowMs, lastMs: nowMs } : known;
     offered.lastMs = nowMs;
-    // Move it to the end: the first one is the least recently offered.
+    // Move the origin to the end, so that the first origin is the least recently offered.
     this.#offered.delete(origin);
     this.#offered.set(origin, offered);
     const [oldest] = this.#offered.keys();

@@ -22,11 +22,13 @@ import { frontierAt, withLeaves, withSegment } from './grow-tree.ts';
 /** The result of adding a received segment. */
 export type Extension =
   | { readonly kind: 'extended'; readonly checked: CheckedSegment }
-  /** This node already has all of its entries. */
+  /** This node already has all entries of the segment. */
   | { readonly kind: 'known' }
-  /** Entries before it are missing. */
+  /** Entries before the segment are missing. */
   | { readonly kind: 'early' }
-  /** The segment may be what its origin wrote, but it lacks bodies that this node or others may still have. */
+  /**
+   * The segment may be what its origin wrote, but it is missing bodies that this node or other nodes may still have.
+   */
   | { readonly kind: 'withheld' }
   /** The segment does not continue this node's copy of the log. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason };
@@ -56,7 +58,7 @@ export class LogTips {
     for (const head of log.heads()) this.#tips.set(head.origin, this.#frontierOf(head));
   }
 
-  /** Returns the number of entries of `origin`, including those on their way to disk. */
+  /** Returns the number of entries of `origin`, including entries on their way to disk. */
   size(origin: string): number {
     return this.#tips.get(origin)?.size ?? 0;
   }
@@ -64,7 +66,7 @@ export class LogTips {
   /**
    * By origin, a verified pruned range from a peer that begins before this node's copy of the log ends, and ends after
    * it: for example, the peer has pruned entries 0 to 99, and this node has 0 to 49. Nothing proves that this node's
-   * last entries are part of such a pruned range, so it is accepted only once they are pruned here too.
+   * last entries are part of such a pruned range, so the range is accepted only once those entries are pruned here too.
    */
   get overtaken(): ReadonlyMap<string, PrunedRange> {
     return this.#overtaken;
@@ -93,7 +95,7 @@ export class LogTips {
     return { kind: 'extended', checked: { segment, entries: content, leafHashes, nodes: grown.nodes } };
   }
 
-  /** Returns the tree of `origin` with more records. It takes effect with `advance`. */
+  /** Returns the tree of `origin` with more records. The new tree takes effect with `advance`. */
   grow(origin: string, records: Segment['records']): { frontier: Frontier; leafHashes: Uint8Array; nodes: NodeRun[] } {
     const leafHashes = leavesOf(this.#hash, records);
     const { frontier, nodes } = withLeaves(this.#tipOf(origin), leafHashes);
@@ -147,7 +149,7 @@ export class LogTips {
   #frontierOf(head: SignedHead): Frontier {
     const frontier = frontierAt(this.#hash, this.#log.tree(head.origin), head.size);
     if (equalBytes(frontier.root(), head.root)) return frontier;
-    // Continuing from here would fork the node's own log and reject valid segments of others.
+    // Continuing from here would fork the node's own log and reject valid segments of other nodes.
     throw corrupted(`The stored tree of ${head.origin} does not match its head.`, { origin: head.origin });
   }
 }

@@ -23,13 +23,13 @@ export interface Placement {
 export interface PublishOrder {
   /** Chosen by the caller to identify the result. */
   readonly ticket: number;
-  /** Each can be encoded: messages have passed `draftSchema`. */
+  /** Each draft can be encoded: messages have passed `draftSchema`. */
   readonly drafts: readonly EntryDraft[];
   readonly acks: number;
   readonly timeoutMs: number;
-  /** Whether these are records of the nodes. Other nodes acknowledge them immediately, even if `acks` is 1. */
+  /** Whether these are internal records. Other nodes acknowledge them immediately, even if `acks` is 1. */
   readonly isRecord?: boolean;
-  /** They are rejected with `out-of-time` if their clock values would be outside it. */
+  /** The drafts are rejected with `out-of-time` if their clock values would be outside this window. */
   readonly window?: ClockWindow | undefined;
 }
 
@@ -44,7 +44,7 @@ export interface Publish extends Omit<PublishOrder, 'timeoutMs'> {
  */
 export interface PlacedPublish extends Omit<Publish, 'drafts' | 'window'> {
   readonly placements: readonly Placement[];
-  /** Whether any of them has an idempotency key. */
+  /** Whether any of the drafts has an idempotency key. */
   readonly hasKeys: boolean;
 }
 
@@ -85,8 +85,8 @@ export class Writer {
   }
 
   /**
-   * Queues a publish. Returns false if the queue is full. A publish needs twice its size to be free, so large ones are
-   * refused while small ones still fit. An empty queue accepts a publish of any size.
+   * Queues a publish. Returns false if the queue is full. A publish needs twice its size to be free, so large publishes
+   * are refused while small publishes still fit. An empty queue accepts a publish of any size.
    */
   offer(publish: Publish): boolean {
     const size = publish.drafts.reduce((sum, draft) => sum + estimatedBytes(draft), 0);

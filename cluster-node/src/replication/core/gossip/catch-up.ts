@@ -9,7 +9,7 @@ import type { ReceivedSegments } from './puller.ts';
 /** Timeout for the next chunk (256 KiB) of a stream, in milliseconds. Even datagrams are faster than this. */
 const timeoutMs = 5_000;
 /**
- * No data is pulled while a stream brings it. But if a chunk is late by this many milliseconds, other peers are asked
+ * No data is pulled while a stream brings data. But if a chunk is late by this many milliseconds, other peers are asked
  * too, because the stream's peer may have promised entries that it does not have.
  */
 const lateMs = 500;
@@ -26,15 +26,17 @@ const maxStagedBytes = 512 * 1024;
  */
 const maxUselessChunks = 16;
 /**
- * Maximum number of origins in one stream: as many as a consistency token contains. The next stream brings the others.
+ * Maximum number of origins in one stream: as many as a consistency token contains. The next stream brings the
+ * remaining origins.
  */
 const maxOrigins = 1_024;
 /**
- * The average size of an entry is a moving average: each new segment multiplies the weight of the earlier ones by this.
+ * The average size of an entry is a moving average: each new segment multiplies the weight of the earlier segments by
+ * this factor.
  */
 const decay = 0.9;
 
-/** Of a busy log, any peer can have so many entries a moment earlier. They are no part of a backlog. */
+/** In a busy log, any peer can be ahead by this many entries for a moment. So few entries are not a backlog. */
 const fewEntries = 64;
 
 /** The open stream. */
@@ -42,7 +44,7 @@ interface Stream {
   readonly id: number;
   readonly peer: MemberDigest;
   readonly startedAtMs: number;
-  /** Number of entries that this node lacked when the stream began, according to the peer. */
+  /** Number of entries that this node was missing when the stream began, according to the peer. */
   readonly lacking: number;
   /** The peer's sizes of those logs. */
   readonly sizes: ReadonlyMap<string, number>;
@@ -50,9 +52,9 @@ interface Stream {
   bytes: number;
   /** Consecutive chunks without usable segments. */
   uselessChunks: number;
-  /** The deadline for the next chunk. Infinite while none is requested. */
+  /** The deadline for the next chunk. Infinite while no chunk is requested. */
   dueMs: number;
-  /** Origins whose bodies the peer does not send. Other peers have to be asked for them. */
+  /** Origins whose bodies the peer does not send. Other peers have to be asked for these bodies. */
   readonly withheld: Set<string>;
 }
 
@@ -75,7 +77,7 @@ export interface CatchUpPorts {
 /**
  * Streams missing segments from one peer when there are too many for datagrams. Every segment is verified like any
  * other, so the peer is not trusted. There is one stream at a time, which sends as fast as segments are committed. If
- * it breaks, gossip continues from the last commit.
+ * the stream breaks, gossip continues from the last commit.
  */
 export class CatchUpCoordinator {
   /** Counts since the start, for metrics. */
@@ -108,7 +110,7 @@ export class CatchUpCoordinator {
     return this.#stream !== undefined && nowMs < this.#stream.dueMs - timeoutMs + lateMs;
   }
 
-  /** Whether a stream is open that neither comes from the writer of this log nor has a backlog of it to bring. */
+  /** Whether a stream is open that neither comes from the writer of this log nor has a backlog of this log to bring. */
   isBusyWithOtherLogs(origin: string): boolean {
     if (this.#stream === undefined || this.#stream.peer.origin === origin) return false;
     return (this.#stream.sizes.get(origin) ?? 0) <= this.#ports.tips.size(origin) + fewEntries;

@@ -19,8 +19,8 @@ interface PeerPace {
 }
 
 /**
- * Tracks how fast each peer responds and how much to request from it at once. Peers are tracked separately: a slow one
- * must not change timeouts or budgets of the others.
+ * Tracks how fast each peer responds and how much to request from it at once. Peers are tracked separately: a slow peer
+ * must not change timeouts or budgets of the other peers.
  */
 export class FlowControl {
   readonly #peers = new Map<string, PeerPace>();
@@ -74,7 +74,7 @@ export class FlowControl {
 interface PullResult {
   /** The whole response arrived. */
   readonly isComplete: boolean;
-  /** The peer had reported entries that this node lacks. */
+  /** The peer had reported entries that this node is missing. */
   readonly wasAhead: boolean;
   /** Some of the received data may be useful. */
   readonly isUseful: boolean;

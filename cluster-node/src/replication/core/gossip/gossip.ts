@@ -31,19 +31,19 @@ import { StableClocks } from './stable-clocks.ts';
 import { Standstill } from './standstill.ts';
 
 export interface GossipOptions extends MembershipOptions, MessageSenderOptions {
-  /** This node's own record. Its boot epoch must exceed those of earlier starts under this name. */
+  /** This node's own record. Its boot epoch must exceed the boot epochs of earlier starts under this name. */
   readonly self: MemberDigest;
   /** Whether peers are expected although there are no seeds yet. This node then waits for them before it writes. */
   readonly expectsPeers: boolean;
   /** Peers contacted in each round. */
   readonly fanout: number;
-  /** Whether this node's nudges may include its new segments. It accepts the pushes of peers either way. */
+  /** Whether this node's nudges may include its new segments. This node accepts the pushes of peers either way. */
   readonly pushes: boolean;
 }
 
-/** Maximum number of seeds contacted in the first round: enough for most lists, and a limit for very long ones. */
+/** Maximum number of seeds contacted in the first round: enough for most lists, and a limit for very long lists. */
 const seedsAtStart = 8;
-/** Number of rounds between requests to a lost member. They reunite the halves of a healed partition. */
+/** Number of rounds between requests to a lost member. These requests reunite the halves of a healed partition. */
 const roundsPerLostMember = 5;
 /**
  * Maximum number of unresponsive members that are contacted again in one round. If more do not respond, this node
@@ -52,12 +52,13 @@ const roundsPerLostMember = 5;
 const doubtfulPerRound = 8;
 /**
  * A node normally pulls only while it writes no segments of peers, but pushed segments can keep the disk busy all the
- * time. After this many milliseconds, it pulls anyway, and may then receive the segments twice that it is writing.
+ * time. After this many milliseconds, the node pulls anyway, and may then receive again the segments that it is
+ * writing.
  */
 const longestWritingMs = 500;
 /**
- * Longest wait of an acknowledgement that no publish waits for, in milliseconds, to share a datagram with later ones.
- * The origin pushes to peers that acknowledge within 250 ms.
+ * Longest wait of an acknowledgement that no publish waits for, in milliseconds, to share a datagram with later
+ * acknowledgements. The origin pushes to peers that acknowledge within 250 ms.
  */
 const acknowledgeWithinMs = 50;
 /** Minimum number of messages in which a stopping node says that it leaves, in case datagrams are lost. */
@@ -71,7 +72,7 @@ export interface GossipPorts extends MessageSenderPorts {
   readonly writing: () => boolean;
   /** Whether pulled segments could not be used, because they arrive in a stream or the disk cannot take them. */
   readonly refusing: (nowMs: number) => boolean;
-  /** Whether this log can be pulled although a stream is open, because that brings other logs. */
+  /** Whether this log can be pulled although a stream is open, because the stream brings other logs. */
   readonly isBesideStream: (origin: string) => boolean;
   /** Returns the slots whose owner is the node with this origin, for `Nudge.recognizedSlots`. */
   readonly recognizedSlots: (origin: string) => bigint;
@@ -80,7 +81,7 @@ export interface GossipPorts extends MessageSenderPorts {
   /** Whether this node is too slow as a voter. */
   readonly isSlow: () => boolean;
   readonly hasDiskTrouble: () => boolean;
-  /** Reports that a peer has as many entries as this node, but different ones. */
+  /** Reports that a peer has as many entries as this node, but different entries. */
   readonly contradicted: (peer: string) => void;
   /**
    * Starts a stream from a peer that has logs up to `sizes`. Returns false if that is not worthwhile or not possible
@@ -93,8 +94,8 @@ export interface GossipPorts extends MessageSenderPorts {
 export interface SettledOrder {
   readonly byAll: bigint;
   /**
-   * Like `byAll`, but only for messages of members that respond and are not far behind. Waiting for the others would
-   * take too long.
+   * Like `byAll`, but only for messages of members that respond and are not far behind. Waiting for the other members
+   * would take too long.
    */
   readonly byPrompt: bigint;
 }
@@ -125,7 +126,7 @@ export class Gossip {
   readonly #seedContacts = new SeedContacts();
   /** Seeds that had not responded when they were last checked. */
   #missingSeeds: readonly Address[];
-  /** Until then, a seed that has not responded counts as a member that is cut off. */
+  /** Until this time, a seed that has not responded is treated as a member that is cut off. */
   #seedsCountUntilMs = Number.POSITIVE_INFINITY;
   /** The logs of which the peer of the current pull had more at the time of the request, with its sizes. */
   #expected: ReadonlyMap<string, number> = noEntries;
@@ -204,7 +205,8 @@ export class Gossip {
     }
     if (received.type === 'pull-request' && !received.vector.every((one) => this.#isClear(one))) {
       this.#messageSender.respondToNamed(peer, received);
-      // After a partition, each side may have closed the other's logs. Neither could then tell what the other lacks.
+      // After a partition, each side may have closed the other's logs. Neither side could then tell which entries the
+      // other side is missing.
       const hasClosing = this.#ports.log.closedLogs.newest !== undefined;
       if (hasClosing) this.#messageSender.requestInFull(peer, this.#puller.newsRequestId());
       return nothing;
@@ -237,9 +239,9 @@ export class Gossip {
   }
 
   /**
-   * Nudges peers after `segments` have been flushed: peers that may lack them, and the members that wrote them, which
-   * count how many nodes have their entries. `isAwaited` tells whether a publish waits until other nodes have the
-   * segments of this node's own log.
+   * Nudges peers after `segments` have been flushed: peers that may be missing these segments, and the members that
+   * wrote the segments, which count how many nodes have their entries. `isAwaited` tells whether a publish waits until
+   * other nodes have the segments of this node's own log.
    */
   grew(segments: readonly CheckedSegment[], isAwaited: boolean, nowMs: number): void {
     this.#rounds.noteChange(nowMs);
@@ -250,8 +252,8 @@ export class Gossip {
       if (segment.origin === self) this.#pusher.flushed(segment, isAwaited, nowMs);
     }
     const reachable = this.membership.reachable();
-    // An origin pushes to all peers. If a push is lost and no publish waits for it, the next push or round makes up for
-    // it.
+    // An origin pushes to all peers. If a push is lost and no publish waits for that push, the next push or round makes
+    // up for the loss.
     const isUrgent = [...origins].some((origin) => !this.#canWait(origin));
     const count = isUrgent ? this.#nudgeFanout.peerCount(reachable.length, origins.has(self), nowMs) : 0;
     const audience = count < reachable.length ? this.#sample(reachable, count) : reachable;
@@ -289,8 +291,8 @@ export class Gossip {
       if (hlc < order.byAll) order.byAll = hlc;
       if (state === 'alive' && !catchingUp && hlc < order.byPrompt) order.byPrompt = hlc;
     }
-    // A seed that has not responded may be a node with earlier messages, so no order is final while one is missing. If
-    // this node has other members, a seed stops counting after `forgetAfterMs`, like a dead member.
+    // A seed that has not responded may be a node with earlier messages, so no order is final while a seed is missing.
+    // If this node has other members, a seed stops counting after `forgetAfterMs`, like a dead member.
     const seedsCount = others.length === 0 || this.#rounds.dueMs < this.#seedsCountUntilMs;
     // This method is called for many publishes, so it checks the seeds again only if some were missing. The next round
     // notices seeds whose members have disappeared.
@@ -298,7 +300,7 @@ export class Gossip {
       this.#reviewSeeds();
       if (this.#missingSeeds.length > 0) order.byAll = 0n;
     }
-    // When a node is gone for good or has lost its disk, the rest of its log can only come from other members.
+    // When a node is gone permanently or has lost its disk, the rest of its log can only come from other members.
     const isAbandoned = (origin: string): boolean => this.membership.byOrigin(origin) === undefined;
     const lacksSome = this.knowledge.aheadPeers().some((peer) => {
       return this.knowledge.aheadSizes(peer).keys().some(isAbandoned);
@@ -316,7 +318,7 @@ export class Gossip {
     return this.#guard.hasOpened;
   }
 
-  /** Forgets a member that is gone, and tells others. */
+  /** Forgets a member that is gone, and tells the other members. */
   forget(name: string, nowMs: number): void {
     this.#notify(this.membership.forget(name, nowMs), nowMs);
   }
@@ -326,7 +328,10 @@ export class Gossip {
     this.#puller.reset();
   }
 
-  /** Tells some peers that this node leaves. Each gets enough copies to reach a total of `goodbyes`. */
+  /**
+   * Tells some peers that this node leaves. Each peer gets enough repetitions of the message to reach a total of
+   * `goodbyes`.
+   */
   leave(): void {
     this.membership.leave();
     const peers = this.#sample(this.membership.reachable(), goodbyes);
@@ -352,7 +357,7 @@ export class Gossip {
 
   /**
    * Tells the guard how much of this node's log a peer has. A response names only logs of which the peer has more, so a
-   * log that is absent counts as 0.
+   * log that is absent is treated as having size 0.
    */
   #noteOwnLog({ requestId, index, vector }: PullResponse, sender: string): void {
     if (index !== 0) return;
@@ -400,7 +405,7 @@ export class Gossip {
   }
 
   /**
-   * Whether all members are well, and so few that asking each of them takes no more requests than the rounds that a
+   * Whether all members are healthy, and so few that asking each of them takes no more requests than the rounds that a
    * rest leaves out.
    */
   #mayRest(): boolean {
@@ -410,8 +415,8 @@ export class Gossip {
   }
 
   /**
-   * Called after this process was suspended for so long that others may consider it dead. It must contact them again
-   * before it writes.
+   * Called after this process was suspended for so long that other nodes may consider it dead. The process must contact
+   * its peers again before it writes.
    */
   #wakeUp(): void {
     if (this.#messageSender.seeds.length > 0 || this.membership.reachable().length > 0) this.#guard.close();
@@ -456,8 +461,8 @@ export class Gossip {
   }
 
   /**
-   * Pulls from the peer that had more to send, or from another one that is ahead. Slow peers come last. A pull from a
-   * slow peer is abandoned if another peer has something, because a slow one may never deliver.
+   * Pulls from the peer that had more to send, or from another peer that is ahead. Slow peers come last. A pull from a
+   * slow peer is abandoned if another peer has something, because a slow peer may never deliver.
    */
   #pullNext(nowMs: number): void {
     // This runs after every event, usually while a pull is in progress. Return early, because checking all peers is
@@ -475,8 +480,8 @@ export class Gossip {
     if (next === undefined) return;
     const peer = this.membership.byOrigin(next);
     if (peer === undefined) this.knowledge.doubt(next);
-    // A peer responds only to nodes whose member record it has. This peer has told this node that it is ahead, so it
-    // has the record, and the request needs none.
+    // A peer responds only to nodes whose member record it has. This peer has told this node that it is ahead, so the
+    // peer has this node's record, and the request needs no member records.
     else this.#pull(peer, [], nowMs);
   }
 
@@ -540,7 +545,7 @@ export class Gossip {
   #withSegments(nudge: Nudge, { origin: peer }: MemberDigest, nowMs: number): Nudge | Push {
     const { heads } = nudge;
     const { self } = this.membership;
-    // In large clusters, peers also receive the segments from each other.
+    // In large clusters, nothing is pushed, because peers also receive the segments from each other.
     const mayPush = this.#options.pushes && nudgesAll(this.membership.reachable().length);
     if (!mayPush || heads.every(({ origin }) => origin !== self.origin)) return nudge;
     const room = maxPayload(this.#options.maxDatagramBytes) - pushBytes - heads.length * originSizeBytes;
@@ -562,8 +567,8 @@ export class Gossip {
   }
 
   /**
-   * Returns the seeds at whose addresses no member is or was known. One that has led to this node is not missing. It is
-   * still returned, because a DNS name can have the addresses of other nodes too.
+   * Returns the seeds at whose addresses no member is or was known. A seed that has led to this node itself is not
+   * missing. Such a seed is still returned, because a DNS name can have the addresses of other nodes too.
    */
   #reviewSeeds(): readonly Address[] {
     const unmet = this.#seedContacts.unmet(this.#messageSender.seeds, this.membership.known());
@@ -595,7 +600,7 @@ function isWhole({ range }: PullRequest): boolean {
 
 /**
  * Returns the size of the sender's own log according to a message that reports several sizes at one moment. Returns
- * undefined if the message does not contain it.
+ * undefined if the message does not contain that size.
  */
 function sizeOfOwnLog(message: NodeMessage, sender: string): number | undefined {
   if ('heads' in message) return message.heads.find(({ origin }) => origin === sender)?.size;

@@ -1,11 +1,14 @@
-/** Milliseconds for which a node that has kept up may stream, before it counts as far behind. Bursts are shorter. */
+/**
+ * Milliseconds for which a node that has kept up may stream, before it is treated as far behind. Bursts are shorter.
+ */
 const graceMs = 5_000;
 /** A node has caught up once it has needed no stream for this many milliseconds, in which peers report their logs. */
 const calmMs = 2_000;
 
 /**
- * Decides whether a node that streams missing segments is far behind. BFFs leave such a node, which can change the
- * order of publishes. So a node that returns or joins is far behind at once, and one that a burst has overtaken is not.
+ * Decides whether a node that streams missing segments is far behind. BFFs stop using such a node, which can change the
+ * order of publishes. So a node that returns or joins is far behind at once, but a node that has only fallen behind in
+ * a burst is not.
  */
 export class Lag {
   #keptUpAtMs = Number.NEGATIVE_INFINITY;

@@ -113,8 +113,8 @@ export class MessageSender {
   }
 
   /**
-   * Sends the segments that `peer` lacks, up to the budget of its request. `ours`: the logs to compare with those of
-   * the request.
+   * Sends the segments that `peer` is missing, up to the budget of its request. `ours`: the logs to compare with the
+   * logs in the request.
    */
   respond(peer: MemberDigest, request: PullRequest, ours: ReadonlyMap<string, number>): void {
     const { flushed, log, tips } = this.#ports;
@@ -136,8 +136,8 @@ export class MessageSender {
 
   /**
    * Responds to a request that names closed logs by a closing that this node cannot use yet. Logs that the request does
-   * not name count as known to the requester. If it lacks one of them, it learns that from this node's requests and
-   * nudges, and then asks for that log.
+   * not name are assumed to be known to the requester. If the requester is missing such a log, it learns that from this
+   * node's requests and nudges, and then asks for that log.
    */
   respondToNamed(peer: MemberDigest, request: PullRequest): void {
     const { vector: ours } = this.#ports.flushed;
@@ -145,7 +145,7 @@ export class MessageSender {
     this.respond(peer, { ...request, vector: Array.from(sizes, ([origin, size]) => ({ origin, size })) }, ours);
   }
 
-  /** Returns member records for one datagram. Two long ones may exceed their share, or they would never spread. */
+  /** Returns member records for one datagram. Two long records may exceed their share, or they would never spread. */
   members(): MemberDigest[] {
     const payload = maxPayload(this.#options.maxDatagramBytes);
     const pairBytes = payload - pullRequestBytes - originSizeBytes;

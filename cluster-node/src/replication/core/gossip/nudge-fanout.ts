@@ -1,18 +1,18 @@
 /**
- * In clusters with at most this many peers, a node nudges all of them after a local commit. In larger ones, it nudges
- * `wideFanout` random peers, which pass the news on.
+ * In clusters with at most this many peers, a node nudges all of them after a local commit. In larger clusters, it
+ * nudges `wideFanout` random peers, which pass the news on.
  */
 const smallCluster = 16;
 const wideFanout = 8;
 /**
- * With at most this many reachable members, each one sends the origin a nudge once it has flushed the entries. In
+ * With at most this many reachable members, each member sends the origin a nudge once it has flushed the entries. In
  * larger clusters, the origin learns this from the next pulls.
  */
 const ackingCluster = 64;
 
 /**
  * Minimum time between relayed nudges in a small cluster, in milliseconds. There the origin nudges all peers itself, so
- * relayed nudges only replace lost ones. While news keeps arriving, the next nudge of the origin does that too.
+ * relayed nudges only replace lost nudges. While news keeps arriving, the next nudge of the origin does that too.
  */
 const minRelayGapMs = 50;
 
@@ -29,9 +29,9 @@ export class NudgeFanout {
    * Returns how many of `reachable` peers to nudge now. `hasOwn` tells whether the commit contains entries of this
    * node's own log.
    *
-   * If every node passes a rumour on to ln(n) + c random peers, it reaches all n nodes with probability e^-e^-c
-   * (Kermarrec, Massoulié, Ganesh, 2003): 87 % for c = 2. Otherwise it misses one or two nodes, which learn of it in
-   * their next round. With a total of 2 peers, a fifth of the nodes would receive nothing.
+   * If every node passes a rumour on to ln(n) + c random peers, the rumour reaches all n nodes with probability e^-e^-c
+   * (Kermarrec, Massoulié, Ganesh, 2003): 87 % for c = 2. Otherwise the rumour misses one or two nodes, which learn of
+   * it in their next round. With a total of 2 peers, a fifth of the nodes would receive nothing.
    */
   peerCount(reachable: number, hasOwn: boolean, nowMs: number): number {
     if (!nudgesAll(reachable)) {

@@ -1,19 +1,19 @@
 import type { Nudge } from '../../../network/wire/messages.ts';
 
 /**
- * Minimum time between two nudges to the same peer, in milliseconds. It limits them to 500 small datagrams per second
- * and adds hardly any latency.
+ * Minimum time between two nudges to the same peer, in milliseconds. This limits the nudges to 500 small datagrams per
+ * second and adds hardly any latency.
  */
 const minGapMs = 2;
 
 /** A nudge that waits. */
 interface Waiting {
   readonly origins: Set<string>;
-  /** Until this time, the nudge may wait to be merged with later ones to the same peer. */
+  /** Until this time, the nudge may wait to be merged with later nudges to the same peer. */
   readyMs: number;
 }
 
-/** Queues nudges ("origin X has size s") to peers, limits their rate and merges those that wait. */
+/** Queues nudges ("origin X has size s") to peers, limits their rate and merges waiting nudges. */
 export class NudgeQueue {
   readonly #lastSentMs = new Map<string, number>();
   readonly #waiting = new Map<string, Waiting>();

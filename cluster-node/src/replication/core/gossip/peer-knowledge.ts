@@ -1,8 +1,8 @@
 import type { OriginSize } from '../../../network/wire/messages.ts';
 
 /**
- * A voter's word that it had `size` entries of this node's log on its disk at a moment when it recognized this node as
- * the owner of `slots`. Bit i, from the lowest, stands for slot i.
+ * A voter's statement that it had `size` entries of this node's log on its disk at a moment when it recognized this
+ * node as the owner of `slots`. Bit i, from the lowest, stands for slot i.
  */
 export interface Endorsement {
   readonly size: number;
@@ -11,24 +11,24 @@ export interface Endorsement {
 
 /** What one peer has reported. */
 interface Peer {
-  /** The start of the process that reported it. A restarted peer may have less than before. */
+  /** The start of the process that made these reports. A restarted peer may have less than before. */
   bootEpoch: number;
-  /** Number of entries of this node's own log that it has flushed. */
+  /** Number of entries of this node's own log that the peer has flushed. */
   held: number;
-  /** The one with the largest size. */
+  /** The peer's endorsement with the largest size. */
   endorsement?: Endorsement;
   /** Total number of entries in its last complete vector. */
   messages: number;
-  /** Sizes of the logs of which it has more than this node has flushed. */
+  /** Sizes of the logs of which the peer has more than this node has flushed. */
   readonly ahead: Map<string, number>;
   /** The entries of `ahead` that `doubt` removed because the peer stopped responding. */
   undelivered: ReadonlyMap<string, number>;
 }
 
 /**
- * The log sizes that peers reported themselves. To save memory, this is not a full vector for each peer. It contains
- * how much each peer has of this node's log (for write concerns), where each peer is ahead (for pulls), and sizes of
- * other logs only while a publish waits for them.
+ * The log sizes that peers reported themselves. To save memory, this is not a full vector per peer. It contains how
+ * much each peer has of this node's log (for write concerns), where each peer is ahead (for pulls), and sizes of other
+ * logs only while a publish waits for them.
  */
 export class PeerKnowledge {
   readonly #ownOrigin: string;
@@ -68,7 +68,7 @@ export class PeerKnowledge {
     known.undelivered = none;
   }
 
-  /** Removes peers from those that are ahead in `origin`, if this node now has as much. */
+  /** Removes peers from the set of peers that are ahead in `origin`, if this node now has as much. */
   reached(origin: string, size: number): void {
     for (const peer of this.#ahead) {
       const ahead = this.aheadSizes(peer);
@@ -76,7 +76,7 @@ export class PeerKnowledge {
     }
   }
 
-  /** Returns the peers that have entries that this node lacks. */
+  /** Returns the peers that have entries that this node is missing. */
   aheadPeers(): string[] {
     return [...this.#ahead];
   }
@@ -96,7 +96,7 @@ export class PeerKnowledge {
     return new Map(this.#peers.get(peer)?.ahead);
   }
 
-  /** Discards these earlier reports of `peer`, but keeps newer ones. */
+  /** Discards these earlier reports of `peer`, but keeps newer reports. */
   retract(peer: string, known: ReadonlyMap<string, number>): void {
     const ahead = this.aheadSizes(peer);
     for (const [origin, size] of known) if (ahead.get(origin) === size) this.#drop(peer, origin);

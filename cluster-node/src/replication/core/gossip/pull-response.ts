@@ -17,7 +17,7 @@ import { unlessClosed } from '../unless-closed.ts';
 export interface ResponseSource {
   readonly flushed: ReadonlyMap<string, number>;
   readonly log: Pick<LogReader, 'segmentsFrom'>;
-  /** Member records to include. They must leave room in one datagram. */
+  /** Member records to include. They must leave free space in one datagram. */
   readonly members: readonly MemberDigest[];
 }
 
@@ -32,9 +32,9 @@ export const maxResponseBytes = 256 * 1024;
 const maxNews = 24;
 
 /**
- * Returns the response to a pull: the segments that the requester lacks, up to its budget, and the sizes of the logs of
- * which this node has more. The response has at least one datagram, because it also shows the requester that this node
- * is alive.
+ * Returns the response to a pull: the segments that the requester is missing, up to its budget, and the sizes of the
+ * logs of which this node has more. The response has at least one datagram, because it also shows the requester that
+ * this node is alive.
  */
 export function respondToPull(request: PullRequest, source: ResponseSource, maxDatagramBytes: number): PullResponse[] {
   const lacking = lackingOrigins(request, source.flushed);
@@ -54,9 +54,9 @@ interface Lacking {
 }
 
 /**
- * Returns the origins of which the requester lacks entries. The first one depends on the request's id, so that a busy
- * log cannot starve the others. But logs with a partial segment come before all others: the requester has room for only
- * a few of those, and would drop each one before its next turn.
+ * Returns the origins of which the requester is missing entries. The first origin depends on the request's id, so that
+ * a busy log cannot starve the other logs. But logs with a partial segment come before all other logs: the requester
+ * can keep only a few partial segments, and would drop each of them before its log's next turn.
  */
 function lackingOrigins(request: PullRequest, flushed: ReadonlyMap<string, number>): Lacking[] {
   const theirs = new Map(request.vector.map(({ origin, size }) => [origin, size]));
@@ -98,7 +98,7 @@ function select(
       }
       reached = segmentHeadSize(bytes);
     }
-    // If no segment was found, this node cannot read it. The other logs must not wait for it.
+    // If no segment was found, this node cannot read the segment. The other logs must not wait for this log.
     if (reached > theirs && reached < mine) return { pieces, more: true };
   }
   return { pieces, more: false };

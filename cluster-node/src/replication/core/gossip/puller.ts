@@ -8,8 +8,8 @@ import type { LogTips, RefusalReason } from '../commits/log-tips.ts';
 import { FlowControl } from './flow-control.ts';
 
 /**
- * Time limit for a response in milliseconds, even while datagrams keep arriving. Otherwise a peer could send slowly for
- * ever.
+ * Time limit for a response in milliseconds, even while datagrams keep arriving. Otherwise a peer could send slowly
+ * forever.
  */
 const longestPullMs = 2_000;
 /**
@@ -24,8 +24,8 @@ const maxEarlySegments = 256;
 const recentRequests = 8;
 /**
  * Number of older requests that are remembered because they had no response. Even with the shortest timeout, this many
- * requests cover 10 s, about as long as a silent peer counts as a member. Only a late response can tell a long round
- * trip from a loss. Raising the timeout after each failure instead would make a lossy network several times as slow.
+ * requests cover 10 s, about as long as a silent peer remains a member. Only a late response can tell a long round trip
+ * from a loss. Raising the timeout after each failure instead would make a lossy network several times as slow.
  */
 const failedRequests = 256;
 
@@ -141,7 +141,7 @@ export class Puller {
 
   /**
    * Starts a pull from `peer`. The caller sends the request with the returned id and budget. `isAhead` tells whether
-   * the peer is known to have entries that this node lacks.
+   * the peer is known to have entries that this node is missing.
    */
   begin(peer: string, isAhead: boolean, nowMs: number): { requestId: number; budget: number } {
     const requestId = this.newsRequestId();
@@ -200,7 +200,9 @@ export class Puller {
     return received;
   }
 
-  /** Processes the segments of a push. A peer pushes only its own log, so that no other one sends the same segments. */
+  /**
+   * Processes the segments of a push. A peer pushes only its own log, so that no other peer sends the same segments.
+   */
   receivePush({ segments }: Push, sender: string): ReceivedSegments {
     const received = noneYet();
     for (const bytes of segments) {
@@ -211,8 +213,8 @@ export class Puller {
   }
 
   /**
-   * Ends the pull if its response is complete or its timeout has passed. Returns undefined if it continues or there is
-   * none.
+   * Ends the pull if its response is complete or its timeout has passed. Returns undefined if the pull continues, or
+   * there is no pull.
    */
   finish(nowMs: number): PullEnd | undefined {
     const pull = this.#pull;

@@ -2,11 +2,12 @@ import type { Segment } from '../../../log/segment.ts';
 import { pushedSegmentBytes } from '../../../network/wire/limits.ts';
 
 /**
- * A peer that has not acknowledged a segment after this many milliseconds gets no more pushes. It may have missed a
- * push, be slow or be far behind, and pulls at its own pace. Busy peers acknowledge within tens of milliseconds.
+ * A peer that has not acknowledged a segment after this many milliseconds gets no more pushes. Such a peer may have
+ * missed a push, be slow or be far behind, and pulls at its own pace. Busy peers acknowledge within tens of
+ * milliseconds.
  */
 const maxLagMs = 250;
-/** Segments in memory, in bytes. A peer that lacks more pulls them. */
+/** The most bytes of segments that are kept in memory for pushes. A peer that is missing more has to pull. */
 const maxRecentBytes = 256 * 1024;
 
 /** A segment of this node's own log, and the time at which it was on disk. */
@@ -19,14 +20,16 @@ interface RecentSegment {
 
 /**
  * Chooses new segments of this node's own log to send to peers that have everything before them. Only the origin
- * pushes, and each segment once, so that hardly any arrives twice.
+ * pushes, and each segment once, so that hardly any segment arrives twice.
  */
 export class Pusher {
   #recent: RecentSegment[] = [];
   #recentBytes = 0;
   /** The size of this node's log after the last segment whose publish waits for other nodes. */
   awaitedSize = 0;
-  /** The size of this node's log that each peer was last told. It receives or pulls everything before that. */
+  /**
+   * The size of this node's log that each peer was last told. The peer receives or pulls everything up to that size.
+   */
   readonly #told = new Map<string, number>();
 
   /**
@@ -45,8 +48,9 @@ export class Pusher {
   }
 
   /**
-   * Returns the segments to include in a nudge that tells `peer` the size of this node's log. `held` is how much of it
-   * the peer has reported. The segments take at most `room` bytes of a datagram. Returns none if the peer has to pull.
+   * Returns the segments to include in a nudge that tells `peer` the size of this node's log. `held` is how much of
+   * that log the peer has reported. The segments take at most `room` bytes of a datagram. Returns none if the peer has
+   * to pull.
    */
   take(peer: string, held: number, room: number, nowMs: number): readonly Uint8Array[] {
     const told = Math.max(held, this.#told.get(peer) ?? 0);

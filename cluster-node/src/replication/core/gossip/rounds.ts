@@ -1,8 +1,8 @@
 import type { MembershipOptions } from '../members/membership.ts';
 
 /**
- * Rounds without a change before a node rests. Each of them tells the peers of the last change again, in case datagrams
- * are lost.
+ * Rounds without a change before a node rests. Each of these rounds tells the peers of the last change again, in case
+ * datagrams are lost.
  */
 const roundsBeforeRest = 10;
 /**
@@ -18,14 +18,14 @@ const maxPerRest = 3;
 
 /** A round that begins. */
 export interface Round {
-  /** How long after its time it begins. */
+  /** How long after its due time the round begins. */
   readonly lateMs: number;
-  /** How much earlier it would have been due without a rest. */
+  /** How much earlier the round would have been due without a rest. */
   readonly restedMs: number;
 }
 
 /**
- * The times of gossip rounds. While nothing changes, a node rests between them: it leaves out some rounds. All times
+ * The times of gossip rounds. While nothing changes, a node rests between rounds: it leaves out some rounds. All times
  * are in milliseconds.
  */
 export class Rounds {
@@ -60,7 +60,7 @@ export class Rounds {
     this.#dueMs = Math.min(this.#dueMs, Math.max(this.#regularMs, nowMs + this.#intervalMs));
   }
 
-  /** Begins the round that is due, and schedules the next one. `jitter` is from 0 to 1. */
+  /** Begins the round that is due, and schedules the next round. `jitter` is from 0 to 1. */
   begin(nowMs: number, jitter: number): Round {
     const isFirst = this.#dueMs === Number.NEGATIVE_INFINITY;
     const round = isFirst ? onTime : { lateMs: nowMs - this.#dueMs, restedMs: this.#dueMs - this.#regularMs };

@@ -26,13 +26,13 @@ interface Peer {
 const maxOwnHeads = 256;
 /**
  * The most reports of one peer that wait until this node has the peer's entries. The limit is reached only while this
- * node is far behind; a new report then replaces the latest one.
+ * node is far behind; a new report then replaces the latest report.
  */
 const maxPending = 64;
 
 /**
  * For each peer, the clock value up to which this node has everything that the peer has written or ever will write. A
- * message with a clock value up to that keeps its place in topic order: no message of that peer can arrive later and
+ * message with a clock value up to that keeps its position in topic order: no message of that peer can arrive later and
  * sort before it.
  *
  * A peer that has flushed an entry has moved its clock past it, so everything it writes afterwards sorts later
@@ -52,7 +52,7 @@ export class StableClocks {
     this.#noteOwnHead();
   }
 
-  /** Notes what `peer` has flushed at one moment: `size` entries of its own log, and `sizes` of some others. */
+  /** Records what `peer` has flushed at one moment: `size` entries of its own log, and `sizes` of some other logs. */
   note(peer: string, bootEpoch: number, size: number, sizes: readonly OriginSize[]): void {
     const known = this.#known(peer, bootEpoch);
     const hlc = this.#newestIn(sizes);
@@ -63,7 +63,7 @@ export class StableClocks {
     this.#settle(peer, known);
   }
 
-  /** Notes that more of the log of `origin` has been flushed here. */
+  /** Records that more of the log of `origin` has been flushed here. */
   reached(origin: string): void {
     if (origin === this.#ownOrigin) this.#noteOwnHead();
     const known = this.#peers.get(origin);

@@ -24,9 +24,9 @@ export interface StandstillPorts {
 }
 
 /**
- * Finds that this node *stands still*: it gossips, but entries do not reach it or do not leave it, whatever the cause.
- * A node blames itself only against a majority. Otherwise, one whose entries nobody can fetch would make all others
- * blame themselves, and get all callers.
+ * Finds that this node *stands still*: it gossips, but entries do not reach this node or do not leave this node,
+ * whatever the cause. A node blames itself only against a majority. Otherwise a node whose entries nobody can fetch
+ * would make all other nodes blame themselves, and would get all callers.
  */
 export class Standstill {
   readonly #ownOrigin: string;

@@ -62,8 +62,8 @@ export class Dissemination {
     for (let tried = 0; tried < this.#members.length && chosen.size < limit; tried++) {
       const next = this.#members[this.#turn % this.#members.length];
       const isIn = next !== undefined && choose(next);
-      // If a record does not fit, it starts the next digest. If it was already the first to be tried, it is skipped,
-      // because it may never fit.
+      // If a record does not fit, it starts the next digest. If the record was already the first to be tried, it is
+      // skipped, because it may never fit.
       if (!isIn && tried > 0) break;
       this.#turn++;
     }

@@ -1,7 +1,8 @@
 /** Far more than one rolling upgrade leaves behind. */
 const maxPeers = 64;
 /**
- * Time after the last message for which a peer is listed, in milliseconds. After that, it is gone or has been upgraded.
+ * Time after the last message for which a peer is listed, in milliseconds. After that, the peer is gone or has been
+ * upgraded.
  */
 const memoryMs = 60_000;
 

@@ -20,11 +20,11 @@ interface PendingRequest {
 }
 
 /**
- * Anti-entropy for the member list (Demers et al., 1987). In each round, a node asks one peer for records that it may
- * lack, page by page. If the lists are equal, that takes one datagram without a response.
+ * Anti-entropy for the member list (Demers et al., 1987). In each round, a node asks one peer for records that the node
+ * may be missing, page by page. If the lists are equal, that takes one datagram without a response.
  *
  * News of a single member spreads faster with the few records in pulls. But after hundreds of nodes start at once, or a
- * partition heals, every node has hundreds of records to pass on, and often sends ones that the peer already has.
+ * partition heals, every node has hundreds of records to pass on, and often sends records that the peer already has.
  */
 export class MemberComparison {
   readonly #membership: Membership;

@@ -8,12 +8,12 @@ const ranks: Readonly<Record<MemberDigest['state'], number>> = { alive: 0, suspe
 
 /**
  * Whether record `a` replaces record `b` of the same name. The rules define a total order. So nodes that have seen the
- * same records keep the same one, regardless of the order and number of messages.
+ * same records keep the same record, regardless of the order and number of messages.
  *
  * - M1: The later start wins (`isLaterStart`).
- * - M2: The higher incarnation wins. Only the member itself raises it.
- * - M3: The higher heartbeat wins, because it is newer than a suspicion or death with a lower one. So a node that was
- *   cut off cannot convince others that they are dead, and replayed records cannot revive dead members.
+ * - M2: The higher incarnation wins. Only the member itself raises its incarnation.
+ * - M3: The higher heartbeat wins, because it is newer than a suspicion or death with a lower heartbeat. So a node that
+ *   was cut off cannot convince other nodes that they are dead, and replayed records cannot revive dead members.
  * - M4: `left` wins over `dead`, `dead` over `suspect`, and `suspect` over `alive`.
  * - M5: Any other difference cannot come from one member. The greater text wins, so that all nodes agree.
  */
@@ -26,8 +26,8 @@ export function supersedes(a: MemberDigest, b: MemberDigest): boolean {
 }
 
 /**
- * Whether the process of `a` started after that of `b`. If both started in the same millisecond, the greater origin
- * counts as later.
+ * Whether the process of `a` started after the process of `b`. If both started in the same millisecond, the greater
+ * origin is treated as later.
  */
 export function isLaterStart(a: MemberDigest, b: MemberDigest): boolean {
   return a.bootEpoch === b.bootEpoch ? a.origin > b.origin : a.bootEpoch > b.bootEpoch;
@@ -43,9 +43,9 @@ export function isGone({ state }: MemberDigest): boolean {
 }
 
 /**
- * The heartbeat of members that an operator has told the cluster to forget. No process reaches it: that would take a
- * million years. So the record wins over all others of the same start (M3), until the member itself refutes it with a
- * higher incarnation. Nodes that do not know this marker see a member that has left.
+ * The heartbeat of members that an operator has told the cluster to forget. No process reaches this number: that would
+ * take a million years. So the record wins over all other records of the same start (M3), until the member itself
+ * refutes it with a higher incarnation. Nodes that do not know this marker see a member that has left.
  */
 const forgottenHeartbeat = 2 ** 48 - 1;
 

@@ -3,19 +3,19 @@ import type { MemberDigest, MembersRequest } from '../../../network/wire/message
 import { isGone } from './member-record.ts';
 
 /**
- * Approximate number of members for each sum. Their records fit into one datagram, so one missing member costs no more
- * than that.
+ * Approximate number of members per sum. Their records fit into one datagram, so one missing member costs no more than
+ * that.
  */
 const membersPerSum = 16;
 
 /**
- * Returns checksums of a member list. The number of sums depends on the length of the list; each covers the members
- * whose origins start with the same bits. A sum includes each member that is not gone, by origin and start. It leaves
- * out members that are gone, because nodes forget them at different times, and heartbeats, because they always change.
- * Origins are hashes, so the parts have about the same size.
+ * Returns checksums of a member list. The number of sums depends on the length of the list; each sum covers the members
+ * whose origins start with the same bits. A sum includes each member that is not gone, by origin and start. A sum
+ * leaves out members that are gone, because nodes forget them at different times, and heartbeats, because they always
+ * change. Origins are hashes, so the parts have about the same size.
  *
  * Two different parts have equal sums with a probability of 2^-32. A peer can invent an origin that cancels another
- * one, but the records in pulls still reveal the hidden member.
+ * origin, but the records in pulls still reveal the hidden member.
  */
 export function memberSums(members: readonly MemberDigest[]): number[] {
   let parts = 1;
@@ -23,7 +23,7 @@ export function memberSums(members: readonly MemberDigest[]): number[] {
   return partsOf(members, parts).map(sumOf);
 }
 
-/** A part of a member list that a peer may lack, and the start of the next part. */
+/** A part of a member list that a peer may be missing, and the start of the next part. */
 export interface MembersPage {
   readonly members: readonly MemberDigest[];
   /** The first origin that did not fit. Undefined if nothing is left. */
@@ -31,9 +31,9 @@ export interface MembersPage {
 }
 
 /**
- * Returns the members from the origin `from` on, in the parts whose sums differ from those of the request: at most
+ * Returns the members from the origin `from` on, in the parts whose sums differ from the sums in the request: at most
  * `limit` records and `maxBytes`, by origin. This includes members that are gone, because the requester may not know
- * it. Each origin must occur only once in `members`.
+ * that they are gone. Each origin must occur only once in `members`.
  */
 export function differingMembers(
   { from, sums }: Pick<MembersRequest, 'from' | 'sums'>,
@@ -47,7 +47,7 @@ export function differingMembers(
     if (sumOf(part) === sums[index]) continue;
     for (const member of part.sort(byOrigin)) {
       const bytes = memberBytes(member);
-      // A record that fits into no datagram must not block the others.
+      // A record that fits into no datagram must not block the other records.
       if (member.origin < from || bytes > maxBytes) continue;
       if (page.length === limit || bytes > room) return { members: page, next: member.origin };
       page.push(member);

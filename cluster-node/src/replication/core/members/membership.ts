@@ -18,27 +18,27 @@ export interface MembershipOptions {
   readonly deadAfterMs: number;
   /**
    * Members are forgotten after they have been dead or have left for this time, in milliseconds. If an operator tells
-   * the cluster to forget one earlier, its record is only hidden until then.
+   * the cluster to forget a member earlier, its record is only hidden until then.
    */
   readonly forgetAfterMs: number;
 }
 
 /**
- * Maximum number of other members in memory. Further ones are ignored, so that a peer with the key cannot exhaust the
- * memory.
+ * Maximum number of other members in memory. Additional members are ignored, so that a peer with the key cannot exhaust
+ * the memory.
  */
 export const maxMembers = 4_096;
 /** Incarnations are 32 bits on the wire. */
 const maxIncarnation = 2 ** 32 - 1;
 /**
- * A valid clock does not show the year 6429. Boot epochs have 48 bits, and a forged one must still leave room for a
- * later one.
+ * A valid clock does not show the year 6429. Boot epochs have 48 bits, and a forged epoch must still leave space for a
+ * later epoch.
  */
 const maxBootEpoch = 2 ** 47;
 /**
- * Maximum number of times that a node raises its boot epoch above that of another origin with the same name. Once is
- * enough against one earlier process whose clock was ahead; more are needed if records of several appear. A rival that
- * is alive and started later raises its boot epoch in turn, and so has the last word.
+ * Maximum number of times that a node raises its boot epoch above the epoch of another origin with the same name. Once
+ * is enough against one earlier process whose clock was ahead; more are needed if records of several such processes
+ * appear. A rival that is alive and started later raises its boot epoch in turn, and so has the last word.
  */
 const maxBids = 3;
 /**
@@ -46,7 +46,7 @@ const maxBids = 3;
  * if requests are rare.
  */
 const minUnanswered = 3;
-/** Time after the last message for which a second process with a member's name counts as alive, in milliseconds. */
+/** Time after the last message for which a second process with a member's name is treated as alive, in milliseconds. */
 const rivalMemoryMs = 60_000;
 
 interface TrackedMember {
@@ -55,7 +55,10 @@ interface TrackedMember {
   unansweredSinceMs: number | undefined;
   /** Number of requests since then. */
   unanswered: number;
-  /** Number of requests since its last response. Its other messages and the reports of others do not restart it. */
+  /**
+   * Number of requests since the member's last response. The member's other messages and the reports of other nodes do
+   * not reset this count.
+   */
   sinceResponse: number;
   /** The time at which this node first saw the member in its current state. */
   stateSinceMs: number;
@@ -83,10 +86,10 @@ export type LostMember = Pick<MemberDigest, 'udp' | 'versions'>;
  * responds. Suspicions, deaths and refutations are small records that travel with the gossip. `supersedes` (rules M1 to
  * M5) decides which of two records about one member is newer.
  *
- * M6: If two processes have the same name or origin, the one that started later is the member. The other learns this
- * from a record that it cannot have created. It is then superseded and must not write any more. If only the name is the
- * same, the other record may be from an earlier process on a lost disk whose clock was ahead. So the node first claims
- * a later start.
+ * M6: If two processes have the same name or origin, the process that started later is the member. The other process
+ * learns this from a record that it cannot have created. It is then superseded and must not write any more. If only the
+ * name is the same, the other record may be from an earlier process on a lost disk whose clock was ahead. So the node
+ * first claims a later start.
  */
 export class Membership {
   readonly counts = { suspected: 0, refuted: 0, forgotten: 0 };
@@ -136,14 +139,14 @@ export class Membership {
 
   /**
    * Returns the last records of members that an operator told the cluster to forget. They are kept to tell other nodes,
-   * and because a member that was only cut off may still have messages that sort before newer ones.
+   * and because a member that was only cut off may still have messages that sort before newer messages.
    */
   forgotten(): readonly MemberDigest[] {
     return this.known().filter(isForgotten);
   }
 
   /**
-   * Returns one record for each origin, this node's first. Includes forgotten members, so that others learn of them.
+   * Returns one record per origin, this node's first. Includes forgotten members, so that other nodes learn of them.
    */
   recordsByOrigin(): readonly MemberDigest[] {
     return [this.#self, ...[...this.#byOrigin.values()].map((member) => member.digest)];
@@ -156,8 +159,8 @@ export class Membership {
   }
 
   /**
-   * Returns the record of a node that has sent a message, even if it is a forgotten member. Those get responses too,
-   * from which they learn that they were forgotten and have to refute it.
+   * Returns the record of a node that has sent a message, even if it is a forgotten member. Forgotten members get
+   * responses too, from which they learn that they were forgotten and have to refute that.
    */
   sender(origin: string): MemberDigest | undefined {
     return this.#byOrigin.get(origin)?.digest;
@@ -194,9 +197,10 @@ export class Membership {
   }
 
   /**
-   * Returns a random member that is dead or has left, or the previous address of one that has moved. Requests to them
-   * reunite the halves of a healed partition, and tell an old process about its successor. Members that left are
-   * included: if all members that a node knows restart at once, they may have no seed that leads back to it.
+   * Returns a random member that is dead or has left, or the previous address of a member that has moved. Requests to
+   * such addresses reunite the halves of a healed partition, and tell an old process about its successor. Members that
+   * left are included: if all members that a node knows restart at once, they may have no seed that leads back to that
+   * node.
    */
   someLost(): LostMember | undefined {
     const lost: LostMember[] = [];
@@ -234,7 +238,7 @@ export class Membership {
 
   /**
    * Whether this node can pull from the member at `origin`. If only the link between the two is broken, the reports of
-   * others keep the member alive. So this is also false after as many unanswered rounds as a member takes to die.
+   * other nodes keep the member alive. So this is also false after as many unanswered rounds as a member takes to die.
    */
   canPullFrom(origin: string): boolean {
     const member = this.#byOrigin.get(origin);
@@ -301,14 +305,17 @@ export class Membership {
     return notices;
   }
 
-  /** Returns this node's record, those that changed recently, and some of the others in turn. See `Dissemination`. */
+  /**
+   * Returns this node's record, the records that changed recently, and some of the other records in turn. See
+   * `Dissemination`.
+   */
   digest(limit: number, maxBytes: number, pairBytes = maxBytes): MemberDigest[] {
     return this.#dissemination.digest(this.#self, limit, maxBytes, pairBytes);
   }
 
   /**
-   * Processes a record with this node's name or origin. It may be this node's own, a wrong claim about it, or that of
-   * another process. Returns this node's record.
+   * Processes a record with this node's name or origin. It may be this node's own record, a wrong claim about this
+   * node, or the record of another process. Returns this node's record.
    */
   #mergeSelf(claim: MemberDigest, notices: MembershipNotice[]): MemberDigest {
     const self = this.#self;
@@ -346,8 +353,7 @@ export class Membership {
   ): MemberDigest | undefined {
     const member = this.#members.get(digest.name);
     if (member === undefined) {
-      // Members that are gone are not added. Otherwise nodes would reintroduce forgotten members to each other for
-      // ever.
+      // Members that are gone are not added. Otherwise nodes would reintroduce forgotten members to each other forever.
       if (!isGone(digest)) this.#add(digest, nowMs, notices);
     } else if (supersedes(digest, member.digest)) {
       if (digest.state === 'alive' && member.unansweredSinceMs !== undefined) restartUnanswered(member, nowMs);
@@ -451,15 +457,15 @@ export class Membership {
   }
 
   /**
-   * The suspicion must have time to reach the member, and the refutation to return, before the member counts as dead.
+   * The suspicion must have time to reach the member, and the refutation to return, before the member is declared dead.
    */
   #deadAfterMs(): number {
     return Math.max(this.#options.deadAfterMs, 2 * this.#newsRounds() * this.#options.intervalMs);
   }
 
   /**
-   * Number of rounds in which news of a member comes first: 3·log2(n). After that, it has almost certainly reached
-   * every node.
+   * Number of rounds in which news of a member comes first: 3·log2(n). After that, the news has almost certainly
+   * reached every node.
    */
   #newsRounds(): number {
     return 3 * Math.ceil(Math.log2(this.#members.size + 2));
@@ -471,7 +477,7 @@ function clearUnanswered(member: TrackedMember): void {
   member.unanswered = 0;
 }
 
-/** Restarts the timeout of a member that others report as alive, but that has not responded to this node. */
+/** Restarts the timeout of a member that other nodes report as alive, but that has not responded to this node. */
 function restartUnanswered(member: TrackedMember, nowMs: number): void {
   member.unansweredSinceMs = nowMs;
   member.unanswered = 0;

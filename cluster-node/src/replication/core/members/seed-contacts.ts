@@ -9,7 +9,9 @@ export class SeedContacts {
   /** Seeds at which this node has received its own request. */
   readonly #own = new Set<string>();
 
-  /** Returns the id of the request that `seed` has not responded to. A repetition keeps it, so late responses count. */
+  /**
+   * Returns the id of the request that `seed` has not responded to. A repetition keeps the id, so late responses count.
+   */
   unanswered(seed: Address): number | undefined {
     return this.#asked.get(keyOf(seed));
   }
@@ -45,7 +47,7 @@ export class SeedContacts {
     });
   }
 
-  /** Forgets all seeds but these. */
+  /** Forgets all seeds except `seeds`. */
   keep(seeds: readonly Address[]): void {
     const keys = new Set(seeds.map(keyOf));
     for (const known of [this.#asked, this.#responders, this.#own]) {
