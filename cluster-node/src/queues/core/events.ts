@@ -104,7 +104,7 @@ export type QueueEvent =
    * default, all available voters.
    */
   | { readonly type: 'nodes'; readonly available: readonly string[]; readonly owners?: readonly string[] }
-  /** Whether this node is eligible to own slots; initially it is. While it is not, its slots pause. */
+  /** Whether this node may own slots; initially it may. While it may not, its slots pause. */
   | { readonly type: 'eligibility'; readonly mayDecide: boolean }
   /** The worker of a `lease` event does not wait any more. */
   | { readonly type: 'cancel'; readonly ticket: number; readonly group: string }

@@ -36,7 +36,7 @@ export interface Vote extends VoteResponse {
   readonly reached?: ReachedVoter[] | undefined;
   /** See `Progress`. */
   readonly waitMs?: number | undefined;
-  /** Those of the `addedSettings` of groups that its release follows. */
+  /** The `addedSettings` of groups that the voter's release supports. */
   readonly knownSettings?: readonly string[];
   readonly groups?: GroupTopics[] | undefined;
 }
@@ -44,7 +44,7 @@ export interface Vote extends VoteResponse {
 /** Returns the vote of a member; undefined if its work queues are off. Rejects if it does not respond in time. */
 export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
 
-/** The `addedSettings` of groups that the voter's release supports. */
+/** What the other voters have on disk. */
 export interface Survey {
   /** For each voter that has responded and does not abstain, the entries that this node needs to know its groups. */
   readonly vectors: readonly Vector[];
