@@ -18,7 +18,7 @@ import { naughtyStrings } from './naughty-strings.ts';
 import { publishOperation, type Refusal, refusedCredentials, refusedRequests, refusedWrites } from './refusals.ts';
 import { TokenForge } from './tokens.ts';
 
-/** Exceeded by sending twice the burst, however slow the machine; no other principal here comes near it. */
+/** Even a slow machine can exceed this rate, and only the principal that tries to comes near it. */
 const rate = { perSecond: 10, burst: 200 };
 /** On a busy machine, seconds can pass between the connection and the request of one client among hundreds. */
 const requestTimeoutMs = 10_000;
@@ -104,7 +104,11 @@ test('what is wrong in a request is said by status, code and words', async () =>
 test('over the limit 429 with Retry-After, in both APIs, and after it on again', async () => {
   const token = forge.tokenFor('greedy');
   const path = '/mobile/v1/topics';
-  const answers = await Promise.all(Array.from({ length: rate.burst * 2 }, () => send({ path, request: { token } })));
+  const answers: DecodedResponse[] = [];
+  // Hundreds of requests at once would overload a busy machine, which then refuses some for that reason.
+  while (answers.length < rate.burst * 10 && answers.every(({ status }) => status === 200)) {
+    answers.push(...(await Promise.all(Array.from({ length: 20 }, () => send({ path, request: { token } })))));
+  }
   const refused = answers.filter(({ status }) => status !== 200);
   assert.ok(answers.length - refused.length >= rate.burst);
   assert.ok(refused.length > 0);
