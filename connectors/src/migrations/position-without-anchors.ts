@@ -33,7 +33,7 @@ export async function anchorsAt(
     [mark],
   );
   if (row === undefined) {
-    return { anchors: [], doubtful: `(server <> ${thisServer} OR (turn, id) <= (${turn}, ${id}))` };
+    return { anchors: [], uncertainRows: `(server <> ${thisServer} OR (turn, id) <= (${turn}, ${id}))` };
   }
   const isByTurn = turn === '0' ? 'false' : `server = ${row.server}`;
   const anchors = await connection.query<Anchor>(

@@ -33,7 +33,7 @@ interface Copy extends CopyName {
 }
 
 /** Records that an earlier attempt may have stored a message. */
-interface Doubt {
+interface UncertainAttempt {
   /** When that attempt began; undefined once the stream was searched for its copy. */
   readonly sinceMs: number | undefined;
   /** How often the server knew the message's id without having the message. `natsIdsOf` gives each round other ids. */
@@ -51,7 +51,7 @@ export class JetStreamTarget implements Target {
   readonly #timeoutMs: number;
   readonly #known = new KnownCopies();
   /** By subject and copy id, for messages in progress. */
-  readonly #doubts = new Map<string, Doubt>();
+  readonly #uncertainAttempts = new Map<string, UncertainAttempt>();
   /** The names that the stream has had. */
   readonly #places = new Set<string>();
   /** The most recent `place` names that turned out to belong to other streams with the same name. */
@@ -129,35 +129,36 @@ export class JetStreamTarget implements Target {
     const key = `${subject} ${copyId}`;
     const createdMs = message.createdAt.getTime();
     // Another instance of the bridge may have had the message.
-    const doubt = this.#doubts.get(key) ?? (message.attempt > 1 ? { sinceMs: createdMs, round: 0 } : undefined);
+    const uncertain =
+      this.#uncertainAttempts.get(key) ?? (message.attempt > 1 ? { sinceMs: createdMs, round: 0 } : undefined);
     // A node that could not be reached can return with an old message. Its client may have published it again, to
     // another node.
     if (createdMs < this.#known.sinceMs) await this.#known.readBack(session.stream, createdMs);
-    else if (doubt?.sinceMs !== undefined) await this.#known.readBack(session.stream, doubt.sinceMs);
+    else if (uncertain?.sinceMs !== undefined) await this.#known.readBack(session.stream, uncertain.sinceMs);
     const known = this.#known.get(copy);
     if (known === undefined || !isCopyOf(message, known)) {
       const startMs = Date.now();
-      await publishOnce(copy, session, doubt).catch((error: unknown) => {
-        const left = doubtAfter(error, startMs, doubt);
-        if (left === undefined) this.#doubts.delete(key);
-        else this.#doubts.set(key, left);
+      await publishOnce(copy, session, uncertain).catch((error: unknown) => {
+        const left = uncertainAttemptAfter(error, startMs, uncertain);
+        if (left === undefined) this.#uncertainAttempts.delete(key);
+        else this.#uncertainAttempts.set(key, left);
         throw error;
       });
       const digest = digestOf(message);
       this.#known.add({ copyId, subject, maker, messageId: message.id, digest, storedMs: Date.now() });
     }
-    this.#doubts.delete(key);
+    this.#uncertainAttempts.delete(key);
   }
 }
 
 /**
  * Publishes a copy. The server's reply "duplicate" is believed if the stream has the copy. It is also believed if the
  * message with one of this route's ids has left the stream, for example through a consumer, provided that an earlier
- * attempt is in doubt or no other id is left to try.
+ * attempt has an unknown outcome or no other id is left to try.
  */
-async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefined): Promise<void> {
+async function publishOnce(copy: Copy, session: Session, uncertain: UncertainAttempt | undefined): Promise<void> {
   const { message, subject, copyId, maker } = copy;
-  const round = doubt?.round ?? 0;
+  const round = uncertain?.round ?? 0;
   const ownIds = natsIdsOf(copy, message, round);
   // All routes, and release 0.5.0, use the plain copy id. So only a copy that stays in the stream shows which route has
   // stored it.
@@ -167,10 +168,10 @@ async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefine
     if (!duplicate) return;
     // Replicated streams know an id before they store its message. With NATS 2.10, they keep the id even if they refuse
     // the message.
-    if (seq === 0 && doubt !== undefined) break;
+    if (seq === 0 && uncertain !== undefined) break;
     if (seq === 0) continue;
     const first = await session.stream.messageAt(seq);
-    if (first === undefined && natsId !== copyId && (doubt !== undefined || natsId === ownIds.at(-1))) return;
+    if (first === undefined && natsId !== copyId && (uncertain !== undefined || natsId === ownIds.at(-1))) return;
     const stored = first && copyIn(first.subject, () => first.header, first.time.getTime());
     const isOwn = stored?.copyId === copyId && stored.subject === subject && [maker, ''].includes(stored.maker);
     if (isOwn && isCopyOf(message, stored)) return;
@@ -178,8 +179,12 @@ async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefine
   throw new IdWithoutMessage('the stream has not stored the message; it may be full');
 }
 
-/** Returns what is in doubt after an attempt that began at `startMs` has failed. */
-function doubtAfter(error: unknown, startMs: number, before: Doubt | undefined): Doubt | undefined {
+/** Returns the attempt whose outcome is still unknown, if any, after an attempt that began at `startMs` has failed. */
+function uncertainAttemptAfter(
+  error: unknown,
+  startMs: number,
+  before: UncertainAttempt | undefined,
+): UncertainAttempt | undefined {
   if (error instanceof UnsupportedMessage) return undefined;
   const isRefused = error instanceof JetStreamApiError || error instanceof UnclaimedSubject;
   if (isRefused) return before && { ...before, sinceMs: undefined };

@@ -6,8 +6,8 @@ import { firstTurn, releaseStatement } from './turns.ts';
 /** What a route knows besides its receipts. */
 export interface Known {
   readonly anchors: Anchors;
-  /** A condition for rows that may be published, if a position of release 0.3.0 was not found in the table. */
-  readonly doubtful?: string;
+  /** An SQL condition for rows that may already be published, if a position of release 0.3.0 is not in the table. */
+  readonly uncertainRows?: string;
 }
 
 export interface Published {
@@ -30,8 +30,8 @@ export async function findPublished(
   const lostAmong = (anchors: Anchors): Anchors => anchors.filter((anchor) => !found.has(anchor));
   let anchors = furthest(found.values());
   let count = 0;
-  // Rows up to a lost anchor are in doubt until a receipt that begins earlier accounts for them.
-  let doubtful = known.doubtful ?? rowsUpTo(lostAmong(known.anchors));
+  // Rows up to a lost anchor are uncertain until a receipt that begins earlier accounts for them.
+  let uncertainRows = known.uncertainRows ?? rowsUpTo(lostAmong(known.anchors));
   for await (const page of pages) {
     count = Math.max(count, ...page.map((receipt) => receipt.count));
     const named = page.flatMap(({ before, rows }) => [...before, ...rows]);
@@ -39,10 +39,14 @@ export async function findPublished(
     anchors = furthest([...anchors, ...found.values()]);
     const newest = page.find(({ rows }) => rows.some((row) => found.has(row)));
     const before = lostAmong((newest ?? page.at(-1))?.before ?? []);
-    doubtful = rowsUpTo(before.filter(({ server }) => server !== newest?.rows[0]?.server));
+    uncertainRows = rowsUpTo(before.filter(({ server }) => server !== newest?.rows[0]?.server));
     if (newest !== undefined) break;
   }
-  await refuseAny(connection, table, anchors.length === 0 ? doubtful : `${doubtful} AND NOT ${rowsUpTo(anchors)}`);
+  await refuseAny(
+    connection,
+    table,
+    anchors.length === 0 ? uncertainRows : `${uncertainRows} AND NOT ${rowsUpTo(anchors)}`,
+  );
   return { anchors, count };
 }
 
@@ -74,8 +78,8 @@ function rowWithNewTurn(table: string, { id }: Anchor): Error {
 }
 
 /** Rows with the first turn were released by an operator. */
-async function refuseAny(connection: PostgresConnection, table: string, doubtful: string): Promise<void> {
-  const condition = `${doubtful} AND turn > ${firstTurn}`;
+async function refuseAny(connection: PostgresConnection, table: string, uncertainRows: string): Promise<void> {
+  const condition = `${uncertainRows} AND turn > ${firstTurn}`;
   if ((await connection.query(`SELECT FROM ${table} WHERE ${condition} LIMIT 1`)).length === 0) return;
   throw new Error(
     `${table} is older than the route's receipts, so it cannot tell whether the rows with ${condition} were published; ` +

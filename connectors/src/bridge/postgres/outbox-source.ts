@@ -146,7 +146,8 @@ export class OutboxSource implements Source {
     await this.#findWaiting();
     const anchors = this.#anchors;
     const isBehind =
-      known.doubtful !== undefined || furthest([...anchors, ...known.anchors]).some((one) => !anchors.includes(one));
+      known.uncertainRows !== undefined ||
+      furthest([...anchors, ...known.anchors]).some((one) => !anchors.includes(one));
     const { turn = '0', id = '0' } = anchors.at(-1) ?? {};
     const { position, mark } = saved === undefined || isBehind ? { position: `${turn}:${id}`, mark: undefined } : saved;
     this.start = { position, mark, anchors };
