@@ -6,14 +6,14 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 
 /**
- * The keys with which a BFF verifies its callers and signs its own requests. Their files are watched until disposal.
+ * The keys with which a BFF verifies its callers and signs its own requests. The key files are watched until disposal.
  */
 export interface BffKeys extends AsyncDisposable {
   /** Verifies the identities that the gateway signed. */
   readonly verifier: IdentityVerifier;
   /** Signs the caller's identity for nodes. */
   readonly signer: IdentitySigner;
-  /** For requests to nodes; undefined if they do not use TLS. */
+  /** For requests to nodes; undefined if the nodes do not use TLS. */
   readonly tls: MutualTls | undefined;
   /** Checks the files for changes immediately. Never throws. */
   reload(): Promise<void>;

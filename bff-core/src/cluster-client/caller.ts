@@ -7,7 +7,7 @@ export interface Caller {
   readonly requestId?: string | undefined;
   /** Monotonic time at which the caller stops waiting. */
   readonly deadlineMs?: number | undefined;
-  /** Aborted when the caller has disconnected; ends its calls and streams. */
+  /** Aborted when the caller has disconnected; ends the caller's calls and streams. */
   readonly signal?: AbortSignal | undefined;
   /** The id by which a worker can abandon its request for jobs. */
   readonly leaseCall?: string | undefined;

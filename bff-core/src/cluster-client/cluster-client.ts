@@ -48,7 +48,7 @@ type ClusterOperation = Exclude<
  * arrived late and sort before the cursor.
  */
 export interface PageRequest extends Omit<RequestOf<'readPage'>, 'topic'> {
-  /** Only the newest message of each key, without keys that ended. */
+  /** Only the newest message of each key. A key that has ended is left out. */
   readonly newestPerKey?: boolean;
 }
 
@@ -76,8 +76,8 @@ interface ViewOfPeers {
 }
 
 /**
- * Client for the whole cluster; it works while at least one node is available. Each call goes to one of the nodes that
- * `NodeHealth` ranks best. `Search` decides when it is retried at another node.
+ * Client for the whole cluster; the client works while at least one node is available. Each call goes to one of the
+ * nodes that `NodeHealth` ranks best. `Search` decides when a call is retried at another node.
  *
  * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with
  * `retryAfterSeconds` means that no node could be reached, `OVERLOADED` that the nodes are busy, `UPSTREAM_TIMEOUT`
@@ -106,8 +106,8 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * The number of publishes and erasures that have ended so far. Take it before a read whose response is cached:
-   * `TopicChanges` then knows which writes came later.
+   * The number of publishes and erasures that have ended so far. Read this number before a read whose response is
+   * cached: `TopicChanges` then knows which writes came later.
    */
   get writes(): number {
     return this.#writes.count;
@@ -159,12 +159,13 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * One node accepts all messages, in order, or none; others may receive them in parts. Retries at another node only if
-   * the first one certainly did not store them, or if every message has an idempotency key.
+   * One node accepts all messages, in order, or none; other nodes may receive the messages in parts. Retries at another
+   * node only if the first node certainly did not store the messages, or if every message has an idempotency key.
    *
-   * All publishes go to the same node while it is available, from every BFF. They can then share requests and segments,
-   * keep their order, and two nodes rarely accept the same key at the same time. With `affinity`, that text chooses the
-   * node instead. Publishes leave a node that fails or is slow. If the node is only busy, they get `OVERLOADED`.
+   * All publishes go to the same node while that node is available, from every BFF. The publishes can then share
+   * requests and segments, keep their order, and two nodes rarely accept the same key at the same time. With
+   * `affinity`, that text chooses the node instead. Publishes leave a node that fails or is slow. If the node is only
+   * busy, publishes get `OVERLOADED` instead.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages
    * are stored then, so each needs an idempotency key that makes the retry safe.
@@ -252,7 +253,8 @@ export class ClusterClient implements Stoppable {
       return missing.length === 0 ? undefined : { ids: missing };
     });
     await search.catch((error: unknown) => {
-      // Another node could still have the bodies, but it does not respond.
+      // Another node could still have the bodies of erased messages, but that node does not respond. If every message
+      // was found or reported as erased, the result is good enough without it.
       if (!ids.every((id) => found.has(id) || erased.has(id))) throw error;
     });
     const missing = (id: string): Error | undefined =>
@@ -285,9 +287,9 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Passes the responses of several nodes to `take`, until `take` finds nothing missing; see `CallOptions.rest`. Only
-   * the responses of nodes that have everything that `consistency` covers are used: other nodes may be missing a
-   * message, or its erasure. The lookup waits for a node to catch up only if no node has responded.
+   * Passes the responses of several nodes to `take`, until `take` finds nothing missing; see `CallOptions.rest`. A
+   * response is used only if its node has caught up with the token `consistency`, because a node that is behind may be
+   * missing a message, or its erasure. The lookup waits for a node to catch up only if no node has responded.
    */
   async #lookUp<Name extends 'readMessages' | 'proveMessage'>(
     caller: Caller,
@@ -314,13 +316,13 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Erases messages on all nodes, all of `ids` or none. Reads with the returned token do not return them any more.
-   * Throws `NOT_FOUND` if none of the nodes asked has all of them, or the caller may not erase them. With
+   * Erases messages on all nodes, all of `ids` or none. Reads with the returned token do not return the messages any
+   * more. Throws `NOT_FOUND` if none of the nodes asked has all the messages, or the caller may not erase them. With
    * `consistency`, no covered message is reported as missing; throws `NOT_YET` instead.
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
     // Only an erasure of versions depends on other messages, and so needs the consistency token. Other erasures are
-    // first sent without it, so that they do not wait for a node that is behind.
+    // first sent without the token, so that they do not wait for a node that is behind.
     const hasVersions = request.allVersions === true || !hasScope(caller.identity, 'messages:erase');
     try {
       const consistency = hasVersions ? request.consistency : undefined;
@@ -369,7 +371,7 @@ export class ClusterClient implements Stoppable {
 
   /**
    * Returns the member record of the node `nodeName`, as that node reports it, and what that node has noticed about the
-   * others.
+   * other members.
    */
   async member(caller: Caller, nodeName: string): Promise<Member & ViewOfPeers> {
     const body = await this.callAt(caller, nodeName, 'members', {});
@@ -408,7 +410,7 @@ export class ClusterClient implements Stoppable {
     return this.#calls.nodes.names();
   }
 
-  /** Returns the names of the nodes for which this process has lately refused calls, because they are busy. */
+  /** Returns the names of the nodes for which this process has lately refused calls, because the nodes are busy. */
   overloadedNodes(): readonly string[] {
     return this.nodeNames().filter((name) => this.#calls.nodes.byName(name)?.health.isOverloaded);
   }
@@ -450,7 +452,7 @@ export class ClusterClient implements Stoppable {
   }
 }
 
-/** The error if another node responds at the address of the expected one. */
+/** The error if another node responds at the address of the expected node. */
 function otherNode(expected: string, found: string): GrapevineError {
   return new GrapevineError('UPSTREAM_FAILED', `Expected the node ${expected}, but ${found} responded.`);
 }
@@ -468,8 +470,8 @@ async function readBounded(body: Readable, maxBytes: number): Promise<string> {
 
 /**
  * Returns `{}` if the overview should be requested from another node, and undefined if `body` is final. Another node
- * may know an operation that this node does not, or have an intact replica of corrupt data. What the archive is missing
- * is final, because all nodes share one archive.
+ * may know an operation that this node does not, or have an intact replica of corrupt data. A report that data is
+ * missing from the archive is final, because all nodes share one archive.
  */
 function restOfOverview(body: ResponseOf<'readOverview'> | GrapevineError): object | undefined {
   return body instanceof GrapevineError || body.items.some(({ lacks }) => lacks === 'damaged') ? {} : undefined;

@@ -5,8 +5,8 @@ const index = z.int().min(0);
 const extensionsSchema = z.object({ message: index, messages: z.array(index).optional() });
 
 /**
- * Returns the indexes of the messages because of which a node refused a whole publish; none for other errors. The rest
- * can be sent again.
+ * Returns the indexes of the messages that made a node refuse a whole publish; an empty list for other errors. The
+ * other messages can be sent again.
  */
 export function refusedMessages(error: unknown): readonly number[] {
   if (!(error instanceof GrapevineError)) return [];

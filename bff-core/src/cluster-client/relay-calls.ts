@@ -12,8 +12,8 @@ import { foundIn } from './nodes/responses.ts';
 import { eventBatches } from './streams/event-stream.ts';
 
 /**
- * Nodes that get each update. Two can fail at once without a member being lost, and the work does not grow with the
- * cluster.
+ * Nodes that get each update. Two of these nodes can fail at once without a member being lost, and the work does not
+ * grow with the cluster.
  */
 const relayCount = 3;
 

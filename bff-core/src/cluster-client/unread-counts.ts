@@ -13,7 +13,7 @@ export interface UnreadCount extends MessageCount {
   readonly topic: string;
 }
 
-/** Counts that one request has under way: as many reads as an end user may run at a time. */
+/** The most topics that one request counts concurrently: as many as the reads that an end user may run at a time. */
 const concurrentCounts = 2;
 
 /** Throws `INVALID_CURSOR` for the first invalid token in the list `name`. */
@@ -23,7 +23,7 @@ export function requireTokens(name: string, positions: readonly ReadPosition[]):
   }
 }
 
-/** Returns a count for each position, in their order. Each is one read of the caller. */
+/** Returns a count for each position, in their order. Each count is one read in the caller's name. */
 export async function countUnread(
   cluster: ClusterClient,
   caller: Caller,

@@ -1,18 +1,20 @@
 import { type DocumentNode, Kind, type SelectionNode, type SelectionSetNode } from 'graphql';
 import { fragmentsOf } from './document-limits.ts';
 
-/** A place in a result, as a part of a document selects it. */
+/** A position in a result, such as `topic.messages`, as a part of a document selects it. */
 interface ComparedPlace {
-  /** The fields and spreads that select it. Each counts once, even if several fragments lead to it. */
+  /**
+   * The fields and spreads that select this position. Each selector counts once, even if several fragments lead to it.
+   */
   readonly selectors: ReadonlySet<SelectionNode>;
-  /** By alias. */
+  /** The child positions, by alias. */
   readonly below: ReadonlyMap<string, ComparedPlace>;
 }
 
 const empty: ComparedPlace = { selectors: new Set(), below: new Map() };
 
 /**
- * Counts the pairs of fields or fragments that select the same place of a result, and stops soon after `most`.
+ * Counts the pairs of fields or fragments that select the same position of a result, and stops soon after `most` pairs.
  * graphql-js compares each such pair, to check that the two can be merged, so repetitions take quadratic time. This
  * function takes less time, because it multiplies counts instead of forming pairs.
  */
@@ -60,7 +62,7 @@ export function countComparedPairs(document: DocumentNode, most: number): number
   const placeOf = (set: SelectionSetNode | undefined): ComparedPlace => {
     if (set === undefined || pairs > most) return empty;
     if (!known.has(set)) {
-      // A cycle of fragments ends here. Another rule refuses it.
+      // A cycle of fragments ends here. Another rule refuses the cycle.
       known.set(set, empty);
       known.set(set, merge(collect(set, new Set())));
     }

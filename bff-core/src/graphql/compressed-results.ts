@@ -5,12 +5,14 @@ import type { CompressedCopies } from '../page-cache/compressed-copies.ts';
 import { eventStream } from './accepted-types.ts';
 import type { HttpContext, Transport } from './transport.ts';
 
-/** Only a result from the response cache has `copies`. */
+/** Only a result from the response cache has `copies`, which are its compressed forms. */
 export interface CachedResult extends ExecutionResult {
   readonly copies?: CompressedCopies | undefined;
 }
 
-/** Compresses long results, but no event streams. List it last: it must see the result as it is sent. */
+/**
+ * Compresses long results, but no event streams. List this plugin last, because it must see the result as it is sent.
+ */
 export function useCompressedResults(): Plugin<Transport, HttpContext> {
   return {
     onResultProcess({ result, resultProcessor, setResultProcessor, serverContext: { req, transport } }) {

@@ -16,15 +16,17 @@ import {
 
 export type DocumentLimits = Pick<BffWebConfig, 'mode' | 'maxDepth' | 'maxAliases' | 'maxTokens'>;
 
-/** Root fields of one document. Each causes at least one call to the cluster, and they run concurrently. */
+/**
+ * Root fields of one document. Each root field causes at least one call to the cluster, and the calls run concurrently.
+ */
 const maxRootFields = 30;
 
-/** Directives of one document. Clients need few, and each costs time whenever its field is executed. */
+/** Directives of one document. Clients need few, and each directive costs time whenever its field is executed. */
 const maxDirectives = 50;
 
 /**
- * Fields of introspection in one operation, with its fragments expanded. They have no cost, and aliases in fragments
- * would multiply them without limit. The usual query of tools has about 220.
+ * Fields of introspection in one operation, with its fragments expanded. The cost limit does not count these fields,
+ * and aliases in fragments would multiply them without limit. The usual query of tools has about 220.
  */
 const maxIntrospectionFields = 2_000;
 
@@ -74,7 +76,7 @@ export function tooComplex(limit: string): GraphQLError {
 }
 
 /**
- * Nesting depth of fields. Introspection does not count: it has a limit of its own, and tools use deep introspection
+ * Nesting depth of fields. Introspection does not count: it has a separate limit, and tools use deep introspection
  * queries.
  */
 function depthOf(document: DocumentNode): number {
@@ -82,7 +84,7 @@ function depthOf(document: DocumentNode): number {
   return operationsOf(document).reduce((deepest, set) => Math.max(deepest, depth(set)), 0);
 }
 
-/** Returns the largest number of root fields of any operation, including those in fragments. */
+/** Returns the largest number of root fields of any operation, including the root fields in fragments. */
 function rootFieldsOf(document: DocumentNode): number {
   const count = folded(document, () => 1, add);
   return operationsOf(document).reduce((most, set) => Math.max(most, count(set)), 0);

@@ -21,7 +21,7 @@ import type { HttpContext, Transport } from './transport.ts';
 
 /** Documents in the cache; an application has tens of them. */
 const maxDocuments = 1_000;
-/** Characters of all documents in the cache. Parsed, they take about 100 MiB. */
+/** Characters of all documents in the cache. When parsed, the documents take about 100 MiB. */
 const maxCharacters = 8 * 1024 * 1024;
 /**
  * The pairs of fields that a document may make graphql-js compare, per token of `maxTokens`. Comparing that many takes
@@ -32,8 +32,8 @@ const pairsPerToken = 5;
 interface ValidDocument {
   readonly document: DocumentNode;
   /**
-   * The parsing points for each use of the cached document. Only introspection has any, because its fields are not
-   * included in the cost of an operation.
+   * The parsing points for each use of the cached document. Only introspection has such points, because its fields are
+   * not included in the cost of an operation.
    */
   readonly pointsPerUse: number;
 }
@@ -65,7 +65,7 @@ export class Documents {
     this.#firstRules = [...limitRules(limits), UniqueFragmentNamesRule, NoFragmentCyclesRule];
   }
 
-  /** Whether `read` would spend nothing on a text. */
+  /** Whether `read` would charge no parsing points for a text. */
   isFree(text: string): boolean {
     return this.#valid.peek(text)?.pointsPerUse === 0;
   }

@@ -47,9 +47,10 @@ export function serveGraphQL<Context extends Transport>(
 }
 
 /**
- * Returns a function that adds a token to the response's header. That token must cover everything that the request's
- * token covers, so a client that always sends its last token never reads an older state. The request's token is not
- * merged in: it can name many closed logs for which a node's token now has a single entry.
+ * Returns a function that adds a token to the response's header. The token of the response must cover everything that
+ * the request's token covers, so a client that always sends its last token never reads an older state. The request's
+ * token is not merged in: the request's token can name many closed logs for which a node's token now has a single
+ * entry.
  */
 function tokenReporter(response: ServerResponse): (token: string) => void {
   let earlier: string | undefined;

@@ -22,15 +22,17 @@ const requestMistakes: ReadonlySet<ErrorCode> = new Set([
  */
 const maxMessage = 1_000;
 
-/** Errors in the response to a request that was not executed. One mistake in a document can cause a hundred. */
+/**
+ * The most errors in the response to a request that was not executed. One mistake in a document can cause a hundred.
+ */
 export const maxRequestErrors = 10;
 
-/** Locations of one error. A conflict between fields can involve hundreds. */
+/** The most locations of one error. A conflict between fields can involve hundreds. */
 const maxLocations = 10;
 
 /** Called for every error of a result. `cause` is set for unexpected errors and is hidden from the client. */
 export type ReportError = (code: ErrorCode, cause?: unknown) => void;
-/** The request whose errors are reported. */
+/** Returns the function that reports the errors of one request. */
 export type ReportFor = (requestId: string | undefined) => ReportError;
 
 /**
@@ -74,7 +76,7 @@ function isServersFault({ errors = [] }: ExecutionResult): boolean {
 
 /**
  * Returns the status of a result whose first error has this code, following the GraphQL over HTTP specification. Only
- * with the type `application/graphql-response+json` do clients recognize a GraphQL result with an error status. They
+ * with the type `application/graphql-response+json` do clients recognize a GraphQL result with an error status. Clients
  * treat other JSON with an error status as a network failure, and clients of event streams would then retry a mutation.
  */
 function statusOf(code: ErrorCode, { data }: ExecutionResult, type: ResultType): number {

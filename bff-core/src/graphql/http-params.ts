@@ -53,8 +53,8 @@ function requestIn(body: unknown): object {
 }
 
 /**
- * Returns the members that GraphQL over HTTP defines; servers must ignore all others. Yoga checks all of them but the
- * operation's name.
+ * Returns the members that GraphQL over HTTP defines; servers must ignore all others. Yoga checks all these members
+ * except the operation's name.
  */
 function paramsIn({ query, variables, operationName, extensions }: GraphQLParams): GraphQLParams {
   if (operationName != null && typeof operationName !== 'string') {

@@ -103,7 +103,7 @@ function countCost(planned: PlannedOperation, variable: (name: string) => unknow
   return root === undefined ? 0 : costOfSet(planned.operation.selectionSet, root);
 }
 
-/** Returns the root fields of an operation, including those in fragments. */
+/** Returns the root fields of an operation, including the root fields in fragments. */
 export function rootFieldsOf(planned: PlannedOperation): readonly GraphQLField<unknown, unknown>[] {
   return knownRootFields.getOrInsertComputed(planned.operation, () => collectRootFields(planned));
 }
@@ -129,8 +129,8 @@ function collectRootFields(planned: PlannedOperation): readonly GraphQLField<unk
 }
 
 /**
- * Whether responses of the document's operations can change only if one of the topics changes from which pages were
- * read.
+ * Whether a response to the document's operations can change only when one of the topics changes whose pages were read
+ * for that response.
  */
 export function standsWithTopics(schema: GraphQLSchema, document: DocumentNode): boolean {
   let stands = true;

@@ -9,7 +9,10 @@ import { tooComplex } from './document-limits.ts';
  */
 const maxLocated = { characters: 32_768, lines: 1_000 };
 
-/** The parser and the rules recurse for each bracket, and a few hundred levels more would overflow the stack. */
+/**
+ * The most levels of brackets. The parser and the rules recurse for each level, and a few hundred levels more would
+ * overflow the stack.
+ */
 const maxNesting = 256;
 /**
  * Rules and executors also recurse through fragments, whose nesting no bracket shows. Only a document with more than
@@ -23,7 +26,10 @@ const nestingSteps = new Map<TokenKind, number>([
   [TokenKind.BRACKET_R, -1],
 ]);
 
-/** Parses a document, and charges for it. Throws a `GraphQLError` for a mistake, or beyond a limit. */
+/**
+ * Parses a document, and charges the parsing points to `spend`. Throws a `GraphQLError` for a syntax error, or if the
+ * document exceeds a limit.
+ */
 export function parseDocument(text: string, maxTokens: number, spend: Spend): DocumentNode {
   spend?.(text.length * points.documentCharacter);
   const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;

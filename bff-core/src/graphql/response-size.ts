@@ -14,14 +14,14 @@ const countedBytes = 256 * 1024;
 /** Fields whose size the author of an event chooses. */
 const largeFields: ReadonlySet<string> = new Set(['body', 'headers', 'state', 'result']);
 /**
- * Places in an event at which an end user may select one of `largeFields`. A change of presence has states in two
- * lists.
+ * The most positions in an event at which an end user may select one of `largeFields`. A change of presence has states
+ * in two lists.
  */
 const maxPlaces = 3;
 
 /**
  * Limits the bytes of a response. Also refuses at once the subscriptions of end users that repeat a large field; their
- * events are limited by `EventLimits`. List it before the response cache, which serializes.
+ * events are limited by `EventLimits`. List this plugin before the response cache, which serializes the result.
  */
 export function useResponseSize(maxBytes: number, quotas: Quotas): Plugin<Transport> {
   return {
@@ -37,7 +37,8 @@ export function useResponseSize(maxBytes: number, quotas: Quotas): Plugin<Transp
         }
         if (!isEndUser(caller.identity) || !size.exceeds(countedBytes)) return undefined;
         if (isMutation()) return quotas.responseBytes.add(caller.identity.subject, size.bytes);
-        // The reads of this operation were already charged about as many bytes. That charge must not cause its refusal.
+        // The reads of this operation were already charged about as many bytes. That charge must not cause the refusal
+        // of this response.
         return quotas.responseBytes
           .take(caller.identity.subject, size.bytes, size.bytes)
           .catch((error: unknown) => setResult(refusal(toGrapevineError(error))));

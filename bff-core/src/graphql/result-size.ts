@@ -8,8 +8,8 @@ import type { ExecutionResult } from 'graphql';
 const mostBytesPerCharacter = 6;
 
 /**
- * About the size of a response or an event as JSON, which the cost of an operation does not show. It is measured before
- * the result is serialized: until then, aliases share their texts.
+ * The approximate size of a response or an event as JSON, which the cost of an operation does not show. The size is
+ * measured before the result is serialized, because until then all aliases of a field share one string in memory.
  */
 export class ResultSize {
   /** The size without quotes and escapes. Counting it does not read the texts. */
@@ -26,7 +26,7 @@ export class ResultSize {
     this.characters = sizeOf(this.#content, maxBytes, (value) => (typeof value === 'string' ? value.length : 4));
   }
 
-  /** Reads all texts. */
+  /** The size with quotes and escapes. Counting it reads all strings, so it is slower than `characters`. */
   get bytes(): number {
     this.#bytes ??= sizeOf(this.#content, this.#maxBytes, (value) => Buffer.byteLength(JSON.stringify(value ?? null)));
     return this.#bytes;

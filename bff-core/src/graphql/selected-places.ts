@@ -1,20 +1,23 @@
 import { type FragmentDefinitionNode, Kind, type SelectionNode, type SelectionSetNode } from 'graphql';
 
-/** A place in a result. Places form a tree, because one text per path would repeat aliases of any length. */
+/**
+ * A position in a result. Positions form a tree, because a string for each path would repeat the aliases, which can
+ * have any length.
+ */
 interface SelectedPlace {
   /**
-   * The names of the fields that are selected for this place. Fragments for different types can select different
+   * The names of the fields that are selected for this position. Fragments for different types can select different
    * fields.
    */
   readonly fields: Set<string>;
-  /** The fragments that were expanded at this place. */
+  /** The fragments that were expanded at this position. */
   readonly spreads: Set<string>;
-  /** By alias. */
+  /** The child positions, by alias. */
   readonly below: Map<string, SelectedPlace>;
 }
 
 /**
- * Returns the number of places in a result at which each field is selected, by the field's name. The cost limit has
+ * Returns the number of positions in a result at which each field is selected, by the field's name. The cost limit has
  * already bounded what the fragments expand to.
  */
 export function selectedPlaces(

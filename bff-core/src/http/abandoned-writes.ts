@@ -2,7 +2,7 @@ import type { RequestListener, Server } from 'node:http';
 import { FreezeWatch, readCloses } from '@grapevine/shared/http/freeze-watch.ts';
 
 /**
- * Keeps a BFF that was frozen from forwarding the writes that the gateway has given up meanwhile. The client of such a
+ * Keeps a BFF that was frozen from forwarding the writes that the gateway has abandoned meanwhile. The client of such a
  * write may have succeeded elsewhere, and written newer values since.
  */
 export class AbandonedWrites {

@@ -55,7 +55,7 @@ export function unknownPath({ url = '' }: Pick<IncomingMessage, 'url'>, hint = '
   return new GrapevineError('NOT_FOUND', `There is no resource at ${url.split('?', 1)[0]}.${hint}`);
 }
 
-/** Logs an error unless clients caused it, by a request, their rate or by disconnecting. */
+/** Logs an error unless a client caused it: by an invalid request, by too many requests or by disconnecting. */
 export function logFailure(logger: Logger, request: IncomingMessage, thrown: unknown): void {
   const { status, code } = errorOf(thrown);
   if (status < 500 || code === 'QUEUE_FULL' || code === 'OVERLOADED' || request.socket.destroyed) return;

@@ -26,7 +26,7 @@ type Endpoint = (request: IncomingMessage, response: ServerResponse) => Promise<
 
 /**
  * Returns the handlers through which gateways follow revocations and add revocations of sessions, by path. Every BFF
- * has them, because a deployment may run only one. They send their own errors.
+ * has these handlers, because a deployment may run only one kind of BFF. The handlers send their own errors.
  */
 export function gatewayEndpoints({ cluster, verifier, closing }: GatewayEndpointPorts): ReadonlyMap<string, Endpoint> {
   const endpoint =

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { Middleware } from './bff-server.ts';
 import { RequestLog } from './request-log.ts';
 
-/** Seconds, from responses out of memory to the longest timeout of a publish. */
+/** Bucket bounds in seconds, from a response that is served from memory to the longest timeout of a publish. */
 const buckets = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 export interface RequestObservers {

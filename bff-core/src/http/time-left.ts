@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
-/** Longest accepted time; longer values are reduced to it. No caller waits longer than an hour. */
+/** Longest accepted time; longer values are reduced to this time. No caller waits longer than an hour. */
 const longestMs = 3_600_000;
 
 /** Returns the monotonic time at which the caller stops waiting; undefined if the header is missing or invalid. */

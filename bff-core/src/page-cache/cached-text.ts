@@ -1,6 +1,9 @@
 import { CompressedCopies } from './compressed-copies.ts';
 
-/** The JSON of a response. It has `copies` if other requests get a text with the same start. */
+/**
+ * The JSON of a response. It has `copies`, the compressed forms of its start, if other requests get a text with the
+ * same start.
+ */
 export interface SerializedBody {
   readonly text: string;
   readonly copies?: CompressedCopies;
@@ -9,14 +12,15 @@ export interface SerializedBody {
 /** Characters after a token that may be sent uncompressed. Pages of the library and of REST have fewer than ten. */
 const maxEndLength = 256;
 
-/** The JSON object of a cached response, in which a later consistency token can replace the token of its page. */
+/** The JSON text of a cached response, in which a later consistency token can replace the token of its page. */
 export class CachedText {
   readonly #text: string;
   readonly #copies: CompressedCopies;
-  /** The text around the tokens. Undefined if their places are not certain. */
+  /** The text around the tokens. Undefined if the positions of the tokens are not certain. */
   readonly #parts: readonly string[] | undefined;
   /**
-   * Whether the text has one token near its end. The compressed copies then stop before it, and so serve every token.
+   * Whether the text has one token near its end. The compressed copies then stop before the token, and so serve every
+   * token.
    */
   readonly #endsWithToken: boolean;
 

@@ -3,8 +3,8 @@ import { compress, compressUnfinished, type Encoding } from '@grapevine/shared/h
 import { appendUncompressed, type CompressedStart, maxEndBytes } from './append-uncompressed.ts';
 
 /**
- * The compressed forms of a cached response, without its end, which differs between requests. Together they take at
- * most one byte per character of the response.
+ * The compressed forms of a cached response, without its end, which differs between requests. Together the compressed
+ * forms take at most one byte per character of the response.
  */
 export class CompressedCopies {
   readonly #startLength: number;
@@ -24,7 +24,7 @@ export class CompressedCopies {
 
   async #compressStart(text: string, encoding: CompressedStart['encoding']): Promise<CompressedStart> {
     const plain = Buffer.from(text.slice(0, this.#startLength));
-    // The result of zlib is a view of a larger buffer, so the cache gets a copy of its own.
+    // The result of zlib is a view of a larger buffer, so the cache gets a separate copy.
     const bytes = new Uint8Array(await compressUnfinished(plain, encoding));
     const start = { encoding, bytes, plainLength: plain.length, plainCrc: crc32(plain) };
     const allBytes = this.#starts.values().reduce((sum, other) => sum + other.bytes.length, bytes.length);

@@ -13,7 +13,7 @@ import type { Quotas } from '../quotas/quotas.ts';
 export interface PageSource extends TopicState {
   /** Covers everything on the page. */
   readonly token: string;
-  /** What reading the page is charged to an end user's quota. */
+  /** The bytes that a read of the page is charged to an end user's quota. */
   readonly readBytes: number;
 }
 
@@ -96,9 +96,9 @@ export class PageCache<Response extends CachedResponse> {
   }
 
   /**
-   * Returns the response if the caller may read it, and it is current, covers all `tokens` and is `isEnough`. The
-   * caller's quota is then charged as if it had read the pages. A caller over the quota finds nothing, and is refused
-   * when it reads the pages itself.
+   * Returns the cached response if the caller may read it, and if the response is current, covers all `tokens` and
+   * passes `isEnough`. The caller's quota is then charged as if the caller had read the pages. A caller over the quota
+   * gets a cache miss, and is refused when it reads the pages itself.
    */
   async find(
     identity: Identity,
@@ -136,7 +136,7 @@ function mayRead(identity: Identity, { sources }: CachedResponse): boolean {
   return sources.length > 0 && sources.every(({ topic }) => access.allows(topic));
 }
 
-/** Nodes shorten large pages for end users. */
+/** End users and services have separate entries, because nodes shorten large pages for end users. */
 function keyOf(identity: Identity, request: string): string {
   return `${isEndUser(identity) ? 'user' : 'service'} ${request}`;
 }

@@ -17,25 +17,25 @@ export interface OwnListPorts {
 export interface Added {
   /**
    * Resolves when a node has responded to an update after the entry was added. Rejects with `UNAVAILABLE` if no node
-   * does.
+   * responds.
    */
   readonly confirmed: Promise<void>;
   remove(): void;
 }
 
 /**
- * The members that are connected to this BFF, and the topics that it watches. Every relay gets a copy of this list, and
- * every signal. No timer runs while the list is empty.
+ * The members that are connected to this BFF, and the topics that this BFF watches. Every relay gets a copy of this
+ * list, and every signal. No timer runs while the list is empty.
  */
 export class OwnList {
   readonly #ports: OwnListPorts;
   readonly #entries = new Map<number, ListEntry>();
-  /** By the name of the node. */
+  /** The links to the relays, by the name of the node. */
   readonly #links = new Map<string, RelayLink>();
   #chosen: Promise<void> = Promise.resolve();
   #chosenMs = Number.NEGATIVE_INFINITY;
   #renewal: Timer | undefined;
-  /** Numbers entries, signals and copies. */
+  /** The last number that was given to an entry, a signal or a copy of the list. */
   #lastNumber = 0;
 
   constructor(ports: OwnListPorts) {
@@ -55,7 +55,7 @@ export class OwnList {
     return { confirmed: this.#toRelays((link) => link.flush()), remove: () => this.#remove(key) };
   }
 
-  /** Resolves when a node has the signal. Throws `UNAVAILABLE` if none has confirmed it. */
+  /** Resolves when a node has the signal. Throws `UNAVAILABLE` if no node has confirmed it. */
   signal(signal: Omit<RelayedSignal, 'number'>): Promise<void> {
     const numbered = { number: ++this.#lastNumber, ...signal };
     return this.#toRelays((link) => link.signal(numbered));
@@ -66,7 +66,7 @@ export class OwnList {
     this.#links.get(node)?.fail();
   }
 
-  /** Removes all entries, and tells the nodes that work. */
+  /** Removes all entries, and sends the removals to `workingNodes`. */
   async stop(): Promise<void> {
     if (this.#renewal === undefined) return;
     this.#renewal.close();
@@ -83,7 +83,7 @@ export class OwnList {
     }
   }
 
-  /** Nodes that have failed get only renewals, unless there are no others. */
+  /** Nodes that have failed get only renewals, unless there are no other nodes. */
   async #toRelays(send: (link: RelayLink) => Promise<void>): Promise<void> {
     const isOld = this.#ports.clock.monotonicMs() - this.#chosenMs >= renewMs;
     await (isOld || this.#links.size === 0 ? this.#choose() : this.#chosen);

@@ -21,8 +21,8 @@ import { type Signal, type WatchedTopic, WatchedTopics, type Watcher } from './w
 /** Milliseconds for which `checkIn` makes its caller a member. */
 export const checkInMs = 30_000;
 /**
- * How long the claim that a member has left is kept. It must outlast the member's earlier claims at other BFFs, even if
- * such a BFF dies before it removes its claim.
+ * How long the claim that a member has left is kept. This claim must outlast the member's earlier claims at other BFFs,
+ * even if such a BFF dies before it removes its claim.
  */
 const checkOutMs = checkInMs + listLifeMs;
 /** Signals that wait for one reader. A slower reader misses the oldest signals. */
@@ -47,9 +47,9 @@ export interface JoinRequest {
 }
 
 /**
- * Signals and presence for the clients of one BFF. Sending and joining require the right to publish to the topic,
- * and reading `messages:read`. Methods throw `GrapevineError`; `UNAVAILABLE` means that no node has confirmed the
- * call. Readers end when the caller's signal is aborted.
+ * Signals and presence for the clients of one BFF. Sending and joining require the right to publish to the topic, and
+ * reading requires the scope `messages:read`. Methods throw `GrapevineError`; `UNAVAILABLE` means that no node has
+ * confirmed the call. Readers end when the caller's signal is aborted.
  */
 export class Presence {
   readonly #clock: Clock;
@@ -62,7 +62,7 @@ export class Presence {
   readonly #metrics: PresenceMetrics;
   /** The claims of `checkIn` and `checkOut`, by member and topic. */
   readonly #timed = new Map<string, { readonly entry: Added; readonly release: () => void; readonly expiry: Timer }>();
-  /** Lists that readers have got, by their first signal. */
+  /** The lists of signals that readers have received, by the first signal of each list. */
   readonly #lists = new WeakMap<Signal, readonly Signal[]>();
 
   constructor({ relays, clock, random, registry, config, quotas }: PresenceParts) {
@@ -128,7 +128,7 @@ export class Presence {
 
   /**
    * Returns the changes of a topic's members. In the first change, all members join. A slow reader gets several changes
-   * as one.
+   * merged into one change.
    */
   async changes(caller: Caller, topic: string): Promise<Reader<PresenceChange>> {
     const { shown, watchers } = await this.#watch(caller, topic);
@@ -147,8 +147,8 @@ export class Presence {
   }
 
   /**
-   * Makes the caller a member until the reader ends. Its only item is the member. A later call with the same session
-   * replaces the state.
+   * Makes the caller a member until the reader ends. The reader's only item is the member. A later call with the same
+   * session replaces the state.
    */
   join(caller: Caller, request: JoinRequest): Promise<Reader<Member>> {
     return this.#counting(async () => {
@@ -180,7 +180,7 @@ export class Presence {
     });
   }
 
-  /** Ends what `checkIn` has begun, also at another BFF. */
+  /** Ends the membership that `checkIn` has begun, even if it was begun at another BFF. */
   checkOut(caller: Caller, request: Omit<JoinRequest, 'state'>): Promise<void> {
     return this.#counting(async () =>
       this.#holdFor(checkOutMs, request.topic, await this.#claimOf(caller, request, null)),
@@ -212,7 +212,7 @@ export class Presence {
     return new Reader(take, leave, caller.signal);
   }
 
-  /** Returns the same list to all readers that get the same signals, so that an API can encode it once. */
+  /** Returns the same list to all readers that get the same signals, so that an API can encode the list once. */
   #shared(signals: readonly Signal[]): readonly Signal[] {
     const [first] = signals;
     if (first === undefined) return signals;

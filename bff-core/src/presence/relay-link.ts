@@ -1,32 +1,37 @@
 import type { ListEntry, RelayedSignal, RelayUpdate } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** Changes in one update. A long list takes several updates, so that it blocks neither side. */
+/**
+ * The most changes in one update. A long list takes several updates, so that it blocks neither the BFF nor the node.
+ */
 const maxChanges = 200;
 /**
  * Characters of the signals that wait for the next update: bounds the memory for a slow node, and the size of a
  * request.
  */
 const maxWaitingCharacters = 2 * 1024 * 1024;
-/** What a signal takes beside its texts, in characters. */
+/** The characters that a signal takes in addition to its topic, author and body. */
 const signalOverhead = 64;
-/** After so many failures in a row, the node has dropped its copy, so the changes for it need not be kept. */
+/**
+ * After so many failures in a row, the node has dropped its copy of the list, so the changes for that copy need not be
+ * kept.
+ */
 const maxFailures = 4;
 
 export interface LinkPorts {
   /** The BFF's list, by key. */
   readonly entries: ReadonlyMap<number, ListEntry>;
-  /** Returns a number that no copy of this BFF has had. */
+  /** Returns a number that no copy of this BFF's list has had. */
   newCopy(): number;
-  /** Returns whether the node has the copy. */
+  /** Sends an update. Returns whether the node has the copy of the list that the update belongs to. */
   send(update: Omit<RelayUpdate, 'source'>): Promise<boolean>;
   /** Called when `state` has changed. */
   onState(): void;
 }
 
 /**
- * Keeps one node's copy of a BFF's list up to date, and sends it signals. One request is open at a time; what comes
- * meanwhile shares the next.
+ * Keeps one node's copy of a BFF's list up to date, and sends signals to that node. One request is open at a time;
+ * changes and signals that arrive meanwhile share the next request.
  */
 export class RelayLink {
   readonly #ports: LinkPorts;
@@ -38,7 +43,7 @@ export class RelayLink {
   #changed = new Set<number>();
   #signals: RelayedSignal[] = [];
   #signalCharacters = 0;
-  /** The outcome of the next request, if one is wanted. */
+  /** The outcome of the next request, if another request is needed. */
   #next: PromiseWithResolvers<void> | undefined;
   #isSending = false;
 
@@ -51,7 +56,7 @@ export class RelayLink {
     return this.#state;
   }
 
-  /** Notes that an entry was added or removed. */
+  /** Records that an entry was added or removed. */
   change(key: number): void {
     this.#changed.add(key);
   }
@@ -117,7 +122,7 @@ export class RelayLink {
     }
   }
 
-  /** An earlier copy that the node still has expires by itself. */
+  /** Starts a new copy of the whole list at the node. An earlier copy that the node still has expires by itself. */
   #startCopy(): void {
     this.#copy = this.#ports.newCopy();
     this.#seq = 0;

@@ -1,6 +1,6 @@
 import type { RelayEvent, RelayUpdate } from '@grapevine/shared/contracts/cluster/relay.ts';
 
-/** The nodes, as far as they relay signals and presence. */
+/** The nodes in their role as relays of signals and presence. */
 export interface Relays {
   /** Returns the names of the few nodes that relay. BFFs that reach the same nodes get the same names. Never throws. */
   choose(): Promise<readonly string[]>;

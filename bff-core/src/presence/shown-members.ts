@@ -6,8 +6,8 @@ import {
 } from '@grapevine/shared/contracts/cluster/relay.ts';
 
 /**
- * Milliseconds for which the members of a lost node stay. The next node may have just started; by then, every BFF has
- * sent it its list.
+ * Milliseconds for which the members that a lost node has reported are still shown. The next node may have just
+ * started; after this time, every BFF has sent its list to that node.
  */
 const graceMs = 2 * renewMs;
 
@@ -23,9 +23,9 @@ export interface Member {
 export interface PresenceChange {
   readonly joined: readonly Member[];
   readonly updated: readonly Member[];
-  /** Ids. */
+  /** The ids of the members that have left. */
   readonly left: readonly string[];
-  /** All members, including those that are not listed. */
+  /** The number of all members, including the members that are not listed. */
   readonly count: number;
   /** Whether `joined` has all listed members. */
   readonly isWholeList: boolean;
@@ -40,7 +40,7 @@ export const noMembers: MemberList = { count: 0, members: [] };
 export class ShownMembers {
   /** Replaced with every change, never modified. */
   list: MemberList = noMembers;
-  /** Undefined from the loss of a node until the next one reports. */
+  /** Undefined from the loss of a node until the next node reports. */
   #reported: MemberList | undefined;
   /** Members that only an earlier node has reported, by id. */
   readonly #kept = new Map<string, { readonly member: RelayedMember; readonly untilMs: number }>();
@@ -67,7 +67,7 @@ export class ShownMembers {
     return true;
   }
 
-  /** Returns how `list` differs from an earlier value of it. */
+  /** Returns how `list` differs from an earlier value of `list`. */
   changeSince(earlier: MemberList): PresenceChange {
     return this.#changes.getOrInsertComputed(earlier, () => changeBetween(earlier, this.list));
   }

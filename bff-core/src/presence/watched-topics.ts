@@ -8,7 +8,7 @@ import { ShownMembers } from './shown-members.ts';
 
 /** Milliseconds for a node to report a topic for the first time. */
 const firstReportMs = 2 * renewMs;
-/** BFFs whose last signal is remembered: as many as a node has lists of. */
+/** The most BFFs whose last signal is remembered: as many as the lists that a node keeps. */
 const maxSources = 1_024;
 
 export interface Signal {

@@ -3,7 +3,7 @@ import { RateLimiterMemory } from 'rate-limiter-flexible';
 
 /**
  * Principals that one allowance counts, about 400 bytes each. Above this limit, the principal that was seen least
- * recently starts afresh.
+ * recently starts again with a full allowance.
  */
 const maxPrincipals = 100_000;
 
@@ -16,12 +16,15 @@ export interface AllowanceTerms {
   readonly seconds: number;
 }
 
-/** An amount that each principal may use in a period, which begins with its first use. */
+/** An amount that each principal may use in a period, which begins with that principal's first use. */
 export class Allowance {
   readonly #terms: AllowanceTerms;
   readonly #onRefused: (principal: string, limit: string) => void;
   readonly #limiter: RateLimiterMemory;
-  /** In the order of their last uses. This set limits their number, which rate-limiter-flexible does not. */
+  /**
+   * The principals in the order of their last uses. This set limits the number of principals, which
+   * rate-limiter-flexible does not do.
+   */
   readonly #principals = new Set<string>();
 
   constructor(terms: AllowanceTerms, onRefused: (principal: string, limit: string) => void) {
@@ -33,7 +36,7 @@ export class Allowance {
   /**
    * Charges `amount`. If nothing was left, throws `RATE_LIMITED` and charges nothing. The last use in a period may
    * exceed what is left, so that even a use larger than the allowance can succeed. `counted` is what the same use may
-   * already have been charged; it is ignored in deciding whether anything was left.
+   * already have been charged; that amount is ignored in deciding whether anything was left.
    */
   async take(principal: string, amount: number, counted = 0): Promise<void> {
     const { consumedPoints, msBeforeNext } = await this.#count(principal, amount);
@@ -54,7 +57,7 @@ export class Allowance {
     return false;
   }
 
-  /** Counts what has already been used. */
+  /** Charges an amount that has already been used, and never refuses it. */
   async add(principal: string, amount: number): Promise<void> {
     await this.#count(principal, amount);
   }

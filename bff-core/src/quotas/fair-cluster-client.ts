@@ -9,14 +9,17 @@ import type { Quotas } from './quotas.ts';
 /** What a node keeps for a message besides its content: topic, author, keys, hashes and index records. */
 const overheadBytes = 512;
 
-/** Counting in a topic takes up to as long as examining this many messages, at 3 µs each, even if it is empty. */
+/**
+ * Counting in a topic takes up to as long as examining this many messages, at 3 µs each, even if the topic is empty.
+ */
 const messagesPerTopic = 150;
 
 type Options = ConstructorParameters<typeof ClusterClient>[0] & { readonly quotas: Quotas };
 
 /**
- * The client of a BFF: it keeps each end user within their quotas. All APIs publish and read through it, so a batch, a
- * stream or an alias is charged for the calls that it causes. Its feeds get `quotas` with the other options.
+ * The cluster client of a BFF, which keeps each end user within their quotas. All APIs publish and read through this
+ * client, so a batch, a stream or an alias is charged for the calls that it causes. The feeds get `quotas` with the
+ * other options.
  */
 export class FairClusterClient extends ClusterClient {
   readonly #quotas: Quotas;
@@ -71,7 +74,10 @@ export class FairClusterClient extends ClusterClient {
     return this.#read(caller, (reader) => super.proof(reader, ...rest));
   }
 
-  /** A read that returns unread counts. Only its result tells how much work they were. */
+  /**
+   * A read that returns unread counts. Only the result tells how many messages the node has examined, so they are
+   * charged afterwards.
+   */
   #count<Result>(caller: Caller, read: (reader: Caller) => Promise<Result>): Promise<Result> {
     const { identity } = caller;
     if (!isEndUser(identity)) return read(caller);

@@ -4,7 +4,7 @@
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** Counts points. Services have no quota, so they get undefined. */
+/** Charges parsing points to an end user. Services have no quota, so their `Spend` is undefined. */
 export type Spend = ((points: number) => void) | undefined;
 
 export const points = {
@@ -21,25 +21,28 @@ export const points = {
   introspectionField: 50,
   /** Each message of a stream gets its own response or error, but the gateway's rate does not count it as a request. */
   streamedMessage: 8,
-  /** An item of an outbox gets an error of its own, which takes long to build even for `{}`. */
+  /** An item of an outbox gets a separate error, which takes long to build even for `{}`. */
   invalidItem: 40,
 } as const;
 
-/** Shorter JSON takes less time than the rest of its request, which the gateway's rate limits. */
+/**
+ * JSON with fewer characters is not charged: parsing it takes less time than the rest of its request, which the
+ * gateway's rate already limits.
+ */
 export const freeJsonCharacters = 1_000;
 
-/** Values in one request. The largest batch of messages, each with all its headers, has half as many. */
+/** The most values in one request. The largest batch of messages, each with all its headers, has half as many. */
 const maxValues = 20_000;
 
 const [quote, backslash, comma, bracket, brace] = Buffer.from('"\\,[{');
 
-/** Charges for a JSON text and for checking its values. Throws `PAYLOAD_TOO_LARGE` if there are too many. */
+/** Charges for a JSON text and for checking its values. Throws `PAYLOAD_TOO_LARGE` if there are too many values. */
 export function spendOnJson(spend: Spend, text: string): void {
   if (spend === undefined || text.length < freeJsonCharacters) return;
   spendOnValues(spend, text.length, () => countValues(text));
 }
 
-/** The same for any format, such as protobuf. `count` may stop above its argument, or throw. */
+/** Like `spendOnJson`, for any format, such as protobuf. `count` may stop above its argument, or throw. */
 export function spendOnValues(spend: Spend, length: number, count: (limit: number) => number): void {
   if (spend === undefined) return;
   // The price if counting fails.

@@ -12,13 +12,13 @@ import { Allowance } from './allowance.ts';
 import type { Spend } from './parsing-points.ts';
 
 /**
- * Reads of one end user that run at nodes at the same time. Their size and cost are known only afterwards, and a node
- * serves one at a time.
+ * Reads of one end user that run at nodes at the same time. The size and cost of a read are known only afterwards, and
+ * a node serves one read at a time.
  */
 const maxRunningReads = 2;
 /**
- * Milliseconds for which a read may wait for its turn. After that it would time out, which looks like a fault of the
- * node.
+ * Milliseconds for which a read may wait for its turn. After a longer wait, the read would time out, which looks like a
+ * fault of the node.
  */
 const maxWaitMs = 5_000;
 
@@ -33,20 +33,23 @@ const bytesPerOperation = 1_024;
  * quota.
  */
 export class Quotas {
-  /** Calls for messages, and the events of subscriptions. */
+  /** The bytes of responses to reads, and of the events of subscriptions. */
   readonly responseBytes: Allowance;
   /** Published messages and operations over WebSockets. */
   readonly operations: Allowance;
-  /** What nodes examine for unread counts, whose small responses say nothing about that work. */
+  /**
+   * The messages that nodes examine for unread counts. The responses are small, so their bytes say nothing about that
+   * work.
+   */
   readonly countedMessages: Allowance;
   /**
-   * The reads of subscriptions that are behind, at most one per subscription. They have separate turns, so that pages
-   * do not wait for them.
+   * The reads of subscriptions that are behind, at most one per subscription. These reads have separate turns, so that
+   * requests for pages do not wait for them.
    */
   readonly catchUps = new Turns(maxRunningReads);
   readonly #storedBytes: readonly Allowance[];
   readonly #parsing: Allowance;
-  /** Each text is counted before the next one of its user is admitted. */
+  /** Each text is counted before the next text of the same user is admitted. */
   readonly #parsingTurns = new Turns(1);
   readonly #subscriptions: Quota;
   readonly #reads: Quota;
@@ -92,7 +95,7 @@ export class Quotas {
 
   /**
    * Runs a publish, and charges its `bytes`. After an error, only the bytes that `spent` returns stay charged: by
-   * default all, or none if it is certain that nothing was stored.
+   * default all bytes, or none if it is certain that nothing was stored.
    */
   async store<Result>(
     principal: string,
@@ -114,7 +117,7 @@ export class Quotas {
     }
   }
 
-  /** Runs a read in its turn, and counts its result as JSON. */
+  /** Runs a read in its turn, and charges the size of its result as JSON. */
   async read<Result>(principal: string, read: () => Promise<Result>): Promise<Result> {
     const release = this.#hold(this.#reads, principal, 'endUsers.maxWaitingReads');
     const latestMs = this.#clock.monotonicMs() + maxWaitMs;
@@ -130,9 +133,9 @@ export class Quotas {
   }
 
   /**
-   * Runs `work`, which parses or validates input of any caller, and reports its points to `spend`. They are charged
-   * even if `work` throws. The calls for one caller run in their order. Work that `isFree` runs even if the quota is
-   * used up.
+   * Runs `work`, which parses or validates input of any caller, and reports its points to `spend`. The points are
+   * charged even if `work` throws. The calls for one caller run in their order. Work that `isFree` runs even if the
+   * quota is used up.
    */
   parse<Result>(identity: Identity, work: (spend: Spend) => Result, isFree = false): Result | Promise<Result> {
     if (!isEndUser(identity)) return work(undefined);
@@ -142,7 +145,7 @@ export class Quotas {
     });
   }
 
-  /** Counts a subscription until the returned function is called, once. */
+  /** Counts a subscription until the returned function is called, which must happen only once. */
   subscribe(principal: string): () => void {
     return this.#hold(this.#subscriptions, principal, 'endUsers.maxSubscriptions');
   }

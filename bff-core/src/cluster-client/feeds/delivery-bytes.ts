@@ -6,13 +6,13 @@ import type { FeedEvent, MessageEvent, SentParts } from './subscription.ts';
  */
 export const stepBytes = 16 * 1024;
 
-/** The parts of an event as JSON. */
+/** The sizes of the parts of an event, in bytes of JSON. */
 interface EventSize {
   readonly body: number;
   readonly headers: number;
   /**
-   * Everything except body and headers. It is always charged, even if the client selects less, because it stands for
-   * the work that each delivery takes.
+   * Everything except body and headers. This part is always charged, even if the client selects fewer fields, because
+   * it stands for the work that each delivery takes.
    */
   readonly rest: number;
   /** The end users who have already been charged for the read that returned this event. */
@@ -40,8 +40,8 @@ export function deliveryBytes(events: readonly FeedEvent[], parts: SentParts = {
 }
 
 /**
- * Returns the least that `deliveryBytes` has charged for an event that an end user got; 0 if the event is not from a
- * feed.
+ * Returns a lower bound of the bytes that `deliveryBytes` has charged an end user for an event; 0 if the event is not
+ * from a feed.
  */
 export function countedBytes(event: unknown, parts: SentParts): number {
   const size = sizes.get(event as FeedEvent);

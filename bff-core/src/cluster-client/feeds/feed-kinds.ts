@@ -16,19 +16,19 @@ import type { ErasureEvent, FeedEvent, MessageEvent } from './subscription.ts';
 
 export interface FeedKind<Event extends FeedEvent> extends EventFormat<Event> {
   readonly name: HistoryKind;
-  /** What a `sync` needs to return these events. */
+  /** The query parameters with which a `sync` returns this kind of events. */
   readonly syncQuery: { readonly erasures?: boolean; readonly newestPerKey?: boolean };
   /** The events in the response to a `sync` from `since`. */
   eventsOf(response: SyncResponse, since: string): readonly Event[];
   topicOf(event: Event): string;
-  /** The entry that the event is about, if the event names it. */
+  /** The position of the log entry that the event is about, if the event names that entry. */
   placeOf(event: Event): Pick<Message, 'origin' | 'seq'> | undefined;
-  /** Roughly the memory that it takes, in bytes. */
+  /** Roughly the memory that the event takes, in bytes. */
   sizeOf(event: Event): number;
   passes(filter: MessageFilter | undefined, event: Event): boolean;
   /** Whether a subscriber at `vector` certainly has the event. */
   isCovered(event: Event, vector: Vector): boolean;
-  /** Whether the event's own token certainly covers it. */
+  /** Whether the token of the event certainly covers the event itself. */
   coversItself(event: Event): boolean;
 }
 
@@ -69,7 +69,7 @@ export const erasures: FeedKind<ErasureEvent> = {
   name: 'erasures',
   event: 'erased',
   streamQuery: { erasures: true },
-  // A `sync` always returns messages too. With `newestPerKey` they are few.
+  // A `sync` always returns messages too. With `newestPerKey` it returns few messages.
   syncQuery: { erasures: true, newestPerKey: true },
   decode: (token, data) => ({ token, ...erasureEventSchema.parse(data) }),
   eventsOf: ({ erased = [], token }, since) =>
@@ -90,8 +90,8 @@ function lengthOf(headers: Message['headers']): number {
 
 /**
  * Returns `since`, shortened if necessary so that the origins of one more page fit into a token. A forged token can be
- * full of invented origins. If `since` is nearly full, it keeps only the origins that the node has kept in its token
- * `next`.
+ * full of invented origins. If `since` is nearly full, the result has only the origins that are also in `next`, the
+ * token that the node returned.
  */
 function withRoom(since: Vector, next: string): Vector {
   if (since.size + limits.pageSize <= limits.tokenOrigins) return since;

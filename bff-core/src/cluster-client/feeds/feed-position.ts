@@ -4,8 +4,8 @@ import type { FeedKind } from './feed-kinds.ts';
 import type { FeedEvent } from './subscription.ts';
 
 /**
- * Topics whose last messages are remembered, about 400 bytes each. If there are more, all are forgotten, which costs
- * reads.
+ * Topics whose last messages are remembered, about 400 bytes each. If there are more topics, all are forgotten, and
+ * subscribers that join with an older token then need a read at a node.
  */
 const maxTopics = 50_000;
 /**
@@ -16,7 +16,7 @@ export const maxUnknownOrigins = 100;
 
 /**
  * How far a feed has got, and which topics had events on the way. That tells whether a subscriber with an older token
- * has missed anything. The messages themselves are not kept: they may have been erased, replaced or found to be
+ * has missed anything. The messages themselves are not kept: messages may have been erased, replaced or found to be
  * duplicates since, and only nodes know that.
  */
 export class FeedPosition<Event extends FeedEvent> {
@@ -25,7 +25,7 @@ export class FeedPosition<Event extends FeedEvent> {
   #vector: Vector;
   /** The position since which `#ends` is complete. */
   #base: Vector;
-  /** For each topic, the size of each log after the topic's last message in it. */
+  /** Per topic and origin, the size that the origin's log had after the topic's last message in that log. */
   readonly #ends = new Map<string, Map<string, number>>();
   #uncovered: readonly Event[] = [];
 
@@ -40,7 +40,7 @@ export class FeedPosition<Event extends FeedEvent> {
     return this.#token;
   }
 
-  /** The last events, if `token` may not cover them yet. A subscriber that joins at `token` needs them. */
+  /** The last events, if `token` may not cover them yet. A subscriber that joins at `token` needs these events. */
   get uncovered(): readonly Event[] {
     return this.#uncovered;
   }
@@ -52,7 +52,7 @@ export class FeedPosition<Event extends FeedEvent> {
     this.#vector = decodeToken(token);
     this.#uncovered = [...this.#uncovered, ...events].filter((one) => one.token === token && !kind.coversItself(one));
     // `#ends` starts again if the new token does not cover `#base`. That happens after logs were closed: tokens then no
-    // longer name them, and no subscriber could ever cover the base.
+    // longer name these logs, and no subscriber could ever cover the base.
     const isComplete = covers(this.#vector, this.#base) && events.every((event) => this.#note(event));
     if (isComplete && this.#ends.size <= maxTopics) return;
     this.#ends.clear();
@@ -60,8 +60,8 @@ export class FeedPosition<Event extends FeedEvent> {
   }
 
   /**
-   * Returns a vector that covers all events of `topics` up to this position. A subscriber that has this much can join
-   * the feed.
+   * Returns a vector that covers all events of `topics` up to this position. A subscriber whose token covers this
+   * vector can join the feed.
    */
   required(topics: TopicAccess): Vector {
     if (topics.ranges.some(({ isPrefix }) => isPrefix)) return this.#vector;
@@ -82,7 +82,7 @@ export class FeedPosition<Event extends FeedEvent> {
     return [...decodeToken(token).keys()].filter((origin) => !this.#vector.has(origin)).length > maxUnknownOrigins;
   }
 
-  /** Returns false if the event does not say where it is in the logs. */
+  /** Records the event in `#ends`. Returns false if the event does not name its position in a log. */
   #note(event: Event): boolean {
     const place = this.#kind.placeOf(event);
     if (place === undefined) return false;

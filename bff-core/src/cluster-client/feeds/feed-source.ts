@@ -22,7 +22,10 @@ export interface FeedSource {
   sync(identity: Identity, request: RequestOf<'sync'>, signal: AbortSignal): Promise<SyncResponse>;
 }
 
-/** Streams and reads outlast a time without nodes of up to `requestTimeoutMs`. */
+/**
+ * Returns the source that reads from the cluster's nodes. Its streams and reads survive an outage of all nodes for up
+ * to `requestTimeoutMs`.
+ */
 export function clusterSource(calls: ClusterCalls): FeedSource {
   const identity: Identity = { subject: calls.self.identity.subject, scopes: ['messages:read'] };
   return {
@@ -31,7 +34,7 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
     async sync(reader, request, signal) {
       const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
       const options = {
-        // A node waits for missing entries that the token covers. If they are lost, that wait must not end in a
+        // A node waits for missing entries that the token covers. If the entries are lost, that wait must not end in a
         // timeout.
         waitsMs: stateWaitMs,
         // Consecutive pages share segments. At the same node, each segment is decoded only once.
@@ -50,7 +53,10 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
   };
 }
 
-/** Nodes have already waited before they respond with `NOT_YET`. */
+/**
+ * Whether a failed read is worth a retry. `NOT_YET` is not, because nodes have already waited before they respond with
+ * it.
+ */
 function isTemporary(error: unknown): boolean {
   if (!(error instanceof GrapevineError) || error.code === 'NOT_YET') return false;
   return error.code === 'UPSTREAM_FAILED' || error.code === 'UPSTREAM_TIMEOUT' || mayRetryElsewhere(error, true);

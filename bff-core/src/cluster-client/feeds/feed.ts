@@ -27,12 +27,12 @@ export interface FeedPorts {
   readonly clock: Clock;
 }
 
-/** The feed from one start to its end. It can change nodes many times in between. */
+/** One run of the feed, from a start to the next end or restart. A run can change nodes many times. */
 interface Run<Event extends FeedEvent> {
   readonly ended: AbortController;
   /** Undefined until a node has said where the run starts. */
   position: FeedPosition<Event> | undefined;
-  /** Whether events have expired before the run got them. */
+  /** Whether events have expired before the run received them. */
   hasSkipped: boolean;
 }
 
@@ -56,7 +56,8 @@ interface Step<Event extends FeedEvent> {
 
 /**
  * Follows all topics at one node, and passes each event to its subscribers. A subscriber that has missed events reads
- * them from a node, page by page, and then joins. The feed never waits for a subscriber and keeps nothing for it.
+ * the missed events from a node, page by page, and then joins the feed. The feed never waits for a subscriber and
+ * buffers no events for a slow subscriber.
  */
 export class Feed<Event extends FeedEvent> {
   readonly #kind: FeedKind<Event>;
@@ -166,7 +167,7 @@ export class Feed<Event extends FeedEvent> {
 
   /**
    * Starts a new run at `from`, or at what nodes have now. This is needed, for example, if the feed has passed entries
-   * that were then lost with their node: no read could ever catch up with its position.
+   * that were then lost with their node: no read could ever catch up with the feed's position.
    */
   #restart(from?: string): void {
     for (const subscriber of this.#subscribers) {
@@ -242,8 +243,8 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /**
-   * Lets a subscriber that has everything up to the start of `step` join at its end. `events` are the events of that
-   * step.
+   * Lets a subscriber that has everything up to the start of `step` join the feed at the end of `step`. `events` are
+   * the events of that step.
    */
   #join(subscriber: Subscriber<Event>, events: readonly Event[], step: Step<Event>): void {
     subscriber.state = 'live';
@@ -298,7 +299,10 @@ export class Feed<Event extends FeedEvent> {
     });
   }
 
-  /** Gives the readers their next page. After the last page, they join with the events that arrived during the read. */
+  /**
+   * Gives the readers their next page. After the last page, the readers join the feed, with the events that arrived
+   * during the read.
+   */
   async #read(readers: readonly Subscriber<Event>[]): Promise<void> {
     const first = readers.find(isBehind);
     const run = this.#run;
@@ -327,7 +331,10 @@ export class Feed<Event extends FeedEvent> {
     }
   }
 
-  /** Reads from a node that has what `required` covers. If there is none, reads from any node and restarts the feed. */
+  /**
+   * Reads from a node that has what `required` covers. If there is no such node, reads from any node and restarts the
+   * feed.
+   */
   async #readCovering(reader: Subscriber<Event>, required: string, run: Run<Event>): Promise<Page<Event>> {
     const read = (consistency: string | undefined): Promise<Page<Event>> =>
       readPage(this.#ports.source, this.#kind, reader, { consistency, signal: run.ended.signal });
@@ -342,7 +349,7 @@ export class Feed<Event extends FeedEvent> {
     return page;
   }
 
-  /** Returns whether the reader wants more. */
+  /** Gives a page to a reader. Returns whether the reader wants more events. */
   #deliverPage(reader: Subscriber<Event>, { events, token, nextSize, hasExpired }: Page<Event>): boolean {
     if (!isBehind(reader)) return false;
     if (hasExpired && reader.failIfExpired) {

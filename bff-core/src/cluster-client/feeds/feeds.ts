@@ -19,16 +19,16 @@ export interface MessagesRequest extends SubscriptionRequest {
 
 export interface FeedsOptions extends Omit<FeedPorts, 'reads' | 'subscriptions'> {
   readonly maxSubscriptions?: number | undefined;
-  /** Without it, end users are not limited. */
+  /** Without quotas, end users are not limited. */
   readonly quotas?: Quotas | undefined;
 }
 
 /**
- * All subscriptions of a process. They share one stream from a node for each kind of event, which is open only while it
- * has subscribers.
+ * All subscriptions of a process. The subscriptions share one stream from a node for each kind of event, and a stream
+ * is open only while it has subscribers.
  *
  * A subscriber gets every event after its token that it has selected and may read, once and in the order of each log,
- * even when nodes fail. Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws
+ * even when nodes fail. A subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws
  * `INVALID_CURSOR`, `FORBIDDEN`, `RATE_LIMITED`, `OVERLOADED` or, after `stop`, `UNAVAILABLE`.
  */
 export class Feeds {
@@ -75,7 +75,7 @@ export class Feeds {
     return this.#subscribe(this.#feedOf(request), identity, request, sink);
   }
 
-  /** Erasures can be repeated after a change of node. The filter does not apply to them. */
+  /** Erasures can be repeated after a change of node. The filter does not apply to erasures. */
   erasures(identity: Identity, request: SubscriptionRequest, sink: Sink<ErasureEvent>): Subscription {
     return this.#subscribe(this.#erasures, identity, request, sink);
   }

@@ -23,14 +23,14 @@ export class Lead<Event extends FeedEvent> {
     this.#vector = decodeToken(token);
   }
 
-  /** Whether the feed has everything that these subscribers have when it is at `token`. */
+  /** Whether a feed at `token` has every event that these subscribers have. */
   endsAt(token: string): boolean {
     return this.#reached.getOrInsertComputed(token, () => covers(decodeToken(token), this.#vector));
   }
 
   /**
-   * Whether these subscribers have closed logs that the feed at `token` may still send. The feed could not skip these
-   * duplicates, because only nodes know which entries a closing stands for.
+   * Whether these subscribers' token has the closing of a log whose entries the feed at `token` may still send. The
+   * feed could not skip these duplicates, because only nodes know which entries a closing stands for.
    */
   hasClosingBeyond(token: string): boolean {
     if (this.endsAt(token)) return false;

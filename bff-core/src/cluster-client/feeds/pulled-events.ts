@@ -6,8 +6,8 @@ import type { ErasureEvent, MessageEvent, Sink, Subscription } from './subscript
 const end = { done: true, value: undefined } as const;
 
 /**
- * A subscription for consumers that ask for each event. It starts with the first call of `next`, and ends with
- * `return`, even while `next` waits, or when `signal` is aborted. One call of `next` may be pending at a time.
+ * A subscription for consumers that ask for each event. The subscription starts with the first call of `next`, and ends
+ * with `return`, even while `next` waits, or when `signal` is aborted. One call of `next` may be pending at a time.
  */
 export class PulledEvents<Event extends MessageEvent | ErasureEvent>
   implements AsyncIterableIterator<Event, undefined>, Sink<Event>
@@ -16,9 +16,9 @@ export class PulledEvents<Event extends MessageEvent | ErasureEvent>
   readonly #signal: AbortSignal | undefined;
   #subscription: Subscription | undefined;
   readonly #deliveries: (readonly Event[])[] = [];
-  /** Events of the first delivery that the consumer has taken. */
+  /** The number of events of the first delivery that the consumer has taken. */
   #taken = 0;
-  /** Bytes that were delivered since the consumer last had taken everything. */
+  /** Bytes that were delivered since the buffer was last empty. */
   #bytes = 0;
   #isEnded = false;
   #error: GrapevineError | undefined;
@@ -30,8 +30,8 @@ export class PulledEvents<Event extends MessageEvent | ErasureEvent>
   }
 
   /**
-   * Covers what the consumer has taken and what was skipped since. Undefined before the start, after the end, and while
-   * events wait.
+   * A token that covers the events that the consumer has taken, and the events that were skipped since. Undefined
+   * before the start, after the end, and while events wait in the buffer.
    */
   get token(): string | undefined {
     return this.#deliveries.length === 0 && !this.#isEnded ? this.#subscription?.token : undefined;

@@ -15,7 +15,7 @@ import type { FeedEvent } from './subscription.ts';
 export const maxDeliveryBytes = 1024 * 1024;
 
 export interface Page<Event> {
-  /** All events of the subscriber's topics. Its filter has not been applied. */
+  /** All events of the subscriber's topics. The subscriber's filter has not been applied. */
   readonly events: readonly Event[];
   readonly token: string;
   readonly more: boolean;

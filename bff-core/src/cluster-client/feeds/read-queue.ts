@@ -16,7 +16,7 @@ type Read = () => Promise<void>;
  * reads cannot delay the others.
  */
 export class ReadQueue {
-  /** In the order of their next turns. A subscriber has at most one read here. */
+  /** The waiting reads by subject, in the order of the subjects' next turns. A subscriber has at most one read here. */
   readonly #bySubject = new Map<string, Set<Read>>();
   /** The subject of each running read. */
   readonly #subjects: string[] = [];
@@ -54,7 +54,8 @@ export class ReadQueue {
   }
 
   #next(): { readonly subject: string; readonly read: Read } | undefined {
-    // One subject never gets all slots, because it could send tokens that make each of its reads wait at a node.
+    // One subject never gets all slots, because that subject could send tokens that make each of its reads wait at a
+    // node.
     const hasRoom = (subject: string): boolean =>
       this.#subjects.filter((one) => one === subject).length < this.#maxRunning - 1;
     const turn = this.#bySubject.entries().find(([subject]) => hasRoom(subject));

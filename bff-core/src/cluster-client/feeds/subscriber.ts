@@ -15,20 +15,21 @@ export type SubscriberState = 'live' | 'behind' | 'paused';
 export interface Subscriber<Event> {
   readonly identity: Identity;
   readonly selection: Selection;
-  /** The topics that it has selected and may read. */
+  /** The topics that the subscriber has selected and may read. */
   readonly topics: TopicAccess;
   readonly sink: Sink<Event>;
   readonly failIfExpired: boolean;
   state: SubscriberState | 'closed';
   /**
    * Covers what the subscriber has received. A live subscriber also has everything up to the feed's position, and needs
-   * this token only while it is ahead of the feed, because another node gave it more.
+   * this token only while it is ahead of the feed, because another node has given it events that the feed has not
+   * reached.
    */
   token: string;
   isAhead: boolean;
   /** Monotonic time since which this subscriber of states has been ahead of the feed. */
   aheadSinceMs: number | undefined;
-  /** Messages in its next read. */
+  /** The number of messages that the subscriber's next read asks for. */
   pageSize: number;
 }
 

@@ -15,7 +15,10 @@ export interface MessageEvent extends FeedEvent {
 
 /** A message was erased. The event can be repeated after a change of node. */
 export interface ErasureEvent extends FeedEvent, ErasedMessage {
-  /** Covers this erasure, except if others follow immediately. */
+  /**
+   * Covers this erasure, unless more erasures follow immediately: of a page of erasures, only the last has a token that
+   * advances.
+   */
   readonly token: string;
   /** Always covers this erasure. */
   readonly until: string;
@@ -42,14 +45,15 @@ export interface SubscriptionRequest extends Selection {
 }
 
 /**
- * Receives the events of a subscription. It is never called from within a method of the subscription, or from the call
- * that starts it.
+ * Receives the events of a subscription. A sink is never called from within a method of the subscription, or from the
+ * call that starts the subscription.
  */
 export interface Sink<Event> {
   /**
-   * Takes all of `events`, about 1 MiB at most. Returns false to get no more until `resume` is called. Subscribers that
-   * are up to date get the same objects, so an event can be encoded once for all of them. `wereRead`: they come from
-   * a read at a node for subscribers that were behind, not from the stream that all share.
+   * Takes all of `events`, about 1 MiB at most. Returns false to get no more events until `resume` is called.
+   * Subscribers that are up to date get the same objects, so an event can be encoded once for all subscribers.
+   * `wereRead`: the events come from a read at a node for subscribers that were behind, not from the stream that all
+   * subscribers share.
    */
   deliver(events: readonly Event[], wereRead?: boolean): boolean;
   /** The subscription has ended with this error. */

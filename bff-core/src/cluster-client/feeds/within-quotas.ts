@@ -6,8 +6,8 @@ import type { FeedSource } from './feed-source.ts';
 import type { FeedEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
 
 /**
- * Deliveries of this size are counted before they are made: one message reaches all subscriptions of a user at the same
- * moment.
+ * Deliveries of at least this size are charged to the quota before they are made, because one message reaches all
+ * subscriptions of a user at the same moment.
  */
 const largeBytes = 64 * 1024;
 
@@ -47,7 +47,7 @@ export function subscribeWithinQuotas<Event extends FeedEvent>(
     uncounted = 0;
   };
   let delivered = since;
-  /** Whether the feed's token covers events that the sink has not got. */
+  /** Whether the feed's token covers events that the sink has not received. */
   let isHolding = false;
   const pass = (events: readonly Event[]): boolean => {
     delivered = events.at(-1)?.token ?? delivered;
@@ -85,8 +85,8 @@ export function subscribeWithinQuotas<Event extends FeedEvent>(
 }
 
 /**
- * Lets the reads of each end user take turns. `ReadQueue` alone is not enough: it stops counting a read that is slow,
- * so a user's reads of large messages would pile up at a node.
+ * Lets the reads of each end user take turns. `ReadQueue` alone is not enough: that queue stops counting a read that is
+ * slow, so a user's reads of large messages would pile up at a node.
  */
 export function sourceWithinQuotas(quotas: Quotas, source: FeedSource): FeedSource {
   return {

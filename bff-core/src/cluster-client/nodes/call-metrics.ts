@@ -2,7 +2,7 @@ import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import { Histogram, type Registry } from '@prometheus-io/client';
 import type { CallObserver } from './cluster-calls.ts';
 
-/** Seconds, from responses out of memory to the longest timeout of a publish. */
+/** Bucket bounds in seconds, from a response that is served from memory to the longest timeout of a publish. */
 const buckets = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 /** Returns an observer that records the duration of calls to nodes. */

@@ -6,29 +6,40 @@ import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts
 import type { NodeChannel } from './node-channel.ts';
 import type { NodeHealth } from './node-health.ts';
 
-/** Requests that a node works on at the same time. More requests would only wait inside the node. */
+/**
+ * The most slots of a window, which are the requests that a node works on at the same time. More requests would only
+ * wait inside the node.
+ */
 const maxPlaces = 64;
-/** Enough to keep a node at work, however slow it is. */
+/** The fewest slots of a window: enough to keep a node at work, however slow the node is. */
 const minPlaces = 8;
 /**
  * A request that takes a busy node longer than this removes one slot from the window, and a quicker request adds one.
  * So the queue inside a weak node stays far shorter than the timeouts.
  */
 const longMs = 1_000;
-/** Additional slots for principals that hold few slots. They then need not wait for a greedy principal's requests. */
+/**
+ * Additional slots for principals that hold few slots. These principals then need not wait for a greedy principal's
+ * requests.
+ */
 const sparePlaces = 16;
 /** A principal may take a spare slot while it holds fewer slots than this. */
 const fewPlaces = 4;
-/** Milliseconds for which a caller's requests may wait while the node serves others. A refusal then comes quickly. */
+/**
+ * Milliseconds for which a caller's requests may wait while the node serves other callers. A refusal then comes
+ * quickly.
+ */
 const maxWaitMs = 500;
 /** Time between two checks for requests that have waited too long, in milliseconds. */
 const checkEveryMs = 100;
 /**
- * The part of its timeout for which a request may wait while the node serves nothing. If it could wait longer, it would
- * be sent just before its timeout, and have an unknown outcome.
+ * The share of a request's timeout for which the request may wait while the node serves nothing. After a longer wait,
+ * the request would be sent just before its timeout, and have an unknown outcome.
  */
 const waitingShare = 0.25;
-/** The same for reports about leased jobs. If they were refused earlier, finished jobs would run again. */
+/**
+ * Like `waitingShare`, for reports about leased jobs. If reports were refused earlier, finished jobs would run again.
+ */
 const waitingShareOfReports = 0.75;
 const reports: ReadonlySet<OperationName> = new Set(['settle', 'extend', 'work', 'workBatch']);
 
@@ -50,8 +61,8 @@ interface Waiting {
  * Limits the requests that one node works on, and so pushes back when the node is busy. Callers take turns for the free
  * slots, so the caller who sends the most is refused with `NodeBusy`.
  *
- * A request gives up its slot as soon as the node reports that it only waits, for example for replicas on other nodes.
- * A long wait therefore holds nothing but its connection.
+ * A request gives up its slot as soon as the node reports that the request only waits, for example for replicas on
+ * other nodes. A long wait therefore holds nothing but its connection.
  */
 export class CallWindow {
   readonly #channel: Pick<NodeChannel, 'url' | 'request'>;
@@ -63,8 +74,8 @@ export class CallWindow {
   #places = maxPlaces;
   #taken = 0;
   /**
-   * A clock for `maxWaitMs` that advances only while the node frees slots. So a pause of the node does not get a caller
-   * with few requests refused.
+   * A clock for `maxWaitMs` that advances only while the node frees slots. So a caller with few requests is not refused
+   * just because the node has paused.
    */
   #servingMs = 0;
   #hasServed = false;
@@ -81,7 +92,10 @@ export class CallWindow {
     return this.#taken >= this.#places;
   }
 
-  /** Sends a request in its turn, which is usually now. Throws `NodeBusy`, or like `NodeChannel.request`. */
+  /**
+   * Sends a request as soon as it has a slot, which is usually at once. Throws `NodeBusy`, and the errors of
+   * `NodeChannel.request`.
+   */
   async request(request: ChannelRequest, turn: Turn): Promise<ChannelResponse> {
     const { principal } = turn;
     let { timeoutMs } = request;

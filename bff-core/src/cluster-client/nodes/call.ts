@@ -16,13 +16,13 @@ const furtherNodes: Partial<Record<Operation['node'], number>> = {
   owner: Infinity,
 };
 
-/** How to send a call, as far as its operation does not say so. */
+/** Options for sending a call, in addition to what the table of operations defines. */
 export interface CallOptions {
   /** Headers in addition to the headers of every call. */
   readonly headers?: Readonly<Record<string, string>>;
   /** Called before each attempt. Returns headers for this attempt only, and a function to call if the attempt fails. */
   readonly beginAttempt?: () => { readonly headers: Readonly<Record<string, string>>; failed(error: unknown): void };
-  /** Milliseconds that the node may wait before it responds, if the operation does not say so. */
+  /** Milliseconds that the node may wait before it responds, in place of the wait that the operation defines. */
   readonly waitsMs?: number;
   /** Calls only the node with this name. */
   readonly node?: string | undefined;
@@ -35,15 +35,15 @@ export interface CallOptions {
    * if the response is complete.
    */
   rest?(body: unknown): object | undefined;
-  /** Base URL of the node to call if it is available. */
+  /** Base URL of the node to call if that node is available. */
   readonly prefers?: string | undefined;
-  /** Calls with the same `affinity` go to the same node while it is available. */
+  /** Calls with the same `affinity` go to the same node while that node is available. */
   readonly affinity?: string | undefined;
-  /** Whether the call gives up its `affinity` for a node that fails far more calls than the others. */
+  /** Whether the call ignores its `affinity` if the node of that affinity fails far more calls than the other nodes. */
   readonly isLoose?: boolean;
   /**
-   * Publishes of the same group can share a request. They must usually take equally long, because they get their
-   * responses together. There may be only a few groups, because nodes have one queue per group.
+   * Publishes of the same group can share a request. The publishes of a group should take about equally long, because
+   * they get their responses together. There may be only a few groups, because nodes have one queue per group.
    */
   readonly group?: string;
   /**
@@ -53,7 +53,7 @@ export interface CallOptions {
   readonly workGroup?: string | undefined;
 }
 
-/** What decides among the nodes for a call. */
+/** The properties of a call by which its node is chosen. */
 export interface Choice extends Pick<CallOptions, 'affinity' | 'isLoose' | 'prefers'> {
   readonly operation?: string;
 }
@@ -69,7 +69,7 @@ export interface CallResponse<Body> {
 export interface Call extends EncodedRequest, CallOptions {
   readonly operation: OperationName;
   readonly response: z.ZodType | undefined;
-  /** Whether it may be sent again if its outcome is unknown. */
+  /** Whether the call may be sent again if its outcome is unknown. */
   readonly repeatable: boolean;
   /** Milliseconds that the node may wait before it responds, in addition to the timeout of every call. */
   readonly waitsMs: number;
@@ -78,7 +78,10 @@ export interface Call extends EncodedRequest, CallOptions {
    * about the node.
    */
   readonly isLongPoll: boolean;
-  /** Whether the call ends as soon as its node hangs, if there are others. Repeatable calls that can wait always do. */
+  /**
+   * Whether the call ends as soon as its node hangs, if there are other nodes. Repeatable calls that can wait always
+   * end then.
+   */
   readonly endsIfHung: boolean;
 }
 

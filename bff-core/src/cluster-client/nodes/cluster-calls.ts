@@ -49,7 +49,7 @@ export interface CallsOptions extends Omit<DirectoryOptions, 'fetchMembers' | 's
   readonly logger?: Logger | undefined;
 }
 
-/** The name under which streams count in a node's health, like an operation. */
+/** The name under which a node's health records streams, as if they were an operation. */
 export const streams = 'streams';
 
 /** Sends calls to the nodes that their `Search` chooses, and records each outcome in the node's health. */
@@ -109,7 +109,10 @@ export class ClusterCalls {
     return this.open(caller, node, path, signal);
   }
 
-  /** Opens a stream. Throws `NodeFailure` or the node's error, because readers can change to another node anyway. */
+  /**
+   * Opens a stream. Throws `NodeFailure` or the node's error, because readers of streams change to another node by
+   * themselves.
+   */
   async open(caller: Caller, node: KnownNode, path: string, signal: AbortSignal): Promise<Readable> {
     try {
       const { status, headers, body, text } = await node.channel.open(path, this.#headers(caller), signal);
@@ -154,12 +157,13 @@ export class ClusterCalls {
         const headers = traceparent === undefined ? common : { ...common, [traceparentHeader]: traceparent };
         return node.request(call, { method, path, body, headers, timeoutMs, signal, workGroup, principal, kind });
       };
-      // Calls of this process itself, such as for the membership, are not part of the client's trace.
+      // Calls of this process itself, such as requests for the membership, are not part of the client's trace.
       const response =
         caller === this.self ? await ask() : await traced('call a node', 'client', { 'server.address': node.url }, ask);
       const decoded = readResponse(call.response, response);
       const ms = this.clock.monotonicMs() - startedMs;
-      // The duration of a write depends on the peers that it waits for, so it says little about this node.
+      // The duration of a write depends on the peers that the write waits for, so the duration says little about this
+      // node.
       node.health.succeeded(operation, method === 'GET' ? ms : undefined);
       // Time spent waiting for other nodes says nothing about this node, so it is subtracted. A node of 0.7.0 does not
       // report that time, and shows a wait only by the status 202.
@@ -192,7 +196,7 @@ export class ClusterCalls {
     if (kind === 'timeout' && call.operation === 'publish') node.health.published(ms);
     if (!this.#blame(node, error, call.operation, isOwnCheck)) return false;
     if (kind !== undefined && call.ownerOf !== undefined) node.health.needsDetour = true;
-    // A node that refuses connections is avoided anyway, and is probably a new process when it returns.
+    // A node that refuses connections is avoided anyway, and is probably a new process when it comes back.
     if (!isChosenByCaller(call) && kind !== 'refused' && !isOwnCheck) this.nodes.compare(node);
     return true;
   }

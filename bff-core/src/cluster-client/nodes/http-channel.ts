@@ -15,8 +15,8 @@ import type { NodeChannel } from './node-channel.ts';
  */
 const connectTimeoutMs = 3_000;
 /**
- * A node without spare CPU time takes seconds to begin a handshake. If connections were given up before that, it would
- * spend its time on abandoned connections, and no new connection would ever be established.
+ * A node without spare CPU time takes seconds to begin a handshake. If connections were given up before that, the node
+ * would spend its time on abandoned connections, and no new connection would ever be established.
  */
 const handshakeMs = 30_000;
 /** A node that has not begun a stream after this time hangs, and another node is tried. */
@@ -28,7 +28,7 @@ const streamSilenceMs = streamKeepAliveMs * 2.5;
  * checks.
  */
 const quietCallMs = 250;
-/** Like `quietCallMs`, for streams. It is longer, because they send no data most of the time. */
+/** Like `quietCallMs`, for streams. The interval is longer, because streams send no data most of the time. */
 const quietStreamMs = 1_000;
 
 /** The connections to one node. This class uses real timers, because it uses real sockets. */
@@ -46,7 +46,7 @@ export class HttpChannel implements NodeChannel {
 
   constructor(url: string, tls?: MutualTls) {
     this.url = url;
-    // Handshakes that a vanished host has lost would keep calls from opening connections when it is back.
+    // Handshakes that a vanished host has lost would keep calls from opening connections when the host is back.
     this.host = new HostWatch(url, { onAway: () => this.#handshakes.giveUp() });
     const connect = connector({ timeoutMs: connectTimeoutMs, handshakeMs, handshakes: this.#handshakes, tls });
     this.#clients = {
@@ -72,8 +72,8 @@ export class HttpChannel implements NodeChannel {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
     }, timeoutMs).unref();
     signal?.addEventListener('abort', abort);
-    // Silence is normal for a long poll, so a long poll never tests the host. It ends when another call finds that the
-    // host is gone.
+    // Silence is normal for a long poll, so a long poll never tests the host. A long poll ends when another call finds
+    // that the host is gone.
     const leaveHost =
       kind === 'long poll'
         ? this.host.whenVanished(() => call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')))
@@ -123,7 +123,7 @@ export class HttpChannel implements NodeChannel {
     let waitedMs = 0;
     const check = (): void => {
       waitedMs += everyMs;
-      // A frozen node completes no handshake. Unlike a busy node, it does not respond to other calls either.
+      // A frozen node completes no handshake. Unlike a busy node, a frozen node does not respond to other calls either.
       const isFrozen = !call.isSent && Math.min(waitedMs, this.host.silentMs) >= connectTimeoutMs;
       if (this.host.vanished) end(this.#vanished(call.isSent ? 'timeout' : 'refused'));
       else if (isFrozen) end(new NodeFailure('refused', `${this.url} accepts no connection, and sends nothing`));

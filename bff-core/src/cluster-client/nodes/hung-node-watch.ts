@@ -14,8 +14,8 @@ export interface WatchedCall extends Disposable {
 }
 
 /**
- * Detects a hung node during calls that may take long, such as publishes that wait for acks. While they run, the node
- * must respond to health checks. One check serves all calls, because thousands of workers may wait for jobs.
+ * Detects a hung node during calls that may take long, such as publishes that wait for acks. While such calls run, the
+ * node must respond to health checks. One check serves all calls, because thousands of workers may wait for jobs.
  */
 export class HungNodeWatch {
   readonly #channel: NodeChannel;

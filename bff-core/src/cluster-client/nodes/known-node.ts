@@ -17,8 +17,8 @@ import { NodeHealth } from './node-health.ts';
 import { type BatchTarget, publishes, RequestCombiner, works } from './request-combiner.ts';
 
 /**
- * The most queues for publishes, one per `CallOptions.group`. It needs a limit because the group depends on values that
- * clients choose, such as their timeout. A queue that is dropped still sends its waiting publishes.
+ * The most queues for publishes, one per `CallOptions.group`. The number needs a limit because the group depends on
+ * values that clients choose, such as their timeout. A queue that is dropped still sends its waiting publishes.
  */
 const maxPublishGroups = 64;
 /** Long polls at one node, such as workers that wait for jobs: as many as a gateway admits. Each has a connection. */
@@ -34,19 +34,23 @@ export interface NodeOptions {
   readonly tls?: MutualTls | undefined;
   /** Returns the identity header for a batch of several principals. Default: the header of its first request. */
   readonly signBatch?: (() => string) | undefined;
-  /** Longest time for which a publish waits for others, in milliseconds. */
+  /** Longest time for which a publish waits for other publishes to share its batch, in milliseconds. */
   readonly lingerMs?: number | undefined;
 }
 
-/** What this process has for the node at one base URL. */
+/**
+ * The state that this process keeps for the node at one base URL: its connections, its health and the waiting requests.
+ */
 export class KnownNode {
   readonly url: string;
   readonly channel: NodeChannel;
   readonly health: NodeHealth;
   readonly hangs: HungNodeWatch;
-  /** The open streams that any other node could serve too. Their readers resume elsewhere if they are destroyed. */
+  /**
+   * The open streams that any other node could serve too. Their readers resume elsewhere if the streams are destroyed.
+   */
   readonly movableStreams = new Set<Readable>();
-  /** `undefined` for a seed until a membership contains it. */
+  /** The node's name. It is `undefined` for a seed until a membership lists the seed's URL. */
   name: string | undefined;
   readonly #windows: Readonly<Record<ReturnType<typeof bottleneckOf>, CallWindow>>;
   readonly longPolls = new Quota('long polls at one node', Number.POSITIVE_INFINITY, maxLongPolls);
@@ -68,7 +72,10 @@ export class KnownNode {
     this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod });
   }
 
-  /** Sends the request of a call, in a batch with others if the call allows that. Throws like `CallWindow.request`. */
+  /**
+   * Sends the request of a call, in a batch with other requests if the call allows that. Throws like
+   * `CallWindow.request`.
+   */
   request({ operation, group, workGroup }: Call, request: ChannelRequest): Promise<ChannelResponse> {
     if (group !== undefined) return this.#publishes.memo(group).request(request);
     return workGroup === undefined ? this.#send(request, operation) : this.#works.request(request);

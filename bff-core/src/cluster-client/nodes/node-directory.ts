@@ -9,7 +9,7 @@ import type { CallOptions, Choice } from './call.ts';
 import { KnownNode, type NodeOptions } from './known-node.ts';
 import { notAcceptedError } from './responses.ts';
 
-/** A call refreshes the membership in the background if it is older than this. */
+/** A call refreshes the membership in the background if the membership is older than this many milliseconds. */
 const refreshAfterMs = 1_000;
 /** Shortest time between two refreshes after failures. */
 const refreshGapMs = 100;
@@ -26,16 +26,16 @@ const forgetAfterMs = 30_000;
 /** Nodes to try in one refresh. */
 const maxAttempts = 4;
 /**
- * Shortest time in milliseconds between two requests for the membership to nodes that get no calls. It is longer than
- * such a request can take.
+ * Shortest time in milliseconds between two requests for the membership to nodes that get no calls. The interval is
+ * longer than the timeout of such a request.
  */
 const secondOpinionMs = 3_000;
 /** Groups whose owners are remembered, about 200 bytes each. A call for any other group costs one more request. */
 const maxOwners = 10_000;
 
 /**
- * The affinity of publishes, and of the feeds that wait for them. Other nodes then have no callers, and flush less
- * often. BFFs of the previous release use the same value.
+ * The affinity of publishes, and of the feeds that wait for the published messages. Other nodes then have no callers,
+ * and flush less often. BFFs of the previous release use the same value.
  */
 export const publishAffinity = 'keys';
 
@@ -45,7 +45,7 @@ export function isChosenByCaller({ node, prefers, affinity = publishAffinity }: 
 }
 
 export interface DirectoryOptions extends NodeOptions {
-  /** HTTP base URLs of some nodes; the others are discovered through them. */
+  /** HTTP base URLs of some nodes; the other nodes are discovered through these seeds. */
   readonly seeds: readonly string[];
   readonly random: Random;
   /** Fetches the membership from one node; throws if that fails. */
@@ -74,7 +74,10 @@ export class NodeDirectory {
     for (const url of this.#seeds) this.#open(url);
   }
 
-  /** Returns what to wait for until the membership is known, if it is not. Refreshes an old one in the background. */
+  /**
+   * Returns a promise to wait for if the membership is not known yet, and otherwise undefined. Refreshes an old
+   * membership in the background.
+   */
   ready(): Promise<unknown> | undefined {
     if (!this.#known) return this.refresh();
     if (this.#ageMs() > refreshAfterMs) void this.refresh();
@@ -103,7 +106,7 @@ export class NodeDirectory {
     if (this.#ageMs() > refreshGapMs) void this.refresh();
   }
 
-  /** Asks a node for the membership, one question at a time. `fetchMembers` records the result in its health. */
+  /** Asks a node for the membership, one request at a time. `fetchMembers` records the result in the node's health. */
   async check(node: KnownNode): Promise<void> {
     if (this.#checking.has(node)) return;
     this.#checking.add(node);
@@ -121,7 +124,7 @@ export class NodeDirectory {
    * - the node that the call `prefers`;
    * - with `affinity`, the same node for the same text in every process that knows the same nodes. Each text has its
    *   own order of nodes ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves
-   *   the texts that it served;
+   *   the texts that this node served;
    * - otherwise the less loaded of two random nodes ("power of two choices": Mitzenmacher, 2001).
    */
   choose(avoid: ReadonlySet<string>, choice: Choice = {}): KnownNode | undefined {
@@ -160,7 +163,7 @@ export class NodeDirectory {
   detourTo(owner: string, avoid: ReadonlySet<string>): string | undefined {
     const node = this.byName(owner);
     if (node?.health.needsDetour !== true) return undefined;
-    // No caller waits for this, because a node that cannot be reached takes seconds to fail.
+    // No caller waits for this check, because a node that cannot be reached takes seconds to fail.
     if (node.health.usable) void this.check(node);
     return this.choose(new Set(avoid).add(node.url))?.name;
   }
@@ -217,14 +220,17 @@ export class NodeDirectory {
     return new GrapevineError('UNAVAILABLE', 'No node of the cluster responds.', { retryAfterSeconds: 1 });
   }
 
-  /** Fetches the membership from a node, and records whether that node is cut off. Throws if it does not respond. */
+  /**
+   * Fetches the membership from a node, and records whether that node is cut off. Throws if the node does not respond.
+   */
   async #reportOf(node: KnownNode): Promise<MembersResponse> {
     const report = await this.#options.fetchMembers(node).catch((error: unknown) => {
       node.health.liveMembers = 0;
       throw error;
     });
     node.health.liveMembers = countAlive(report);
-    // A node that has been cut off since its start lists no silent members. Only the others' reports show its state.
+    // A node that has been cut off since its start lists no silent members. Only a comparison with the reports of other
+    // nodes shows that it is cut off.
     node.health.isCutOff = !reachesMajority(report) || 2 * countAlive(report) <= this.#mostLiveMembers();
     const own = report.members.filter(({ name }) => name === report.self);
     node.health.isAlias = own.some(({ http }) => httpOrigin(http) !== node.url);
@@ -238,8 +244,8 @@ export class NodeDirectory {
   }
 
   /**
-   * Returns the report to believe. A node that is cut off lists the other nodes as silent, and they would then get no
-   * more calls. So one of the silent nodes is asked too, and its report wins if it has more live members.
+   * Returns the report to believe. A node that is cut off lists the other nodes as silent, and these nodes would then
+   * get no more calls. So one of the silent nodes is asked too, and its report wins if it has more live members.
    */
   async #verified(report: MembersResponse): Promise<MembersResponse> {
     if (reachesMajority(report)) return report;
@@ -249,9 +255,9 @@ export class NodeDirectory {
   }
 
   /**
-   * Only nodes that get calls are asked for the membership, so this asks an avoided node from time to time. A node that
-   * was cut off may have returned to the majority. And if `report` comes from a minority, the nodes that it lists as
-   * silent may be the majority.
+   * Only nodes that get calls are asked for the membership, so this method asks an avoided node from time to time. A
+   * node that was cut off may have returned to the majority. And if `report` comes from a minority, the nodes that the
+   * report lists as silent may be the majority.
    */
   async #askAvoided(report: MembersResponse): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
@@ -309,7 +315,10 @@ export class NodeDirectory {
     this.#moveStreams();
   }
 
-  /** A node that gets no new messages still sends keep-alives, so its streams would never end by themselves. */
+  /**
+   * Destroys the movable streams of nodes that may miss new messages, if a current node is available. Such a node still
+   * sends keep-alives, so its streams would never end by themselves.
+   */
   #moveStreams(): void {
     const nodes = [...this.#nodes.values()];
     if (!nodes.some(({ health }) => health.isCurrent && health.isAsked)) return;
@@ -319,8 +328,8 @@ export class NodeDirectory {
   }
 
   /**
-   * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it
-   * again. Or a node that had left has returned, and no other node can report it.
+   * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find the
+   * cluster again. Or a node that had left has returned, and no other node can report its return.
    */
   #widenSearch(): void {
     if (this.#stopped) return;
@@ -352,17 +361,23 @@ function isSilent({ state }: Pick<Member, 'state'>): boolean {
 }
 
 /**
- * Whether the node that made the report and the members that respond to it are more than half of the members that have
- * not left.
+ * Whether the node that made the report and the members that respond to that node are more than half of the members
+ * that have not left.
  */
 function reachesMajority(report: MembersResponse): boolean {
   return countAlive(report) > report.members.filter(isSilent).length;
 }
 
-/** Enough for a few thousand authors who publish at the same time. */
+/**
+ * A cache of the hashes by which nodes are ordered for an affinity: enough for a few thousand authors who publish at
+ * the same time.
+ */
 const scores = new LRUCache<string, string>({ max: 10_000, memoMethod: (text) => hash('sha256', text) });
 
-/** Orders nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
+/**
+ * Returns the first node in the order of `affinity`. The order depends on the nodes' names, which are the same for
+ * every process. Addresses are not: a node can have several.
+ */
 function firstFor(affinity: string, candidates: readonly KnownNode[]): KnownNode | undefined {
   let best: { readonly node: KnownNode; readonly score: string } | undefined;
   for (const node of candidates) {

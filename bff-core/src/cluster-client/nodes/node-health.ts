@@ -20,11 +20,14 @@ const states = {
   suspect: 1,
   /** All publishes at the node are slow although CPU time is left, as with a failing disk. */
   slow: 2,
-  /** The operation of the call has just failed there. */
+  /** The operation of the call has just failed at the node. */
   failing: 4,
   /** The node is far behind or makes no progress, so many messages would be missing from its responses. */
   catchingUp: 8,
-  /** By its last report, the node reaches no majority of the members. What it stores then has too few replicas. */
+  /**
+   * By its last report, the node reaches no majority of the members. Messages that the node stores then have too few
+   * replicas.
+   */
   cutOff: 16,
   /** The members list the node under another URL. A seed can be a host name of a member, or a load balancer. */
   alias: 32,
@@ -39,20 +42,25 @@ const states = {
  * the latest; a hung node causes one slow call per period.
  */
 const skips: Backoff = { firstMs: 100, maxMs: 5_000 };
-/** Time until a slow node gets one publish as a trial. It is long, because each trial may be slow for its caller. */
+/**
+ * Time until a slow node gets one publish as a trial. The time is long, because each trial may be slow for its caller.
+ */
 const slowSkips: Backoff = { firstMs: 30_000, maxMs: 300_000 };
-/** A publish that takes longer is slow, in milliseconds. A healthy node needs a few. */
+/** A publish that takes longer is slow, in milliseconds. A healthy node needs a few milliseconds. */
 const slowMs = 500;
 /**
  * Milliseconds for which all publishes must be slow, so that one stall of the disk or the process moves no publishes to
  * another node.
  */
 const lastingMs = 2_000;
-/** Milliseconds for which a node is treated as busy after it has said so. */
+/** Milliseconds for which a node is treated as busy after a response has reported that the node is busy. */
 const busyMs = 1_000;
 /** Milliseconds for which a node is treated as overloaded after a refusal, as in the node's metric. */
 const overloadedMs = 10_000;
-/** A busy BFF keeps its turns short, so it delays a call by less than this many milliseconds. */
+/**
+ * A busy BFF keeps the turns of its event loop short, so the BFF itself delays a call by less than this many
+ * milliseconds.
+ */
 const maxOwnDelayMs = 1_000;
 /**
  * A node is `suspect` while it has this many more failures than another node would have had for the same calls.
@@ -64,17 +72,23 @@ const latencyWeight = 0.2;
 /** Half-life of the measured latency, so that a node that was slow once gets calls again. */
 const latencyHalfLifeMs = 2_000;
 
-/** Judges one node. It has no I/O: it is told of calls and of what the members report. Its breakers time the pauses. */
+/**
+ * Tracks the health of one node. This class does no I/O: its callers report the outcomes of calls, and what the members
+ * say about the node. Circuit breakers time the pauses after failures.
+ */
 export class NodeHealth {
   memberState: MemberState = 'alive';
   isCatchingUp = false;
   isCutOff = false;
-  /** The live members in its last report, including itself; 0 if it has failed to report. */
+  /**
+   * The number of live members in the node's last report, including the node itself; 0 if the node has failed to
+   * report.
+   */
   liveMembers = 0;
   isAlias = false;
   /**
-   * Whether a call to the node as an owner got no response, and no check has passed since. Calls then reach it through
-   * other nodes.
+   * Whether a call to the node as an owner got no response, and no check has passed since. Calls then reach the node
+   * through other nodes.
    */
   needsDetour = false;
   readonly #clock: Clock;
@@ -113,7 +127,8 @@ export class NodeHealth {
     let rank = this.#rankAsMember(affinity !== undefined);
     if (operation !== undefined && this.#pauses(this.#failing.get(operation), operation)) rank += states.failing;
     if (operation === 'publish' && this.#pauses(this.#slow, operation)) rank += states.slow;
-    // Some calls are best served by one node, such as publishes with keys. They do not leave it on a mere suspicion.
+    // Some calls are best served by one node, such as publishes with keys. These calls stay with their node even if it
+    // is `suspect`.
     if (isPreferred || (affinity !== undefined && !isLoose)) return rank;
     if (this.#record.suspicionAt(this.#clock.monotonicMs()) >= maxSuspicion) rank += states.suspect;
     return rank;
@@ -179,12 +194,12 @@ export class NodeHealth {
   succeeded(operation: string, latencyMs?: number): void {
     this.#record.succeeded(this.#clock.monotonicMs());
     this.#failing.delete(operation);
-    // A node with an open breaker still gets calls if no other is left.
+    // A node with an open breaker still gets calls if no other node is left.
     if (this.#down.state === 'open') this.#down.close();
     else this.#down.record('succeeded');
     if (latencyMs === undefined) return;
-    // The first call includes the time to connect. If it counted, the node would get few calls that could correct the
-    // latency.
+    // The first call includes the time to connect. If that time were included in the latency, the node would get few
+    // calls that could correct the latency.
     if (!this.#connected) {
       this.#connected = true;
       return;
@@ -192,7 +207,7 @@ export class NodeHealth {
     this.measured(latencyMs);
   }
 
-  /** Records the duration of a read, also of one that has timed out. */
+  /** Records the duration of a read, also of a read that has timed out. */
   measured(latencyMs: number): void {
     const old = this.#currentLatency();
     this.#latencyMs = old === 0 ? latencyMs : old + latencyWeight * (latencyMs - old);
@@ -221,8 +236,8 @@ export class NodeHealth {
   }
 
   /**
-   * Records a failed call, and compares this node's failures with the failures of `all` nodes. Use it only for calls
-   * whose callers could not choose the node.
+   * Records a failed call, and compares this node's failures with the failures of `all` nodes. Use this method only for
+   * calls whose callers could not choose the node.
    */
   compareWith(all: readonly NodeHealth[]): void {
     const records = all.filter((other) => other !== this && other.usable).map((other) => other.#record);

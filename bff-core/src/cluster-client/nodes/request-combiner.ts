@@ -11,8 +11,8 @@ import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import { parseTraceparent, sampledFlag, traceparentHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 
 /**
- * Length of one request in characters; a longer publish is sent alone. Each takes up to three bytes, and every node
- * accepts requests of 1 MiB, whatever its settings.
+ * Length of one request in characters; a longer publish is sent alone. Each character takes up to three bytes, and
+ * every node accepts requests of 1 MiB, whatever its settings.
  */
 const maxLength = 256 * 1024;
 
@@ -43,7 +43,7 @@ export function publishes(lingerMs: number): Combination {
 
 /**
  * Requests of workers that each have one job at a time. Jobs take different times, so a batch does not wait for the
- * workers of the previous batch. It waits briefly for a request in progress, which may depend on distant nodes.
+ * workers of the previous batch. A batch waits briefly for a request in progress, which may depend on distant nodes.
  */
 export const works: Combination = {
   path: operations.workBatch.path,
@@ -73,10 +73,10 @@ interface Waiting {
  * A batch is sent when no other batch is in progress and the expected callers are there, or else after `lingerMs`. The
  * expected callers are the callers of the previous batch, and the callers that arrived while it was in progress:
  *
- * - One caller that awaits each response is the only one expected, so it never waits.
+ * - One caller that awaits each response is the only caller expected, so it never waits.
  * - Ten such callers share every batch, which is sent as soon as the tenth is back.
- * - Independent callers also arrive during a batch. Each raises the expected number, until batches take `lingerMs` to
- *   fill.
+ * - Independent callers also arrive during a batch. Each such caller raises the expected number, until batches take
+ *   `lingerMs` to fill.
  * - After a pause of `lingerMs`, no caller is expected.
  */
 export class RequestCombiner {
@@ -95,7 +95,7 @@ export class RequestCombiner {
     this.#combination = combination;
   }
 
-  /** Sends a request in a batch, and returns its own response. Throws like `NodeChannel.request`. */
+  /** Sends a request in a batch, and returns the response to this one request. Throws like `NodeChannel.request`. */
   async request(request: ChannelRequest): Promise<ChannelResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<ChannelResponse>();
     const { signal, timeoutMs } = request;
@@ -182,7 +182,7 @@ export class RequestCombiner {
         isMixed: waiting.some(({ request }) => request.principal !== first.request.principal),
         body: batchOf(waiting, this.#combination),
         timeoutMs: Math.max(...waiting.map(({ request }) => request.timeoutMs)),
-        // One caller must not end the requests of others.
+        // One caller must not end the requests of other callers.
         signal: waiting.length === 1 ? first.request.signal : undefined,
       });
       const responses = responsesIn(response);

@@ -7,7 +7,7 @@ import { NodeBusy, NodeFailure, NotAccepted } from '@grapevine/shared/node-calls
 import { z } from 'zod';
 import { noteJsonBytes } from './json-bytes.ts';
 
-/** Errors of a node that did not execute the request, while other nodes may be able to. */
+/** Errors of a node that did not execute the request, while another node may be able to execute it. */
 const didNothing: ReadonlySet<ErrorCode> = new Set([
   'NOT_YET',
   'OVERLOADED',
@@ -44,8 +44,8 @@ const ownerIsGone: ReadonlySet<ErrorCode> = new Set([
 const retryAfterSeconds = 1;
 
 /**
- * Decodes a response with the schema of its operation. Returns the node's error if that is `NOT_FOUND`, and throws
- * others. Throws `NodeFailure` for an invalid response.
+ * Decodes a response with the schema of its operation. Returns the node's error if that is `NOT_FOUND`, and throws the
+ * node's other errors. Throws `NodeFailure` for an invalid response.
  */
 export function readResponse(schema: z.ZodType = z.never(), response: ChannelResponse): unknown {
   if (response.status >= 400) {
@@ -61,7 +61,7 @@ export function readResponse(schema: z.ZodType = z.never(), response: ChannelRes
   return parsed.data;
 }
 
-/** Returns the body of a response, and throws it if it is the error `NOT_FOUND`. */
+/** Returns the body of a response. Throws the body instead if it is the error `NOT_FOUND`. */
 export function foundIn<Body>(body: Body | GrapevineError): Body {
   if (body instanceof GrapevineError) throw body;
   return body;
@@ -93,7 +93,7 @@ class AfterUnknownOutcome extends GrapevineError {}
 
 /**
  * Returns the error for a command that has failed after an earlier attempt with an unknown outcome. If the error
- * invites a retry, it must also say that the earlier attempt may have succeeded.
+ * invites a retry, the error must also say that the earlier attempt may have succeeded.
  */
 export function afterUnknownOutcome(error: GrapevineError): GrapevineError {
   if (mayBeStored(error) || !catalogue[error.code].retryable) return error;
@@ -119,8 +119,8 @@ export function isPushback(failure: unknown): boolean {
 }
 
 /**
- * Whether another node may have taken over the owner's groups by now. An error that names a `topic` would be the same
- * at every node.
+ * Whether this error of an owner means that another node may have taken over the owner's groups by now. An error that
+ * names a `topic` would be the same at every node.
  */
 export function mayHaveMoved({ code, extensions }: GrapevineError): boolean {
   return ownerIsGone.has(code) && !('topic' in extensions);
@@ -128,7 +128,7 @@ export function mayHaveMoved({ code, extensions }: GrapevineError): boolean {
 
 /**
  * Whether the node should get fewer calls for a while after `error`. Nodes that are behind, busy or full recover by
- * themselves, so they do not count.
+ * themselves, so their errors do not count.
  */
 export function isNodesFault(error: unknown): boolean {
   if (error instanceof GrapevineError) return nodeErrors.has(error.code) || error.code === 'UNAVAILABLE';

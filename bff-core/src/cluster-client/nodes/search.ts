@@ -28,7 +28,7 @@ const retryAfterMs = 250;
 const takeoverMs = 250;
 /**
  * A timeout counts against a node only if the caller's deadline left the node this many milliseconds. Otherwise one
- * client could choose very short deadlines, and make all others avoid a healthy node.
+ * client could choose very short deadlines, and make the calls of all other clients avoid a healthy node.
  */
 const fairTimeMs = 1_000;
 
@@ -56,8 +56,8 @@ interface SearchParts {
 }
 
 /**
- * The attempts to get one response. A round also ends with a response that sends the call on, to other nodes or to an
- * owner.
+ * A round is a series of attempts to get one response. A round also ends with a response that redirects the call, to
+ * other nodes or to an owner.
  */
 interface Round {
   readonly call: Call;
@@ -72,7 +72,7 @@ interface Round {
   readonly hasWaited: boolean;
 }
 
-/** Decides where one call goes next and when it ends, within one deadline. It neither sends nor waits. */
+/** Decides where one call goes next and when it ends, within one deadline. This class neither sends nor waits. */
 export class Search<Name extends OperationName> {
   readonly #parts: SearchParts;
   readonly #caller: Caller;
@@ -114,7 +114,7 @@ export class Search<Name extends OperationName> {
     if (node === undefined || tried.has(node.url)) return undefined;
     tried.add(node.url);
     const mayTryOthers = call.repeatable && call.node === undefined && failed.length + 1 < maxFailures;
-    // Half of the remaining time, so that enough is left for another node if this node hangs.
+    // An attempt leaves half of the remaining time unused, so that another node can be tried if this node hangs.
     const spareMs = mayTryOthers && nodes.hasOthers(this.#spent) ? Math.max(0, leftMs - call.waitsMs) / 2 : 0;
     // A caller can also shorten the time of later rounds, with a request that makes the earlier rounds wait.
     const isHurried = leftMs < fairTimeMs && (this.#deadlineMs === this.#caller.deadlineMs || this.#rounds > 1);
@@ -125,7 +125,7 @@ export class Search<Name extends OperationName> {
     return outcome instanceof Error ? this.#failed(attempt, outcome) : this.#responded(outcome);
   }
 
-  /** Must be called if there is no next attempt. */
+  /** Must be called if `attempt` has returned undefined. */
   exhausted(): Step {
     const round = this.#round;
     if (this.needsUnknownNode) return this.#endRound(this.#parts.nodes.noSuchNode(round.call.node));
@@ -185,7 +185,8 @@ export class Search<Name extends OperationName> {
     if (isMoving || (mayRetryElsewhere(error, true) && !isPushback(error))) nodes.owners.set(call.ownerOf, named);
     if (!isMoving) return this.#failWith(error);
     this.#current = undefined;
-    // The other nodes name the last owner until they notice that it has stopped. Nodes that disagree name each other.
+    // The other nodes name the last owner until they notice that this owner has stopped. Nodes that disagree name each
+    // other.
     const ms = named === undefined || this.#owners.includes(named) ? takeoverMs : 0;
     if (ms >= this.#leftMs || this.#caller.signal?.aborted === true) {
       return this.#failWith(named === undefined ? error : stillChanging(call.ownerOf));
@@ -212,7 +213,7 @@ export class Search<Name extends OperationName> {
     return this.#current;
   }
 
-  /** Addresses a call to an owner: directly, or through another node while this process cannot reach it. */
+  /** Addresses a call to an owner: directly, or through another node while this process cannot reach the owner. */
   #to(owner: string, call: Call): Call {
     this.#owners.push(owner);
     const node = this.#parts.nodes.detourTo(owner, this.#lacking);
@@ -249,7 +250,8 @@ function moreUseful(earlier: Failure | undefined, later: Failure): Failure {
   if (earlier === undefined || later instanceof GrapevineError) return later;
   // An error that a node returned, such as `NOT_YET`, says more than a connection failure.
   if (earlier instanceof GrapevineError) return earlier;
-  // `NodeBusy` tells the caller more than a refused connection. But it must not hide that an earlier request was sent.
+  // `NodeBusy` tells the caller more than a refused connection. But `NodeBusy` must not hide that an earlier request
+  // was sent.
   if (later instanceof NodeBusy) return earlier.kind === 'refused' ? later : earlier;
   return earlier instanceof NodeBusy && later.kind === 'refused' ? earlier : later;
 }

@@ -38,7 +38,10 @@ export async function headsPage(
   return { items, next: heads.length > limit ? (items.at(-1)?.origin ?? null) : null };
 }
 
-/** Returns the root of the first `from` entries of a log, and the proof that the first `to` begin with them. */
+/**
+ * Returns the root of the first `from` entries of a log, and the proof that the first `to` entries begin with these
+ * entries.
+ */
 export async function prefixProof(
   cluster: Calls,
   caller: Caller,

@@ -46,7 +46,7 @@ export interface NodeReport {
   readonly root: string | null;
   /** Total number of messages; `null` if the node did not respond. */
   readonly messages: number | null;
-  /** Progress while the node catches up; `null` if it does not, or did not respond. */
+  /** Progress while the node catches up; `null` if the node is not catching up, or did not respond. */
   readonly catchUp: CatchUp | null;
   /** The steps of long work that are under way; `null` if the node did not respond or does not report them. */
   readonly progress: readonly Estimate[] | null;
@@ -90,14 +90,17 @@ export interface ConsistencyReport {
   readonly nodes: readonly NodeReport[];
   /** Every pair once, in the order of `nodes`, which are sorted by name. */
   readonly pairs: readonly PairReport[];
-  /** Names that two running processes use. Every node is asked, because some may hear only one of the two. */
+  /**
+   * Names that two running processes use. Every node is asked, because some nodes may hear only one of the two
+   * processes.
+   */
   readonly contestedNames: readonly string[];
 }
 
 /** The methods of `ClusterClient` that a report needs. */
 export type ReportSource = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'rootAt' | 'within'>;
 
-/** Nodes in one report; the number of pairs grows with the square. */
+/** Nodes in one report; the number of pairs grows with the square of this number. */
 const maxNodes = limits.acks;
 /** Limit for reasons in characters, because they can contain text from other machines. */
 const maxReasonLength = 300;
@@ -117,9 +120,10 @@ export async function consistencyReport(
   timeoutMs = defaultTimeoutMs,
 ): Promise<ConsistencyReport> {
   const { members } = await cluster.call(caller, 'members', {});
-  // Starts only now, because the call for the members may have waited for a hung node.
+  // The timeout starts only now, because the call for the members may have waited for a hung node.
   const timed = cluster.within(caller, timeoutMs);
-  // The responding node comes first in the list. Sorted by name, the report does not depend on which node responded.
+  // The responding node comes first in the list. The members are sorted by name, so that the report does not depend on
+  // which node responded.
   const all = members.filter(({ state }) => state !== 'left').sort(byName);
   const counted = all.toSorted(aliveLast).slice(0, maxNodes).sort(byName);
   const reasons = new Map<number, string>();
@@ -160,7 +164,8 @@ export function quickReport(
 
 /**
  * Returns the worst state of all nodes and pairs: forked, then unreachable, behind and equal. An open fork counts even
- * while the other node cannot be reached. The state of members that were left out is unknown too.
+ * while the other node cannot be reached. If the report leaves out members, their state is unknown, so they are treated
+ * as unreachable.
  */
 function verdictOf(nodes: readonly NodeReport[], pairs: readonly PairReport[], hasAll: boolean): ConsistencyVerdict {
   const hasForks = nodes.some(({ forks }) => forks !== null && forks > 0);

@@ -12,11 +12,14 @@ export interface ForgetReport {
   readonly dryRun: boolean;
   /** The logs of which the node reported more entries than any other node has. */
   readonly missing: readonly MissingLog[];
-  /** Nodes that did not confirm the removal, because they did not respond. They learn of it from the other nodes. */
+  /**
+   * Nodes that did not confirm the removal, because they did not respond. They learn of the removal from the other
+   * nodes.
+   */
   readonly unreached: readonly string[];
 }
 
-/** The methods of `ClusterClient` that this needs. */
+/** The methods of `ClusterClient` that `forgetNode` needs. */
 export type ForgetCalls = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'within'>;
 
 type Lost = Pick<Member, 'name' | 'state'>;
@@ -26,8 +29,8 @@ const timeoutMs = 2_000;
 
 /**
  * Removes a node that is gone for good from the member lists of all nodes. Its messages stay. Asks every other node, so
- * that all of them forget it immediately, and to find out what only the lost node had. Throws `NODE_ALIVE` if it is
- * still running.
+ * that all nodes forget the lost node immediately, and to find out what only the lost node had. Throws `NODE_ALIVE` if
+ * the node is still running.
  */
 export async function forgetNode(
   cluster: ForgetCalls,
@@ -47,7 +50,7 @@ export async function forgetNode(
   const others = members.filter((one) => one.name !== name && (one.state === 'alive' || one.state === 'suspect'));
   const plan = (node: string): Promise<ForgetResponse> =>
     cluster.callAt(timed(), node, 'forget', { node: name, dryRun: true });
-  // Nodes that joined after the loss do not know the lost node, and one of them may have returned `members`.
+  // Nodes that joined after the loss do not know the lost node, and one of these nodes may have returned `members`.
   const member =
     members.find((one) => one.name === name) ??
     (await Promise.all(others.map((one) => orUndefined(plan(one.name))))).find((one) => one !== undefined)?.member;

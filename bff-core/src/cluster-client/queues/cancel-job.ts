@@ -13,7 +13,7 @@ export async function cancelJob(
   group: string,
   id: string,
 ): Promise<KnownJobStatus> {
-  // This also waits until a job that was just published has reached the owner of its group.
+  // This read also waits until a job that was just published has reached the owner of its group.
   const before = await cluster.jobs.read(caller, group, id);
   if (hasEnded(before)) return before;
   await cluster.call(caller, 'cancelJob', { group, id });

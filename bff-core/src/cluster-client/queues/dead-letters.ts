@@ -29,7 +29,7 @@ export interface DeadLetter {
   /** Why the last attempt failed. */
   readonly reason: string;
   readonly attempts: number;
-  /** When it was given up, in milliseconds since 1970. */
+  /** When the message became a dead letter, in milliseconds since 1970. */
   readonly failedMs: number;
   readonly key: string | null;
   readonly contentType: string;
@@ -45,30 +45,33 @@ export interface DeadLetterList {
   readonly next: string | null;
 }
 
-/** What became of some dead letters. */
+/** The outcome of a redrive. */
 export interface Redrive {
-  /** How many are back in their topics. */
+  /** How many dead letters are back in their topics. */
   readonly redriven: number;
-  /** The dead letters that could not be published, such as messages that do not match the current schema. They stay. */
+  /**
+   * The dead letters that could not be published, such as messages that do not match the current schema. They stay on
+   * the list.
+   */
   readonly refused: readonly { readonly id: string; readonly code: ErrorCode; readonly detail: string }[];
   /** How many dead letters are left. */
   readonly remaining: number;
 }
 
-/** What became of dead letters that were named by their ids. Letters that had left the list before are not counted. */
+/** The outcome for dead letters that were named by their ids. Letters that had left the list before are not counted. */
 export interface Clearance {
-  /** How many were redriven or discarded. */
+  /** How many dead letters were redriven or discarded. */
   readonly count: number;
   /** The dead letters that stay, because they are in use or could not be published. */
   readonly refused: Redrive['refused'];
 }
 
-/** Dead letters that are leased at the same time, each by a request of its own. */
+/** Dead letters that are leased at the same time, each by a separate request. */
 const parallelLeases = 20;
 
 /**
  * Longest delay of a dead letter whose redrive was refused, in milliseconds. The delay lets later letters be redriven
- * first. It is short, because an operator who has corrected the cause has to wait for it too.
+ * first. The delay is short, because an operator who has corrected the cause has to wait for the delay too.
  */
 const maxRefusedMs = 10_000;
 
@@ -96,10 +99,10 @@ export async function listDeadLetters(
 }
 
 /**
- * Publishes the oldest dead letters of a group to their topics again, for this group only, at most
- * `limits.leasedJobs`. Call it again until none are left. After an interruption, the same caller publishes none of them
- * twice. Throws `FORBIDDEN` if the caller may not publish or work on the group and its dead letters, and `NO_GROUP` if
- * it was removed.
+ * Publishes the oldest dead letters of a group to their topics again, for this group only, at most `limits.leasedJobs`.
+ * Call this function again until no dead letters are left. After an interruption, the same caller publishes no dead
+ * letter twice. Throws `FORBIDDEN` if the caller may not publish or work on the group and its dead letters, and
+ * `NO_GROUP` if the group was removed.
  */
 export async function redrive(cluster: Cluster, caller: Caller, group: string): Promise<Redrive> {
   requireScope(caller.identity, 'messages:write');
@@ -123,7 +126,7 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
   await settle(cluster, caller, dead, settlements);
   const refused = refusedAmong(jobs, refusals);
   const redriven = jobs.length - refused.length;
-  // More may have arrived meanwhile.
+  // More dead letters may have arrived meanwhile.
   const { depth: remaining } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
   return { redriven, refused, remaining };
 }
@@ -166,7 +169,7 @@ export async function redriveByIds(
   return await clear(cluster, caller, group, ids, (jobs) => publishAll(cluster, caller, report, jobs));
 }
 
-/** Like `discardDeadLetter`, for several. */
+/** Like `discardDeadLetter`, for several dead letters. */
 export function discardByIds(
   cluster: Cluster,
   caller: Caller,
@@ -219,7 +222,10 @@ async function clear(
   return { count: jobs.length - refused.length, refused: [...inUse, ...refused] };
 }
 
-/** Also settles if the caller has left or its time is up. Otherwise the letters stay in use until their leases end. */
+/**
+ * Settles even if the caller has disconnected or its deadline has passed. Otherwise the letters stay in use until their
+ * leases end.
+ */
 async function settle(cluster: Cluster, caller: Caller, group: string, settlements: Settlement[]): Promise<void> {
   await cluster.call({ ...caller, signal: undefined, deadlineMs: undefined }, 'settle', { group, settlements });
 }
@@ -231,7 +237,7 @@ function refusedAmong(jobs: readonly Job[], refusals: Refusals): Redrive['refuse
   });
 }
 
-/** Call this before dead letters are leased by their ids. Returns the name of the group that reads them. */
+/** Call this before dead letters are leased by their ids. Returns the name of the group that reads the dead letters. */
 async function prepareLeases(cluster: Cluster, caller: Caller, group: string): Promise<string> {
   const dead = deadLetterTopic(group);
   const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });

@@ -13,7 +13,7 @@ export interface JobListener {
   changed(ids: readonly string[]): void;
 }
 
-/** Groups that one process follows. Each takes a connection to its owner. */
+/** The most groups that one process follows. Each group takes a connection to its owner. */
 const maxGroups = 1_000;
 /**
  * The most groups in which one principal can wait for jobs. Without this limit, an end user whose scope has a pattern
@@ -28,7 +28,7 @@ const gatherMs = 20;
 const retryMs = 1_000;
 
 interface Followed {
-  /** By the id of a job. */
+  /** The listeners by the id of a job. */
   readonly listeners: Map<string, Set<JobListener>>;
   readonly stop: AbortController;
 }
@@ -97,7 +97,7 @@ export class JobFollowers {
   async #follow(group: string, { listeners, stop: { signal } }: Followed): Promise<void> {
     let after: string | undefined;
     while (!signal.aborted) {
-      // After a failure, the listeners read their jobs, and so get the error if it lasts.
+      // After a failure, the listeners read their jobs, and so get the error themselves if the failure lasts.
       const changes = await this.#calls
         .callOwner({ identity: this.#identity, signal }, 'jobChanges', { group, after, waitMs })
         .catch(() => undefined);

@@ -9,15 +9,15 @@ import { Reader } from '../streams/reader.ts';
 import { JobFollowers, type JobListener, type OwnerCalls } from './job-followers.ts';
 
 /**
- * Time after which a job is read again although no change was reported, in milliseconds. It is needed because owners
- * report no change when only the reason for which a job waits has changed.
+ * Time after which a job is read again although no change was reported, in milliseconds. The extra read is needed
+ * because owners report no change when only the reason for which a job waits has changed.
  */
 const rereadMs = 30_000;
 /** Time after which a job whose state is not certain yet is read again, in milliseconds. */
 const soonMs = 100;
 /**
- * How long a job may take from the node that accepted it to the owner of its group, in milliseconds. It is `unknown`
- * after that.
+ * How long a job may take from the node that accepted it to the owner of its group, in milliseconds. After that time, a
+ * job that the owner does not have is reported as `unknown`.
  */
 const arrivalMs = 2_000;
 /**
@@ -27,8 +27,8 @@ const arrivalMs = 2_000;
 const certainMs = 15_000;
 
 /**
- * Requests for states at the same time. After a change of the owner, all clients ask at once, and would otherwise all
- * run into their timeouts.
+ * The most concurrent requests for states. After a change of the owner, all clients ask at once, and would otherwise
+ * all run into their timeouts.
  */
 const maxReads = 8;
 
@@ -56,8 +56,8 @@ export class JobWatches {
 
   /**
    * Returns the status of a job once it has ended, or after `waitMs`. With `seenProgress`, it also returns once the job
-   * has a progress other than `seenProgress`; empty text stands for none. Throws `NOT_FOUND` instead of returning the
-   * state `unknown`.
+   * has a progress other than `seenProgress`; empty text stands for no progress. Throws `NOT_FOUND` instead of
+   * returning the state `unknown`.
    */
   async read(caller: Caller, group: string, id: string, waitMs = 0, seenProgress?: string): Promise<KnownJobStatus> {
     const statuses = this.#open(caller, group, [id], waitMs > 0);
@@ -99,7 +99,7 @@ export class JobWatches {
   #open(caller: Caller, group: string, ids: readonly string[], isSubscription: boolean): Statuses {
     const returned = new AbortController();
     const signal = AbortSignal.any([returned.signal, ...(caller.signal === undefined ? [] : [caller.signal])]);
-    // The gateway's deadline applies only to the begin of a stream.
+    // The gateway's deadline applies only to the start of a stream.
     const statuses = this.#watch({ ...caller, signal, deadlineMs: undefined }, group, ids, isSubscription);
     // The `return` of a generator takes effect only after its current wait, so the wait is aborted first.
     const finish = statuses.return.bind(statuses);
@@ -113,7 +113,7 @@ export class JobWatches {
   async *#watch(caller: Caller, group: string, ids: readonly string[], isSubscription: boolean): Statuses {
     const { signal } = caller;
     const release = isSubscription ? this.#quotas?.subscribeAs(caller.identity) : undefined;
-    /** The jobs that have not ended, with what was yielded last. */
+    /** The jobs that have not ended, each with the JSON of the status that was yielded last. */
     const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
     const due = new DueJobs(this.#clock, ids, signal);
     /**
@@ -141,7 +141,7 @@ export class JobWatches {
           else open.set(status.id, seen);
           if (isNew) yield status;
         }
-        // Only a caller that may see a job makes this process follow its group.
+        // Only a caller that may see a job makes this process follow the job's group.
         const seesAny = open.values().some((seen) => seen !== undefined);
         if (seesAny) unfollow ??= this.#followers.add(caller.identity.subject, group, due);
       }
@@ -154,7 +154,7 @@ export class JobWatches {
     }
   }
 
-  /** `wanted` is called when the request starts, so that it includes the jobs that have changed meanwhile. */
+  /** `wanted` is called when the request starts, so that the request includes the jobs that have changed meanwhile. */
   #readInTurn(caller: Caller, group: string, wanted: () => string[]): Promise<readonly JobStatus[]> {
     const read = async (): Promise<readonly JobStatus[]> => {
       const ids = wanted();

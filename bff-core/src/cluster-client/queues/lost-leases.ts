@@ -5,7 +5,7 @@ import type { Caller } from '../caller.ts';
 
 /** Time between two attempts to reach the owner, in milliseconds. */
 const retryMs = 500;
-/** Attempts for one report. By then, a lease of the usual length has ended anyway. */
+/** The most attempts for one report. After that many, a lease of the usual length has ended anyway. */
 const maxAttempts = 60;
 /**
  * The most lost calls of one group that can wait to be reported: as many as the group can have jobs in flight.
@@ -24,8 +24,8 @@ interface LostCall {
 }
 
 /**
- * Reports calls for jobs that got no response. The node may have served them, or may still do so, and their jobs would
- * reach no worker.
+ * Reports calls for jobs that got no response. The node may have leased jobs for these calls, or may still do so, and
+ * these jobs would reach no worker.
  */
 export class LostLeases {
   readonly #clock: Clock;
@@ -52,7 +52,8 @@ export class LostLeases {
   }
 
   /**
-   * Reports all calls in the name of the caller of the first call. A refusal drops only the calls of that principal.
+   * Reports all lost calls of a group together, with the identity of the first call's caller. If the owner refuses the
+   * report, only the calls of that principal are dropped.
    */
   async #send(group: string, calls: Set<LostCall>): Promise<void> {
     let failures = 0;

@@ -11,8 +11,8 @@ export interface ServerSentEvent {
 }
 
 /**
- * Limit for one incomplete event in characters. It fits a message with the largest possible body (1 MiB, with six
- * characters per byte that JSON escapes), and limits the memory for a stream without line ends.
+ * Limit for one incomplete event in characters. The limit fits a message with the largest possible body (1 MiB, with
+ * six characters per byte that JSON escapes), and limits the memory for a stream without line ends.
  */
 const maxPending = 8 * 1024 * 1024;
 

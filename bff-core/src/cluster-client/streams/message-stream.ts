@@ -16,11 +16,13 @@ import { eventBatches } from './event-stream.ts';
 
 /** One kind of events in the streams of nodes. */
 export interface EventFormat<Event> {
-  /** The `event` field of its events. */
+  /** The `event` field of events of this kind. */
   readonly event: string;
   readonly streamQuery: RequestOf<'stream'>;
   readonly decode: (token: string, data: unknown) => Event;
-  /** Called before the stream skips events that have expired. `present` covers everything that its node has. */
+  /**
+   * Called before the stream skips events that have expired. `present` covers everything that the stream's node has.
+   */
   readonly onExpired?: (present: string) => void;
 }
 
@@ -64,8 +66,8 @@ export async function* followEvents<Event extends { readonly token: string }>(
 
 /**
  * Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is
- * over. That time begins with the first failure, because a node that hangs can take all of it. The stream breaks when
- * the members report that another node gets new messages, and the stream's node does not.
+ * over. That time begins with the first failure, because a node that hangs can use up the whole timeout. The stream
+ * breaks when the members report that another node gets new messages, and the stream's node does not.
  */
 export async function openSomewhere(
   calls: ClusterCalls,
@@ -102,7 +104,7 @@ export async function openSomewhere(
 
 /**
  * Returns the events of one connection. Ends if the connection breaks or an event is invalid, so that the caller opens
- * the next one.
+ * the next connection.
  */
 export async function* eventsIn<Event>(
   calls: ClusterCalls,

@@ -8,7 +8,7 @@ const spreadMs = 1_000;
 
 /** How a write ended. */
 export interface WriteEnd {
-  /** Base URL of the node that accepted it; undefined if that is not known. */
+  /** Base URL of the node that accepted the write; undefined if that is not known. */
   readonly node: string | undefined;
   /** Monotonic time. */
   readonly atMs: number;
@@ -18,7 +18,10 @@ interface OwnWrite extends WriteEnd {
   readonly number: number;
 }
 
-/** Numbers the writes of this service, so that nothing that it read before a write is shown after it. */
+/**
+ * Numbers the writes of this service, so that a response that was read before a write is never served from a cache
+ * after that write.
+ */
 export class OwnWrites {
   /** The last write to each topic. */
   readonly #last = new Map<string, OwnWrite>();
@@ -43,12 +46,15 @@ export class OwnWrites {
     this.#lastOfOthers = this.#latest;
   }
 
-  /** Whether there were writes to `topic` since `count` had this value. */
+  /** Whether there were writes to `topic` since the property `count` had the value of the argument `count`. */
   hasSince(topic: string, count: number): boolean {
     return (this.#to(topic)?.number ?? 0) > count;
   }
 
-  /** The node that has the last write to `topic`, or to any topic, if others may not have it yet. */
+  /**
+   * Returns the node that accepted the last write to `topic`, or to any topic if `topic` is undefined. Returns
+   * undefined once the other nodes probably have that write too.
+   */
   nodeWith(topic: string | undefined, nowMs: number): string | undefined {
     const write = topic === undefined ? this.#latest : this.#to(topic);
     return write !== undefined && nowMs - write.atMs < spreadMs ? write.node : undefined;

@@ -14,15 +14,15 @@ export interface TimedItems<Item> extends AsyncIterableIterator<Item, undefined>
 
 /** For items that are sent in several parts. */
 interface Progress {
-  /** The client has read a part of the current item, so its time begins again. */
+  /** The client has read a part of the current item, so the read timeout starts again. */
   onProgress(): void;
 }
 
 /**
  * Returns items one by one, as fast as the client reads them. Later items stay in the cluster's logs, so a slow client
  * takes little memory. If the client takes longer than `readTimeoutMs` for one item, the source is closed, and the next
- * read throws `SLOW_READER`; the client can resume with its token. If it does not read this error within the same time,
- * its connection is closed.
+ * read throws `SLOW_READER`; the client can resume with its token. If the client does not read this error within the
+ * same time, its connection is closed.
  */
 export function withReadTimeout<Item>(
   items: AsyncIterable<Item>,

@@ -1,7 +1,7 @@
 const finished = { done: true, value: undefined } as const;
 
 /**
- * The items of one client, for a `for await` loop. Each is made only when the client asks for it, so a slow client
+ * The items of one client, for a `for await` loop. Each item is made only when the client asks for it, so a slow client
  * delays no other client. The reader ends with `return`, also while it waits for an item, or when `signal` is aborted.
  */
 export class Reader<Item> implements AsyncIterableIterator<Item, undefined> {

@@ -21,8 +21,8 @@ const maxWaiting = 1_024;
 
 /**
  * Reports the messages of a topic as soon as each of `nodes` shows them. Retries unreachable nodes until
- * `caller.signal` is aborted or the consumer returns. Once a node has shown a message, the messages that it receives
- * during an interruption are reported afterwards.
+ * `caller.signal` is aborted or the consumer returns. Once a node has shown a message, the messages that the node
+ * receives during an interruption are reported afterwards.
  */
 export function sightings(
   calls: ClusterCalls,
@@ -66,7 +66,7 @@ async function watchNode({ calls, caller, node, topic, take }: NodeWatch, signal
         for (const { message } of events) take(node, message.id);
       }
     } catch {
-      // A failure of this node does not affect the others. It is retried after a pause.
+      // A failure of this node does not affect the other nodes. The node is retried after a pause.
     }
     await pause(retryMs, signal, calls.clock);
   }

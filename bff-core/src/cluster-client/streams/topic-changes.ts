@@ -22,7 +22,10 @@ const retryMs = 250;
 /** Milliseconds after which an unused stream is closed. Opening it again costs as much as a few events. */
 const unusedMs = 3_000;
 
-/** The state of a topic, and of the node that responded, from which a cached response was built. */
+/**
+ * The state from which a cached response was built: the digest of its topic, and the position of the node that
+ * responded.
+ */
 export interface TopicState {
   readonly topic: string;
   readonly digest: string;
@@ -47,8 +50,8 @@ export interface FeedPosition {
  * no node is followed, every cached response is invalid. After a change of node, the current state of the new node
  * decides.
  *
- * Follows no node while there are no questions about cached responses: under load, nodes send up to 200 events per
- * second, and a service that only publishes needs none of them.
+ * No node is followed while nobody checks cached responses: under load, nodes send up to 200 events per second, and a
+ * service that only publishes needs none of these events.
  */
 export class TopicChanges implements Stoppable {
   readonly name = 'topic changes';
@@ -83,7 +86,7 @@ export class TopicChanges implements Stoppable {
     return this.#floor !== undefined;
   }
 
-  /** Follows a node from now on, until neither this nor `stands` is called for a while. */
+  /** Follows a node from now on, until neither this method nor `stands` is called for a while. */
   need(): void {
     this.#wasAsked = true;
     this.#begin();
@@ -98,14 +101,14 @@ export class TopicChanges implements Stoppable {
     this.need();
     if (this.#floor === undefined || this.#writes.hasSince(topic, writes)) return false;
     const latest = this.#digests.get(topic);
-    // The topic has not changed since the floor, so a response that covers the floor is current.
+    // The topic has not changed since `#floor`, so a response whose vector covers `#floor` is current.
     return latest === undefined ? covers(vector, this.#floor) : latest === digest;
   }
 
   /**
    * Returns the position of the followed node, if a read at that position would return the same as the reads of
-   * `states`. `stands` must be true for all `states`. The position's token then covers their tokens, and can replace
-   * them.
+   * `states`. `stands` must be true for all `states`. The position's token then covers the tokens of these reads, and
+   * can replace those tokens.
    */
   positionOf(states: readonly TopicState[]): FeedPosition | undefined {
     const position = this.#position;
@@ -169,7 +172,7 @@ export class TopicChanges implements Stoppable {
 
   #take({ token, topics, isComplete }: ChangesEvent): void {
     const vector = decodeToken(token);
-    // After logs were closed, a vector no longer names them, so new responses would not cover the floor.
+    // After logs were closed, a vector no longer names these logs, so new responses would not cover `#floor`.
     const isComparable = this.#floor !== undefined && covers(vector, this.#floor);
     const previous = isComparable && isComplete === true ? this.#position : undefined;
     this.#position = { token, vector, completeFrom: previous?.completeFrom ?? vector };

@@ -12,7 +12,7 @@ import {
   type ValidatedExecutionArgs,
 } from 'graphql';
 
-/** The places in a document that select the same member of a result. */
+/** The field nodes of a document that select the same member of a result. */
 export type FieldNodes = [FieldNode, ...FieldNode[]];
 
 /** An operation, a fragment or a field. */

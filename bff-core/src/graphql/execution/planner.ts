@@ -84,7 +84,7 @@ export class Planner {
     const completeValue = this.#value(type, info);
     const guarded = (pending: Promise<unknown>, path: Path): Promise<unknown> =>
       pending.catch((error: unknown) => this.#fail(error, type, info, path));
-    // If an error has set the place to null meanwhile, the resolvers below it need not run.
+    // If an error has set the position to null meanwhile, the resolvers below it need not run.
     const completeLater = (pending: Promise<unknown>, path: Path): Promise<unknown> =>
       pending.then((value) => (this.#errors.hasNulled(path) ? null : complete(value, path)));
     const complete: Plan = (value, path) => {
@@ -104,7 +104,7 @@ export class Planner {
     };
   }
 
-  /** Sets a place to null if its type allows that, and otherwise passes the error on to the place above. */
+  /** Sets a position to null if its type allows that, and otherwise throws the error to the parent position. */
   #fail(error: unknown, type: GraphQLOutputType, { fieldNodes }: GraphQLResolveInfo, path: Path): null {
     const located = locatedError(error, fieldNodes, responsePathAsArray(path));
     if (isNonNullType(type)) throw located;
@@ -184,7 +184,7 @@ function atOnce({ name: typename }: GraphQLObjectType, fields: FieldPlans): Plan
   };
 }
 
-/** Starts each field of a mutation when the one before it has ended. */
+/** Starts each field of a mutation when the previous field has ended. */
 function inTurn({ name: typename }: GraphQLObjectType, fields: FieldPlans): Plan {
   return async (source, prev) => {
     const result: Record<string, unknown> = Object.create(null);
