@@ -12,7 +12,7 @@ import { reservedSubjectReason } from './tokens/issuers.ts';
 
 const what = 'API keys';
 
-/** Compared when the id is unknown, so that response times do not reveal which ids exist. */
+/** The hash that a key is compared with if its id is unknown, so that response times do not reveal which ids exist. */
 const unknownKeyHash = new Uint8Array(32);
 
 /**
@@ -24,7 +24,7 @@ export function parseApiKeys(text: string, path: string, issuerNames: readonly s
   const { keys: entries } = readCredentials(apiKeyFileSchema, text, what, path);
   for (const { id, sha256, subject, scopes, ownScopes, cell, rate, expires } of entries) {
     if (keys.has(id)) throw unusableCredentials(what, path, `two keys have the id ${id}`);
-    // As in tokens: nodes join an author and an idempotency key with NUL.
+    // NUL is refused here as it is in tokens, because nodes join an author and an idempotency key with NUL.
     if (subject.includes('\0')) throw unusableCredentials(what, path, `key ${id}: its subject contains NUL`);
     const reason = reservedSubjectReason(subject, issuerNames);
     if (reason !== undefined) throw unusableCredentials(what, path, `key ${id}: ${reason}`);
@@ -58,8 +58,8 @@ export class ApiKeyVerifier {
   }
 
   /**
-   * Returns the key that `text` proves. Throws `UNAUTHENTICATED`, `UNKNOWN_CELL` or `REVOKED`. Wrong secrets and
-   * unknown ids take the same time.
+   * Returns the API key whose id and secret are in `text`. Throws `UNAUTHENTICATED`, `UNKNOWN_CELL` or `REVOKED`. Wrong
+   * secrets and unknown ids take the same time.
    */
   verify(text: string): ApiKey {
     const { apiKeys, revocations, cells } = this.#credentials;

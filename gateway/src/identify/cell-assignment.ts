@@ -12,7 +12,7 @@ const shownLength = 64;
  * revocations.
  */
 export class CellAssignment {
-  /** Equal for configurations that assign credentials alike. */
+  /** Equal for configurations that assign credentials to the same cells. */
   readonly id: string;
   readonly #claim: string;
   readonly #byValue = new Map<string, string>();
@@ -34,12 +34,15 @@ export class CellAssignment {
     this.id = JSON.stringify([cellClaim, [...this.#byValue], [...this.#byIssuer], this.#default]);
   }
 
-  /** Whether the cell exists, and `tenant` still stands for it. */
+  /** Whether the cell exists, and `tenant` still maps to that cell. */
   has(cell: string, tenant = cell): boolean {
     return this.#byValue.get(tenant) === cell;
   }
 
-  /** Returns the value by which `ofClaims` has found a cell; undefined if the issuer or the default decided. */
+  /**
+   * Returns the value of the claim by which `ofClaims` has found a cell; undefined if the issuer or the default
+   * decided.
+   */
   tenantOf(claims: Claims, issuer: string | undefined): string | undefined {
     const value = this.#byIssuer.has(issuer) ? undefined : claimAt(claims, this.#claim);
     return value === undefined ? undefined : normalClaim(String(value));

@@ -7,7 +7,10 @@ import { KeyFiles } from './key-files.ts';
 /** The gateway's own keys, which sign the identities of callers for upstreams that belong to no cell. */
 export interface OwnEdgeKeys {
   readonly edgeKeys: IdentityKeys;
-  /** Lets `check` refuse changes of their file, until the returned function is called. Undefined if they are fixed. */
+  /**
+   * Lets `check` refuse changes of the key file, until the returned function is called. Undefined if the keys are
+   * fixed.
+   */
   readonly guardEdgeKeys?: (check: KeyCheck) => () => void;
 }
 
@@ -18,7 +21,8 @@ type KeysOf = (cell: string | undefined) => readonly Uint8Array[];
 export class CellKeys extends KeyFiles {
   /**
    * Returns the keys by cell, and adds the references to `resources`. Throws `CONFIG_INVALID` for a file that cannot be
-   * used, and like `requireDistinct`. Until `resources` are released, changes of the files have to pass that check too.
+   * used, and if `requireDistinct` fails. Until `resources` are released, changes of the files have to pass that check
+   * too.
    */
   async acquireAll(
     cells: GatewayConfig['cells'],
@@ -50,9 +54,9 @@ export class CellKeys extends KeyFiles {
  * Throws `CONFIG_INVALID` if two cells have the same key: a wrong address in the upstreams of one cell would then lead
  * its callers into the other cell.
  *
- * `acting` names a service with `actsForCaller`. If there is one, this function also throws if one of several cells has
- * the gateway's own key. That happens when an existing cluster becomes the first cell. The hosts of that cell could
- * sign an identity for that service, and so act as any caller of another cell.
+ * `acting` names a service with `actsForCaller`. If there is such a service, this function also throws if one of
+ * several cells has the gateway's own key. That happens when an existing cluster becomes the first cell. The hosts of
+ * that cell could sign an identity for that service, and so act as any caller of another cell.
  */
 function requireDistinct(cells: readonly string[], keysOf: KeysOf, acting: string | undefined): void {
   const owners = new Map<string, string>();

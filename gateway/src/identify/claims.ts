@@ -12,12 +12,12 @@ import { normalClaim } from './normal-claim.ts';
 import { invalidToken } from './tokens/invalid-token.ts';
 import { type Issuer, qualified, reservedSubjectReason } from './tokens/issuers.ts';
 
-/** Longest subject. It is sent in identity headers and becomes the author of messages. */
+/** Longest subject. The subject is sent in identity headers and becomes the author of messages. */
 const maxSubjectLength = 256;
 
 /**
  * Returns the caller that the verified `claims` of `issuer` describe. Throws `UNAUTHENTICATED` saying what is wrong
- * with them.
+ * with the claims.
  */
 export function callerOf(claims: Claims, issuer: Issuer, cell?: string): Caller {
   const subject = principalOf(claims, issuer);
@@ -58,8 +58,9 @@ export function subjectIn(claims: Claims, { subject }: ClaimsConfig): string | u
 }
 
 /**
- * Returns the scopes that `claims` grant. Values that are neither our scopes nor mapped to some grant nothing. `{sub}`
- * stands for `principal` rather than the claim, which two issuers may give the same value.
+ * Returns the scopes that `claims` grant. A value grants nothing unless it is a scope of Grapevine, or the
+ * configuration maps it to scopes. In a template, `{sub}` stands for `principal` rather than for the claim `sub`,
+ * because two issuers may give that claim the same value.
  */
 export function scopesIn(
   claims: Claims,
@@ -92,7 +93,8 @@ function grantsFor(claims: Claims, { everyone, grants, scopes, spaceSeparated }:
   const granted = new Set(everyone);
   for (const [name, scopesByValue] of Object.entries(grants)) {
     const value = claimAt(claims, name);
-    // Any other text is one value: the group "Former Admins" must not get the grant of "Admins".
+    // Only the claims in `scopes` and `spaceSeparated` are split into words. Any other text is one value: the group
+    // "Former Admins" must not get the grant of "Admins".
     const words = scopes.includes(name) || spaceSeparated.includes(name) ? wordsIn(value) : [];
     for (const one of Array.isArray(value) ? value : new Set([value, ...words])) {
       const key = textOf(one);
@@ -103,7 +105,10 @@ function grantsFor(claims: Claims, { everyone, grants, scopes, spaceSeparated }:
   return [...granted];
 }
 
-/** Returns a value as the configuration names it. JSON rounds large numbers, so that two ids could become one. */
+/**
+ * Returns the value of a claim as text, as the configuration names it. Returns undefined for a number that JSON may
+ * have rounded, because two different ids could then become equal.
+ */
 export function textOf(value: unknown): string | undefined {
   if (typeof value === 'string') return normalClaim(value);
   const isExact = typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;

@@ -5,7 +5,7 @@ import { RefCountedMap, type Reference } from '../collections/ref-counted.ts';
 export class KeyFiles {
   readonly #options: Omit<KeyFileOptions, 'path'>;
   readonly #files = new RefCountedMap<Promise<KeyFile>>((opening) => {
-    // If it could not be opened, there is nothing to stop.
+    // If the file could not be opened, there is nothing to stop.
     opening.then((file) => file.stop()).catch(() => {});
   });
 

@@ -10,8 +10,8 @@ import type { FetchedKeys } from './tokens/jwks-url.ts';
 import { type AuthSources, openTokenKeys } from './tokens/open-token-keys.ts';
 
 /**
- * For each configured source, by the name of its option: whether it is unusable, so that its previous content still
- * applies.
+ * For each configured source, by the name of its option: whether the source is unusable, so that its previous content
+ * still applies.
  */
 export type StaleSources = Readonly<Record<string, boolean>>;
 

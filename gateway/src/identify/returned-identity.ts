@@ -14,11 +14,11 @@ import { keyPairOf } from './service-identity.ts';
 
 /** An identity that a service with `actsForCaller` has sent back. See decision 77 for the threats. */
 export interface ReturnedIdentity extends Proof {
-  /** The service that it was signed for. */
+  /** The service that the identity was signed for. */
   readonly upstream: string;
-  /** The edge key that has signed it. */
+  /** The edge key that has signed the identity. */
   readonly key: Uint8Array;
-  /** The caller's API key, if it has used one. */
+  /** The caller's API key, if the caller has used an API key. */
   readonly apiKey?: ApiKey;
 }
 
@@ -39,12 +39,14 @@ const claimsSchema = z.object({
 
 type Checked = Pick<Credentials, 'apiKeys' | 'revocations' | 'cells'>;
 
-/** Verifies returned identities. It caches their signatures, and checks everything else at each use. */
+/**
+ * Verifies returned identities. The result of the signature check is cached; everything else is checked at each use.
+ */
 export class ReturnedIdentities {
   readonly #credentials: Checked;
   readonly #edgeKeys: IdentityKeys;
   readonly #clock: Clock;
-  /** By the hash of the JWT. */
+  /** The identities with a valid signature, by the hash of the JWT. */
   readonly #signed = new LRUCache<string, ReturnedIdentity>({ maxSize: cachedCharacters });
 
   constructor(credentials: Checked, edgeKeys: IdentityKeys, clock: Clock) {

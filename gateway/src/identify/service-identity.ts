@@ -8,7 +8,7 @@ import type { Proof } from '../request/credential.ts';
 
 /**
  * A signature costs more than all other steps of a request, so a caller's signed identity is reused for a third of its
- * lifetime. The service then gets it with at least two thirds left.
+ * lifetime. The service then gets the identity with at least two thirds of the lifetime left.
  */
 const reuseMs = (serviceIdentity.lifetimeSeconds * 1_000) / 3;
 
@@ -38,7 +38,10 @@ export class ServiceIdentitySigner {
     this.#clock = clock;
   }
 
-  /** With the `proof` of the caller, the gateway accepts the identity back: see `ReturnedIdentities`. */
+  /**
+   * With the `proof` of the caller, the service can send the identity back to the gateway as a credential: see
+   * `ReturnedIdentities`.
+   */
   sign(caller: Caller, proof?: Proof): string {
     const nowMs = this.#clock.wallMs();
     const key = this.#edgeKeys.signing;
@@ -84,7 +87,10 @@ export function keyPairOf(edgeKey: Uint8Array): KeyPair {
   return keyPairs.getOrInsertComputed(edgeKey, deriveKeyPair);
 }
 
-/** The pair is derived from an edge key, so that all gateways have the same pair and rotate it without another file. */
+/**
+ * The pair is derived from an edge key, so that all gateways have the same pair and rotate the pair without another
+ * file.
+ */
 function deriveKeyPair(edgeKey: Uint8Array): KeyPair {
   const seed = new Uint8Array(hkdfSync('sha256', edgeKey, '', 'grapevine service-identity', 32));
   const privateKey = createPrivateKey({ key: Buffer.concat([pkcs8Prefix, seed]), format: 'der', type: 'pkcs8' });

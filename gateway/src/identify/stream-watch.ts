@@ -24,13 +24,13 @@ interface LastCheck {
 }
 
 /**
- * Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this
- * much.
+ * Milliseconds between two checks of the wall clock. A timer for each expiry would not do, because the clock can be set
+ * at any time. A stream can outlive its expiry by this much.
  */
 const tickMs = 1_000;
 /**
- * The errors that end a stream. `UNAVAILABLE` is among them because it can mean that the token's key was removed, while
- * the issuer's keys cannot be fetched.
+ * The errors that end a stream. `UNAVAILABLE` is among these errors because it can mean that the token's key was
+ * removed, while the issuer's keys cannot be fetched.
  */
 const rejections: ReadonlySet<string> = new Set([
   'UNAUTHENTICATED',
@@ -49,7 +49,7 @@ export class StreamWatch {
   readonly #verifiers: Verifiers;
   readonly #clock: Clock;
   readonly #open = new Map<WatchedStream, LastCheck>();
-  /** No stream is due earlier. */
+  /** The earliest time at which the check of any stream can be due. */
   #firstDueMs = Infinity;
   #timer: NodeJS.Timeout | undefined;
 

@@ -12,7 +12,8 @@ export type SignIdentity = (proof: Proof, upstream: string) => string;
 export type EdgeKeysOf = (cell: string | undefined) => IdentityKeys;
 
 /**
- * Every BFF of a cell accepts the header for BFFs, so each other service gets an identity that is valid only for that
+ * Returns the function that signs identities for upstreams. Every BFF of a cell accepts the identity that is signed for
+ * BFFs, so no other service may get that identity. Each other service gets an identity that is valid only for that
  * service.
  */
 export function identitySigning(upstreams: readonly NamedUpstream[], keysOf: EdgeKeysOf, clock: Clock): SignIdentity {

@@ -19,7 +19,7 @@ export class AddressLimit {
     this.#max = maxConnectionsPerAddress;
   }
 
-  /** Replaces the trusted proxies. What is already open stays counted as it was. */
+  /** Replaces the trusted proxies. Connections and requests that are already open stay counted as they were. */
   trust({ ipAccess }: GatewayConfig): void {
     this.#trusted = new AddressList(ipAccess.trustedProxies);
   }
@@ -28,7 +28,10 @@ export class AddressLimit {
     return this.#trusted.contains(addressOf(remoteAddress));
   }
 
-  /** Returns a function to call when it is closed; undefined if the address already has the maximum. */
+  /**
+   * Counts a connection or request. Returns a function to call when it is closed; undefined if the address already has
+   * the maximum.
+   */
   open(remoteAddress: string | undefined): (() => void) | undefined {
     if (this.isTrusted(remoteAddress)) return nothing;
     const key = rateKeyOf(addressOf(remoteAddress));

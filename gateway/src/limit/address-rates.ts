@@ -19,7 +19,7 @@ import type { KeyedRateLimiter, RateStatus } from './rate-limiter.ts';
 type Count = 'verified' | 'anonymous' | 'sign-in';
 
 /**
- * Checks of tokens and cookies are counted too, but only per second. Their limit protects the processor, and with a
+ * Checks of tokens and cookies are counted too, but only per second. The limit for checks protects the CPU. With a
  * longer period, the rejected credentials of one caller would keep new callers out long after they were sent.
  *
  * - `checks`: checks of credentials that are neither cached nor known as rejected;
@@ -39,7 +39,7 @@ export class AddressRates {
   readonly #limiter: KeyedRateLimiter;
   readonly #checkLimiter: KeyedRateLimiter;
   readonly #clock: Clock;
-  /** Until when credentials are known as rejected, by their hashes. */
+  /** The time until which each credential is known as rejected, by the hash of the credential. */
   readonly #rejected = new LRUCache<string, number>(keyLimit(maxRejected));
 
   /** `limiterOf` may return the same limiter for equal rates. */
@@ -91,7 +91,7 @@ export class AddressRates {
   }
 }
 
-/** Most requests are verified, and need no new string. */
+/** Most requests are `verified`, so that count has no prefix, and its key needs no new string. */
 function keyOf(count: Count | CheckCount, { address }: RequestContext): string {
   return count === 'verified' ? rateKeyOf(address) : `${count} ${rateKeyOf(address)}`;
 }

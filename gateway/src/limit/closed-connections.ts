@@ -4,7 +4,10 @@ import type { Logger } from 'pino';
 /** Time between two warnings about one limit. A client can open connections faster than a log should grow. */
 const pauseMs = 10_000;
 
-/** Logs that a connection from `address` was closed because of `limit`, which must not contain text of the client. */
+/**
+ * Logs that a connection from `address` was closed because of `limit`, which must not contain text that the client has
+ * sent.
+ */
 export type WarnClosed = (limit: string, address: string | undefined) => void;
 
 /** A closed connection has no request, so without these warnings nothing in the log would explain it. */

@@ -42,8 +42,8 @@ export class LoadLimits {
   readonly pacer = new RequestPacer();
   #options: LoadOptions;
   /**
-   * The open requests by cell and route. Routes go by name, because a new configuration creates new routes while
-   * requests of the old routes are still open.
+   * The open requests by cell and route. Routes are identified by name, because a new configuration creates new routes
+   * while requests of the old routes are still open.
    */
   readonly #byRoute = new Map<string, number>();
   /** Open requests without streams, by the name of their cell. */
@@ -59,7 +59,7 @@ export class LoadLimits {
     this.#options = options;
   }
 
-  /** Applies other limits to what is open now and later. */
+  /** Applies new limits, to open requests and to later requests. */
   configure(options: LoadOptions): void {
     this.#options = options;
     this.#streams.places = options.maxStreams;
@@ -84,8 +84,8 @@ export class LoadLimits {
   }
 
   /**
-   * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
-   * called when it has finished. A caller who has too many streams or open requests gets `RATE_LIMITED`.
+   * Returns why the request must be rejected. If the result is undefined, the request is admitted, and `leave` must be
+   * called when the request has finished. A caller who has too many streams or open requests gets `RATE_LIMITED`.
    */
   enter(context: RequestContext, asksForStream: boolean): ShedReason | GrapevineError | undefined {
     const refusal = asksForStream ? this.#streams.refusal(context, isPriority(context)) : undefined;
@@ -107,8 +107,8 @@ export class LoadLimits {
 
   /**
    * Counts an admitted request as a stream from now on. A stream above `maxStreams` stays counted as a request. Returns
-   * false for a stream above its caller's quota, which must then be ended. `enter` can have admitted such a stream
-   * because the request did not look like a stream, or because other streams began at the same time.
+   * false for a stream above its caller's quota, and that stream must then be ended. `enter` can have admitted such a
+   * stream because the request did not look like a stream, or because other streams began at the same time.
    */
   countAsStream(context: RequestContext): boolean {
     if (context.countsAsStream) return true;

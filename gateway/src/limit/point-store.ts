@@ -4,7 +4,7 @@ import { type RateLimiterAbstract, RateLimiterMemory, RateLimiterRes } from 'rat
 
 /** The result of taking points. */
 export interface PointsTaken {
-  /** How many were available. */
+  /** How many of the requested points were available. */
   readonly granted: number;
   /** Points left in the current second, or in `period`. */
   readonly remaining: number;
@@ -14,11 +14,12 @@ export interface PointsTaken {
   readonly msBeforeNext: number;
 }
 
-/** Counts the points of a rate for everything that shares it. */
+/** Counts the points of a rate for all processes that share the store. */
 export interface PointStore {
   /**
-   * Takes up to `points` of `key`, from the current second and then from the burst, and up to `spare` more from the
-   * second alone. A rate with longer periods grants no spare points. The promise rejects only when the store fails.
+   * Takes up to `points` points for `key`, from the current second and then from the burst. Also takes up to `spare`
+   * additional points, from the current second alone. A rate with longer periods grants no spare points. The promise
+   * rejects only when the store fails.
    */
   take(key: string, points: number, spare: number): Promise<PointsTaken>;
 }
@@ -36,9 +37,9 @@ export interface PointSource {
   stop(): void;
 }
 
-/** The burst recovers this many times more slowly than it could, which keeps the sustained rate near `perSecond`. */
+/** The burst recovers at `perSecond` divided by this number, which keeps the sustained rate near `perSecond`. */
 const burstRecovery = 10;
-/** 23 days. The library ends a window with a timer, and one of more than 2^31 ms would fire at once. */
+/** 23 days. The library ends a window with a timer, and a timer of more than 2^31 ms would fire at once. */
 const maxWindowSeconds = 2_000_000;
 
 /** Options of the library's limiters: `points` per `duration` in seconds. */
@@ -60,8 +61,8 @@ export function windowsOf(rate: Rate): readonly Window[] {
 }
 
 /**
- * The points of one rate, counted by the library's limiters. Its `BurstyRateLimiter` would charge both windows in full
- * for points that fit only partly into the first.
+ * The points of one rate, counted by the library's limiters. The library's `BurstyRateLimiter` is not used, because it
+ * would charge both windows in full for points that fit only partly into the first window.
  */
 export class CountedPoints implements PointStore {
   readonly #windows: ReadonlyMap<string, RateLimiterAbstract>;
@@ -74,7 +75,7 @@ export class CountedPoints implements PointStore {
 
   /**
    * Points that a shorter period refuses are not charged to the longer periods. Spare points would be charged even if
-   * they expired unused, so a rate with longer periods takes none.
+   * they expired unused, so a rate with longer periods takes no spare points.
    */
   async take(key: string, points: number, spare: number): Promise<PointsTaken> {
     let taken = await this.#takeFromSecond(key, points, this.#longer.length === 0 ? spare : 0);
@@ -105,7 +106,8 @@ export class CountedPoints implements PointStore {
 async function takeFrom(window: RateLimiterAbstract, key: string, points: number): Promise<PointsTaken> {
   const { consumedPoints, remainingPoints, msBeforeNext } = await window.consume(key, points).catch(unlessFailed);
   const missing = Math.max(0, consumedPoints - window.points);
-  // In memory, a timer ends the window, but the time left is by the wall clock, which may have been set back.
+  // In memory, a timer ends the window, but the time left is computed from the wall clock, which may have been set
+  // back.
   const leftMs = Math.min(msBeforeNext, window.duration * 1_000);
   return { granted: Math.max(0, points - missing), remaining: remainingPoints, msBeforeNext: leftMs };
 }
@@ -117,7 +119,7 @@ function unlessFailed(thrown: unknown): RateLimiterRes {
 }
 
 /**
- * Limits an `LRUCache` to `maxKeys` entries. Its option `max` would allocate all of them in advance, for every rate.
+ * Limits an `LRUCache` to `maxKeys` entries. The option `max` would allocate all entries in advance, for every rate.
  */
 export function keyLimit(maxKeys: number): { maxSize: number; sizeCalculation: () => number } {
   return { maxSize: maxKeys, sizeCalculation: () => 1 };

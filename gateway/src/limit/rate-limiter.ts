@@ -29,8 +29,8 @@ interface Admission {
   /** Names the caller in the error. */
   readonly whose: string;
   /**
-   * Whether this limit is wider than an earlier limit. A wider limit replaces the headers of the narrower limit only if
-   * it refuses the request.
+   * Whether this limit is wider than an earlier limit, as the limit of an address is wider than the limit of a
+   * principal. A wider limit replaces the headers of the narrower limit only if it refuses the request.
    */
   readonly isWider?: boolean;
   readonly onRefused?: (context: RequestContext) => void;
@@ -50,15 +50,18 @@ interface Lease {
    * Whether more points are on their way from the store. Requests then take only their own point, and none in advance.
    */
   isRefilling: boolean;
-  /** Until then the store has no points and is not asked. */
+  /** Until this time, the store has no points and is not asked. */
   refusedUntilMs: number;
-  /** When the store was last asked. An earlier time means that the clock was set back. */
+  /** When the store was last asked. If the clock shows an earlier time, that means that the clock was set back. */
   askedMs: number;
 }
 
 /** Most points that a process takes in advance, and so can leave unused at the end of a second. */
 const maxSpare = 15;
-/** Longest time for which a refusal is repeated without asking: it may stem from an outage of Redis that is over. */
+/**
+ * Longest time for which a refusal is repeated without asking the store: the refusal may stem from an outage of Redis
+ * that is over.
+ */
 const maxRefusalMs = 60_000;
 
 /**
@@ -70,8 +73,8 @@ const maxRefusalMs = 60_000;
  * a burst.
  *
  * At most `maxKeys` keys are counted. Above that, the key that was seen least recently is forgotten and starts with a
- * full rate when it returns. This helps only callers with that many addresses, whom a limit per address cannot stop
- * anyway, and never affects other callers.
+ * full rate when it is seen again. Forgetting a key helps only callers with that many addresses, whom a limit per
+ * address cannot stop anyway, and never affects other callers.
  */
 export class KeyedRateLimiter {
   readonly name: string;
@@ -116,8 +119,8 @@ export class KeyedRateLimiter {
   }
 
   /**
-   * Charges `key` with `points` more for a request that was already allowed. This is never rejected: it can take all
-   * that is left of the second and of the burst, but leaves no debt.
+   * Charges `key` with `points` more for a request that was already allowed. This charge is never rejected: it can take
+   * all that is left of the second and of the burst, but leaves no debt.
    */
   async chargeMore(key: string, points: number): Promise<RateVerdict> {
     const lease = this.#leaseOf(key);
@@ -130,7 +133,10 @@ export class KeyedRateLimiter {
     return verdict(true, lease, msBeforeNext);
   }
 
-  /** Charges `key` with a request, and throws `RATE_LIMITED` if it is refused. Synchronous if `charge` is. */
+  /**
+   * Charges `key` with a request, and throws `RATE_LIMITED` if the request is refused. Runs synchronously whenever
+   * `charge` does.
+   */
   admit(key: string, context: RequestContext, { whose, isWider, onRefused }: Admission): void | Promise<void> {
     const settle = (verdict: RateVerdict): void => {
       if (!(isWider && verdict.allowed && headerIndex(context.responseHeaders, 'ratelimit') !== -1))
@@ -187,8 +193,8 @@ export class KeyedRateLimiter {
 
 /**
  * Returns how many points to take in advance, because asking the store for each request would cost more than all other
- * checks. Points are charged when they are taken, so the limit is never exceeded, but other processes cannot use them.
- * So a process takes at most a quarter of what is left, and hardly more than it has used in this second.
+ * checks. Points are charged when they are taken, so the limit is never exceeded, but other processes cannot use these
+ * points. So a process takes at most a quarter of what is left, and hardly more than it has used in this second.
  */
 function spareFor({ remaining, used }: Lease): number {
   return Math.floor(Math.min(maxSpare, remaining / 4, used + remaining / 128));

@@ -7,13 +7,14 @@ import { createClient } from '@redis/client';
 const limits = {
   connectMs: 1_000,
   pingMs: 1_000,
-  // Far more than a gateway sends before it counts in memory, and a limit on the memory for them.
+  // The most commands that can wait for Redis: far more than a gateway sends before it falls back to counting in
+  // memory, and a limit on the memory for these commands.
   maxCommands: 50_000,
 };
-/** Between two attempts to connect. */
+/** Milliseconds between two attempts to connect. */
 const reconnectMs = 250;
 
-/** What is used of the library's client. */
+/** The members of the library's client that this file uses. */
 interface Client {
   readonly isReady: boolean;
   eval(script: string, options: EvalOptions): Promise<unknown>;
@@ -50,7 +51,7 @@ export class RedisConnection {
     return this.#client?.isReady === true;
   }
 
-  /** Why there is no connection; undefined while there is one. */
+  /** Why there is no connection; undefined while there is a connection. */
   get failure(): string | undefined {
     return this.#failure;
   }
@@ -61,7 +62,7 @@ export class RedisConnection {
     return this.#client.eval(script, options);
   }
 
-  /** Replaces an open connection. The new one may lead to another server. */
+  /** Replaces an open connection. The new connection may lead to another server. */
   reconnect(): void {
     if (this.isReady) this.#client?.destroy();
   }

@@ -17,9 +17,9 @@ import {
 } from './point-store.ts';
 import { RedisConnection } from './redis-connection.ts';
 
-/** How long Redis is not used after a failure. Then a single request tries it. */
+/** How long Redis is not used after a failure. Then a single request tries Redis again. */
 const restMs = 1_000;
-/** How long a start waits for the connection. Without one, rates are first counted in memory. */
+/** How long a start waits for the connection. Without a connection, rates are first counted in memory. */
 const firstConnectMs = 1_000;
 
 /** Any failure opens the breaker: counting in memory for a second costs nothing. */
@@ -29,12 +29,12 @@ const threshold = { failureRatio: 0, windowMs: 10_000 };
  * Counts points in Redis, for all gateways that use it, and in this gateway's memory while Redis is unavailable.
  *
  * A request waits at most `timeoutMs` for Redis. After one failure a breaker stays open for a second, in which Redis is
- * not used; then one request at a time tries it. A hanging Redis therefore does not delay the other requests.
+ * not used; then one request at a time tries Redis again. A hanging Redis therefore does not delay the other requests.
  *
- * While Redis is unavailable, each of `gateways` allows its share of the rate, and keeps these counts when Redis
- * returns and fails repeatedly. A caller therefore never gets more than twice the rate and twice the burst over any
- * period: once from Redis and once from the gateways. Only a Redis that restarts without its data starts counting from
- * zero, as restarted gateways do.
+ * While Redis is unavailable, each of the `gateways` gateways allows its share of the rate, and keeps these counts when
+ * Redis returns and fails repeatedly. A caller therefore never gets more than twice the rate and twice the burst over
+ * any period: once from Redis and once from the gateways. Only a Redis that restarts without its data starts counting
+ * from zero, as restarted gateways do.
  *
  * Keys stay in Redis as long as their window lasts and need about 100 bytes each: `maxKeys` does not apply there.
  */
@@ -43,7 +43,9 @@ export class RedisPoints implements PointSource {
   readonly #config: RedisLimitsConfig;
   readonly #logger: Logger;
   readonly #breaker: Breaker;
-  /** Why Redis is unavailable; empty while it is available. It can change, for example when Redis starts again. */
+  /**
+   * Why Redis is unavailable; empty while it is available. The reason can change, for example when Redis starts again.
+   */
   #reason = '';
 
   private constructor(config: RedisLimitsConfig, connection: RedisConnection, logger: Logger) {
@@ -103,7 +105,7 @@ export class RedisPoints implements PointSource {
   }
 
   #onFailure(error: NodeJS.ErrnoException, isTrial: boolean): void {
-    // Without a connection, a command's own error says only that.
+    // Without a connection, a command's own error says only that there is no connection, and not why.
     const reason = this.#connection.failure ?? redisFailure(error, this.#config.url);
     // Other requests that were open at the first failure are not reported.
     if (this.#reason === '' || (isTrial && reason !== this.#reason)) {

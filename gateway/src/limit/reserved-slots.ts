@@ -16,8 +16,8 @@ export const tooManyOpen = new GrapevineError(
 );
 
 /**
- * Keeps one caller from taking all slots of a limit for open requests, for example with requests that wait. It has no
- * effect until slots become scarce, because a single service may be the only caller.
+ * Keeps one caller from taking all slots of a limit for open requests, for example with requests that wait. This class
+ * has no effect until slots become scarce, because a single service may be the only caller.
  */
 export class ReservedSlots {
   /** Open requests without streams, by principal, or by address for anonymous callers. */
@@ -27,7 +27,10 @@ export class ReservedSlots {
     this.#open.add(callerOf(context), change);
   }
 
-  /** Whether the free slots of a limit are kept for other callers. Limits below 100 are too small to be divided. */
+  /**
+   * Whether the free slots of a limit are reserved for callers other than the caller of this request. With 1,000 slots,
+   * a caller that holds more than 10 cannot take the last 100. Limits below 100 are too small to be divided.
+   */
   areKeptFrom(context: RequestContext, taken: number, size: number): boolean {
     if (size * many < 1 || size - taken > size * reserve) return false;
     return this.#open.of(callerOf(context)) > size * many;

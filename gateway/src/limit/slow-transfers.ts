@@ -43,7 +43,7 @@ class Transfer extends ListEntry {
 export class SlowTransfers {
   readonly #clock: Clock;
   readonly #open = new LinkedList<Transfer>();
-  /** The slow transfers at the last check, by address. The address with the most comes first. */
+  /** The slow transfers at the last check, by address. The address with the most slow transfers comes first. */
   #slow: readonly (readonly [string, readonly Transfer[]])[] = [];
   #timer: Timer | undefined;
 
@@ -68,7 +68,7 @@ export class SlowTransfers {
       const holding = all.filter((one) => one.isSlow && slots.isHeldBy(one.context));
       for (const { context, response } of holding.slice(kept)) {
         response.destroy();
-        // The event `close` would release its slot too late for this request.
+        // The event `close` would release the transfer's slot too late for the new request.
         context.finish();
         if (slots.hasFreeSlot()) return true;
       }

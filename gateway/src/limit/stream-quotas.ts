@@ -14,8 +14,8 @@ const reserve = { principal: 1 / 10, address: 1 / 20 };
 const many = 1 / 100;
 
 /**
- * Keeps one principal or address from taking all streams of this process. It has no effect until slots become scarce,
- * because a single service may be the only caller.
+ * Keeps one principal or address from taking all streams of this process. This class has no effect until slots become
+ * scarce, because a single service may be the only caller.
  */
 export class StreamQuotas {
   /** `gateway.load.maxStreams`. */
@@ -40,7 +40,10 @@ export class StreamQuotas {
     if (identity !== undefined) this.#byPrincipal.add(keyIn(cell, identity.subject), change);
   }
 
-  /** Returns the error if the caller may have no more streams. `isPriority` exempts it from its address's quota. */
+  /**
+   * Returns the error if the caller may have no more streams. `isPriority` exempts the caller from the quota of its
+   * address.
+   */
   refusal({ identity, cell, address }: RequestContext, isPriority: boolean): GrapevineError | undefined {
     if (identity && this.#exceeds(this.#byPrincipal.of(keyIn(cell, identity.subject)), reserve.principal)) {
       this.#limited.add(identity.subject, 'gateway.load.maxStreams', cell?.name);

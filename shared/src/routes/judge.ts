@@ -57,8 +57,8 @@ export function judgesOf(routes: readonly Route[], gateway: RouteLists & Upstrea
 }
 
 /**
- * Judges the requests on one route. It finds the paths that a request may name at the upstream, then the guards of each
- * path, and joins their rules in a verdict. On `/users/{id}`, the request `/users/ada%2Forders` may name
+ * Judges the requests on one route. The judge finds the paths that a request may name at the upstream, then the guards
+ * of each path, and joins their rules in a verdict. On `/users/{id}`, the request `/users/ada%2Forders` may name
  * `/users/ada/orders`, so it gets the rules of `/users/{id}/orders` too.
  */
 export class Judge {
@@ -71,7 +71,7 @@ export class Judge {
    * directory.
    */
   readonly #webDav: readonly Reach[];
-  /** The prefixes that its upstream may remove from a path, such as `/api/**`; see `prefixesOf`. */
+  /** The prefixes that the route's upstream may remove from a path, such as `/api/**`; see `prefixesOf`. */
   readonly #prefixes: readonly PathPattern[];
 
   constructor(entry: Entry, reader: PathReader, routeOf: (config: GatewayRouteConfig) => Route) {
@@ -84,7 +84,7 @@ export class Judge {
   }
 
   /**
-   * Returns the paths for which the upstream may take a client's path: `/a%2Fb` is one name, or `/a/b`. The result
+   * Returns the paths that the upstream may read in a client's path: `/a%2Fb` is one name, or `/a/b`. The result
    * depends on neither method nor headers, so it can be cached.
    */
   read(clientPath: string): readonly CoveredReading[] {
@@ -192,7 +192,7 @@ export class Judge {
 
   /**
    * The gateway does not rewrite `Destination`. But behind `/dav/**` with `rewrite: /`, an upstream that follows
-   * `X-Forwarded-Prefix` takes `/dav/a` for `/a`. Returns that path.
+   * `X-Forwarded-Prefix` reads `/dav/a` as `/a`. Returns the path without that prefix.
    */
   #withoutPrefix(sent: PathPattern): PathPattern {
     const prefix = this.entry.reach.removedPrefix ?? everyPath;
@@ -211,8 +211,8 @@ export class Judge {
 
 /**
  * Returns the prefixes that any route to the entry's upstream removes. A server that knows `/api` as its public prefix
- * may remove it once more, and take `/api/admin` for `/admin`. But if all upstream paths of the entry begin with
- * `/api`, the server has such paths itself, and `/api` is no prefix to remove.
+ * may remove it once more, and read `/api/admin` as `/admin`. But if all upstream paths of the entry begin with `/api`,
+ * the server has such paths itself, and `/api` is no prefix to remove.
  */
 function prefixesOf({ reach, all }: Entry): readonly PathPattern[] {
   return all.flatMap(({ removedPrefix }) => removedPrefix ?? []).filter((prefix) => !covers(prefix, reach.folded));

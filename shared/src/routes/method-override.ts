@@ -12,11 +12,11 @@ export const overrideHeaders: readonly string[] = ['x-http-method', 'x-http-meth
 /** An upstream could respond to a POST that means HEAD with a length but no body, for which the gateway would wait. */
 const overridingMethods = allMethods.filter((method) => method !== 'HEAD');
 
-/** The verdicts on a request if it had the method of its override. */
+/** The verdicts that a request would get if it had the method of its override. */
 interface MeantVerdicts {
-  /** On the first route that accepts this method; undefined if there is none. */
+  /** The verdict on the first route that accepts this method; undefined if there is no such route. */
   byTable(): Verdict | undefined;
-  /** On the route that forwards the POST, which may keep `Host` and thus reach another site. */
+  /** The verdict on the route that forwards the POST, which may keep `Host` and thus reach another site. */
   onRouteOfPost(): Verdict;
 }
 

@@ -6,17 +6,17 @@ type Segments = readonly string[];
 /** A path that a server may find in a request target. */
 export interface Reading {
   readonly path: PathPattern;
-  /** Whether `..` has led there. */
+  /** Whether a `..` was resolved to get this path. */
   readonly hasClimbed: boolean;
 }
 
 /**
- * How an upstream reads paths. `exact`: as the gateway does. `unknown`: in any way. `raw`: in any way, and it also gets
- * the paths that are otherwise refused.
+ * How an upstream reads paths. `exact`: as the gateway does. `unknown`: in any way. `raw`: in any way, and the upstream
+ * also gets the paths that are otherwise refused.
  */
 export type PathReader = 'exact' | 'unknown' | 'raw';
 
-/** What servers do with a path before they look it up. Each may take or skip any step. */
+/** What servers do with a path before they look it up. Each server may take or skip any step. */
 const steps = [splitAtSlashes, trimDotSegments, resolveDots, mergeSlashes, resolveDots];
 
 /**
@@ -28,16 +28,16 @@ const harmlessAscii = /[\w !"$%&'()*+,\-./:<=>@[\]^`{|}~]/;
 const textBeyondAscii = /(?!\p{ASCII})[\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}\p{Cf}]/u;
 
 /**
- * Where a second server may end a path that the first has decoded and forwarded. nginx can forward `/export%3Fa` as
- * `/export?a`, which is `/export` with a query. Any character that is not listed above is treated as an end too. Each
- * kind of end is tried separately, because some servers read `/a#/b?c` as `/a#/b`.
+ * Where a second server may end a path that a first server has decoded and forwarded. nginx can forward `/export%3Fa`
+ * as `/export?a`, which is `/export` with a query. Any character that is not listed above is treated as an end too.
+ * Each kind of end is tried separately, because some servers read `/a#/b?c` as `/a#/b`.
  */
 const pathEnds = [/\?/, /#/, new RegExp(`(?!${harmlessAscii.source}|${textBeyondAscii.source})[^?#]`, 'u')];
 
 /** Each step can double the work. A longer path that needs these steps is refused. */
 const maxSegments = 128;
 
-/** Windows ignores the spaces. */
+/** A dot segment with spaces at its end, which Windows ignores. */
 const paddedDots = /^\.\.? +$/;
 
 /** Lenient decoders find ASCII, and so dots and slashes, in `%u002e` and in overlong UTF-8 such as `%c0%ae`. */
@@ -50,7 +50,7 @@ const disguisedAscii = /%(25)*(u00[0-7]|c[01]%(25)*[89ab]|(e0|f[08c])%(25)*8[01]
 const finalParameters = /^;[\w;=.:!*+-]*$/;
 
 /**
- * Returns all paths for which a server may take `target`. Case and a final slash are left to the comparison. Throws
+ * Returns all paths that a server may read in `target`. Case and a final slash are left to the comparison. Throws
  * `BAD_REQUEST` for an ambiguous target, unless the reader is `raw`.
  */
 export function readingsOf(target: string, reader: PathReader): readonly Reading[] {
@@ -67,8 +67,8 @@ export function readingsOf(target: string, reader: PathReader): readonly Reading
 }
 
 /**
- * Like `readingsOf`, for the path of a request, which may end in parameters. Tomcat takes `/login;jsessionid=1` for
- * `/login`, and other servers for a name with a semicolon. Neither reading leads below that name.
+ * Like `readingsOf`, for the path of a request, which may end in parameters. Tomcat reads `/login;jsessionid=1` as
+ * `/login`, and other servers read it as a name with a semicolon. Neither reading leads below that name.
  */
 export function targetReadingsOf(target: string, reader: PathReader): readonly Reading[] {
   const start = reader === 'raw' ? target.indexOf(';') : -1;
@@ -128,8 +128,8 @@ function mayEnd(segment: string): boolean {
 }
 
 /**
- * If one server forwards to another, both can take the steps: the first leaves `/a/b/..?` alone, and the second reads
- * it as `/a/`.
+ * If one server forwards to another, both servers can apply the `steps`: the first leaves `/a/b/..?` alone, and the
+ * second reads it as `/a/`.
  */
 function allReadings(sent: Segments): readonly Reading[] {
   if (splitAtSlashes(sent).length > maxSegments) {

@@ -19,10 +19,10 @@ const forbiddenInRaw = /[/\\]\.\.?[. ]*([/\\;?#]|$)|[\x00-\x1f\x7f]|%[0-9a-fA-F]
 
 /**
  * Returns the decoded path segments of a request target (RFC 9112 section 3.2.1). Routes and scopes are found only by
- * these, but the target is forwarded unchanged. Throws `BAD_REQUEST` for everything that the gateway and a service
- * behind it could interpret differently: absolute forms, dot segments, empty segments, path parameters, encoded
+ * these segments, but the target is forwarded unchanged. Throws `BAD_REQUEST` for everything that the gateway and a
+ * service behind it could interpret differently: absolute forms, dot segments, empty segments, path parameters, encoded
  * backslashes and control characters, double encoding, invalid percent-encoding. A segment may contain an encoded
- * slash; the route decides whether it is allowed.
+ * slash; the route decides whether that slash is allowed.
  */
 export function pathSegments(target: string): readonly string[] {
   checkTarget(target);
@@ -37,7 +37,7 @@ export function pathSegments(target: string): readonly string[] {
 
 /**
  * Returns the segments of a path as they were sent, for routes with `rawPaths`. Throws `BAD_REQUEST` if some server
- * could find a dot segment or a control character in it, however often it decodes.
+ * could find a dot segment or a control character in the path, however often that server decodes it.
  */
 export function rawSegments(target: string): readonly string[] {
   checkTarget(target);

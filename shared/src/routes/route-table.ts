@@ -30,11 +30,16 @@ interface KnownPath {
    * For a path that some routes refuse, such as one with an encoded slash: the routes that accept it, and the error.
    */
   readonly unusual: { readonly routes: ReadonlySet<Route>; readonly error: unknown } | undefined;
-  /** What the upstream may make of the path, for the route that has last had a request for it. */
+  /**
+   * The readings that the upstream may give the path, for the route that has handled the last request for this path.
+   */
   read: { readonly route: Route; readonly readings: readonly CoveredReading[] } | undefined;
 }
 
-/** Number of cached paths. Clients repeat the same paths, and parsing a path costs as much as three other steps. */
+/**
+ * Number of cached paths. Clients repeat the same paths, and parsing a path costs as much as three other steps of a
+ * request.
+ */
 const maxKnownPaths = 1_000;
 /** Longer targets are not cached, which limits the memory. */
 const knownTargetLength = 512;
@@ -55,7 +60,7 @@ export class RouteTable {
   readonly routes: readonly Route[];
   /** The headers in which any route describes the caller or takes API keys. */
   readonly callerHeaders: ReadonlySet<string>;
-  /** For the routes that have an upstream. */
+  /** The judges of the routes that have an upstream. */
   readonly judges: ReadonlyMap<Route, Judge>;
   readonly #hasHosts: boolean;
   readonly #known = new LRUCache<string, KnownPath>({ max: maxKnownPaths });
@@ -73,8 +78,8 @@ export class RouteTable {
 
   /**
    * Finds the first route that matches the path, host, headers and method of a request, and all rules that apply. If a
-   * block is among them, that is the verdict's route. Throws `BAD_REQUEST` for an ambiguous target, and the errors of
-   * `Judge.verdictOn`. A method override adds the rules of its method, or is refused with `BAD_REQUEST`.
+   * block guards the request, that block is the verdict's route. Throws `BAD_REQUEST` for an ambiguous target, and the
+   * errors of `Judge.verdictOn`. A method override adds the rules of its method, or is refused with `BAD_REQUEST`.
    */
   find(request: RoutedRequest): Match {
     const match = this.findWithoutOverride(request);
@@ -119,7 +124,10 @@ export class RouteTable {
     return new Set(routes.flatMap((route) => [...route.methods]));
   }
 
-  /** Returns a target by which a client with these headers reaches a target of `upstream`, if there is one. */
+  /**
+   * Returns a target that a client with these headers can request to reach `target` of `upstream`; undefined if there
+   * is no such target.
+   */
   sourceOf(upstream: Route['upstream'], target: string, headers: IncomingHttpHeaders): string | undefined {
     const host = this.#hostOf(headers);
     const routes = this.routes.filter((route) => route.upstream === upstream && route.matchesHost(host));

@@ -28,7 +28,7 @@ interface RoutePlace {
   readonly isExtra?: boolean;
   /**
    * The headers in which any route describes the caller or takes API keys. An upstream cannot tell by which route a
-   * request came, and clients send their key to all routes, so no route forwards them.
+   * request came, and clients send their key to all routes, so no route forwards these headers.
    */
   readonly callerHeaders?: readonly string[];
 }
@@ -40,16 +40,19 @@ export class Route {
   readonly engine: GatewayRouteConfig['engine'];
   /** Where the route forwards requests. With `{upstream: shop, respond: {status: 503}}`, that is nowhere. */
   readonly upstream: string | undefined;
-  /** Whether the route ignores credentials, and whether it requires them. With `optionalToken`, it does neither. */
+  /**
+   * Whether the route ignores credentials, and whether it requires credentials. With `optionalToken`, the route does
+   * neither.
+   */
   readonly isPublic: boolean;
   readonly needsCaller: boolean;
   readonly isExtra: boolean;
   readonly addresses: AddressRules | undefined;
   readonly rewrite: Rewrite | undefined;
-  /** Header rules for its requests and responses; undefined when there are none. */
+  /** Header rules for the route's requests and responses; undefined when there are none. */
   readonly requestRules: HeaderRules | undefined;
   readonly responseRules: HeaderRules | undefined;
-  /** The names of claims, by the headers that pass them on; undefined when there are none. */
+  /** The names of claims, by the headers that pass the claims on; undefined when there are none. */
   readonly claimHeaders: Readonly<Record<string, string>> | undefined;
   /** Headers for every response that announce the end of this version, as alternating names and values. */
   readonly versionHeaders: readonly string[];
@@ -102,7 +105,10 @@ export class Route {
     return segments.every((segment, position) => !segment.includes('/') || hasParameterAt(this.#path, position));
   }
 
-  /** Returns the scopes of which a method requires one; none if the route is public or accepts every caller. */
+  /**
+   * Returns the scopes of which a caller needs at least one for this method; an empty list if the route is public or
+   * accepts every caller.
+   */
   scopesFor(method: string): readonly string[] {
     const { scopes } = this.config;
     if (typeof scopes === 'string') return [];

@@ -6,7 +6,7 @@ import type { ForwardAuthConfig } from '../config/gateway/route-schema.ts';
 import type { AddressRules } from '../http/address-rules.ts';
 import { type HeaderRules, noRules, type Route } from './route.ts';
 
-/** A route whose rules apply to a request, and the method for which they do. */
+/** A route whose rules apply to a request, and the method for which the rules apply. */
 export interface Check {
   readonly route: Route;
   readonly method: string;
@@ -19,13 +19,13 @@ export interface GuardReason {
   readonly entry: Route;
   /** A path of the upstream that the request names. */
   readonly path: PathPattern;
-  /** What the guard covers there. It overlaps `path`. */
+  /** The reach of the guard at that upstream. The reach overlaps `path`. */
   readonly reach: Reach;
 }
 
-/** What a POST means instead, by headers such as `X-HTTP-Method-Override`. */
+/** The method that a POST stands for, according to headers such as `X-HTTP-Method-Override`. */
 export interface MethodOverride {
-  /** In capitals. */
+  /** The method in capitals. */
   readonly method: string;
   /** The values of these headers, by their plain names. */
   readonly headers: ReadonlyMap<string, string>;
@@ -39,13 +39,16 @@ export class Verdict implements Record<RuleOption, unknown> {
   /** The route that handles the request. */
   readonly route: Route;
   readonly checks: readonly Check[];
-  /** The names of the guards, for the access log; undefined if there are none. A block that guards is among them. */
+  /**
+   * The names of the guards, for the access log; undefined if there are none. A block that guards the request is among
+   * the guards.
+   */
   readonly guardNames: readonly string[] | undefined;
   /** The override that the upstream gets. `checks` include the checks for its method. */
   readonly override: MethodOverride | undefined;
   /** The caller needs one scope of each list that is not empty. */
   readonly scopes: readonly (readonly string[])[];
-  /** Whether credentials are required, and whether they are ignored. With `optionalToken`, neither is true. */
+  /** Whether credentials are required, and whether credentials are ignored. With `optionalToken`, neither is true. */
   readonly needsCaller: boolean;
   readonly isPublic: boolean;
   /** The services that must all admit the request: the route's service, and then the services of its guards. */
@@ -66,7 +69,7 @@ export class Verdict implements Record<RuleOption, unknown> {
   /** The route with the fewest slots for open requests. The request takes one of these slots. */
   readonly maxInFlight: Route;
   readonly cache: boolean;
-  /** The route's own rules. Headers that a guard sets or removes do not pass either. */
+  /** The header rules of the route itself. Headers that a guard sets or removes are dropped too. */
   readonly requestHeaders: HeaderRules | undefined;
   readonly responseHeaders: HeaderRules | undefined;
   readonly #guardedBodyBytes: number;
@@ -108,7 +111,10 @@ export class Verdict implements Record<RuleOption, unknown> {
       : responseHeaders;
   }
 
-  /** Returns the size of the largest body. `usual` applies if the route has no limit of its own. */
+  /**
+   * Returns the largest body size that the route and its guards allow. `usual` applies if the route has no limit of its
+   * own.
+   */
   maxBodyBytes(usual: number): number {
     return Math.min(this.route.config.maxBodyBytes ?? usual, this.#guardedBodyBytes);
   }
@@ -119,7 +125,7 @@ export function guardsAmong(checks: readonly Check[], route: Route): readonly Ch
   return checks.filter((check) => check.reason !== undefined || check.route !== route);
 }
 
-/** By route and method. Nearly all requests have no guard, and share these verdicts. */
+/** The verdicts without guards, by route and method. Nearly all requests have no guard, and share these verdicts. */
 const ownVerdicts = new WeakMap<Route, Map<string, Verdict>>();
 
 /** Returns the verdict on a request to which only the rules of its own route apply. */

@@ -5,8 +5,9 @@ import { withEncodedBytes } from '../http/encoded-url-bytes.ts';
 import { isValidHost } from '../http/host-name.ts';
 
 /**
- * What these methods do to their target and to everything below it. A query can return the content of members whatever
- * `Depth` says, because its body sets its scope.
+ * The methods whose effects each of these WebDAV methods has on its target and on everything below the target. A query
+ * (REPORT or SEARCH) can return the content of members whatever `Depth` says, because the body of the query sets its
+ * scope.
  */
 const deepMethods = new Map([
   ['COPY', ['COPY', 'GET']],
@@ -19,19 +20,19 @@ const deepMethods = new Map([
 /** What COPY and MOVE do to their destination, which they replace. */
 export const destinationMethods = ['PUT', 'DELETE'];
 
-/** The host of a URL, if it is one, and the rest. */
+/** Captures the host, if the destination is a URL, and the rest of the destination. */
 const destinationPattern = /^(?:(?:[a-z][a-z\d+.-]*:)?\/\/([^/]*))?(.*)$/i;
 
 export interface Destination {
-  /** The host and port in its URL; undefined if it is only a path. */
+  /** The host and port in the URL of `Destination`; undefined if the header has only a path. */
   readonly host: string | undefined;
-  /** Undefined if it could mean any path. */
+  /** Undefined if the destination could mean any path. */
   readonly path: string | undefined;
 }
 
 /**
- * Returns the method of a request, and the other methods whose effect it has on its target: a COPY also reads it like a
- * GET.
+ * Returns the method of a request, and the other methods whose effect the request has on its target: a COPY also reads
+ * its target like a GET.
  */
 export function methodsOnTarget(method: string): readonly string[] {
   return deepMethods.get(method) ?? [method];
@@ -46,7 +47,7 @@ export function reachesBelow(method: string, headers: IncomingHttpHeaders, isWeb
   return method === 'DELETE' ? isWebDavPath() : deepMethods.has(method);
 }
 
-/** The upstream does not get a header that `Connection` names. */
+/** The upstream does not get a header that `Connection` names, so `Depth` limits nothing if `Connection` names it. */
 function hasLimitedDepth({ depth, connection = '' }: IncomingHttpHeaders): boolean {
   return (depth === '0' || depth === '1') && !/depth/i.test(connection);
 }

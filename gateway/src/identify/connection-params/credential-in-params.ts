@@ -1,15 +1,18 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-/** The names in the manuals of graphql-ws, Apollo Client and urql, and the names for API keys. */
+/**
+ * The parameter names that the manuals of graphql-ws, Apollo Client and urql use for tokens, and the names for API
+ * keys.
+ */
 const credentialName = /^(?:authorization|token|authToken|x-api-key|apiKey)$/i;
 const scheme = /^(?:bearer|apikey)(?: +|$)/i;
-/** The credential becomes a header, which a route may pass on. */
+/** The credential becomes a header, which a route may pass on, so it may contain only visible ASCII. */
 const visibleAscii = /^[\x21-\x7e]+$/;
 
 /**
  * Returns the token or API key in `connectionParams` or their `headers`, without its scheme. An empty text or null is
- * treated as no credential: pages send these while no user is signed in. Throws `UNAUTHENTICATED` for two different
- * credentials, and for a value that cannot be a credential.
+ * treated as no credential: pages send these values while no user is signed in. Throws `UNAUTHENTICATED` for two
+ * different credentials, and for a value that cannot be a credential.
  */
 export function credentialInParams(params: unknown): string | undefined {
   const members = membersOf(params);

@@ -9,7 +9,10 @@ const protocol = 'graphql-transport-ws';
 const keyPattern = /^[+/0-9A-Za-z]{22}==$/;
 const keySuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 
-/** Whether this is a valid handshake for `graphql-transport-ws`. The bytes of a body would be read as frames. */
+/**
+ * Whether this is a valid handshake for `graphql-transport-ws`. A handshake must have no body, because its bytes would
+ * be read as frames.
+ */
 export function isGraphqlHandshake(request: EdgeRequest): boolean {
   const { headers } = request;
   return (
@@ -22,8 +25,8 @@ export function isGraphqlHandshake(request: EdgeRequest): boolean {
 }
 
 /**
- * Completes a handshake for `graphql-transport-ws` before an upstream is asked. The request then offers only what was
- * agreed on.
+ * Completes a handshake for `graphql-transport-ws` before an upstream is asked. The request then offers only that
+ * subprotocol, and no extensions.
  */
 export function acceptEarly({ context, headers, socket }: EdgeRequest): void {
   socket.write(responseHead(headers, context.responseHeaders), 'latin1');

@@ -28,9 +28,9 @@ interface Init {
 
 /**
  * Reads an accepted WebSocket up to `connection_init`, and responds to pings. Afterwards the connection is paused, and
- * begins with that message without its payload, so no upstream sees a token. Resolves with undefined if the client has
- * left. Rejects with `REQUEST_TIMEOUT`, `PAYLOAD_TOO_LARGE`, `BAD_REQUEST`, `RATE_LIMITED`, or `UNAVAILABLE` when the
- * gateway stops.
+ * its unread bytes begin with a `connection_init` without a payload, so no upstream sees a token. Resolves with
+ * undefined if the client has left. Rejects with `REQUEST_TIMEOUT`, `PAYLOAD_TOO_LARGE`, `BAD_REQUEST`, `RATE_LIMITED`,
+ * or `UNAVAILABLE` when the gateway stops.
  */
 export function readParams({ context, socket }: EdgeRequest, clock: Clock): Promise<Init | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<Init | undefined>();

@@ -4,13 +4,14 @@ import type { ClusterRevocations } from './cluster-revocations.ts';
 import type { CurrentRevocationFile } from './current-file.ts';
 
 export interface GenerationCredentials extends OpenCredentials {
-  /** Applies their revocation file to the open streams of earlier configurations too. */
+  /** Applies the revocation file of these credentials to the open streams of earlier configurations too. */
   makeCurrent(): void;
 }
 
 /**
- * Returns credentials that apply three lists of revocations: their own file, the file of the current configuration, and
- * the list of their cluster. With several clusters, `cells` says which cluster that is.
+ * Returns credentials that apply three lists of revocations: the file of their own configuration, the file of the
+ * current configuration, and the list in the caller's cluster. With several clusters, `cells` says which cluster that
+ * is.
  */
 export function withAllRevocations(
   credentials: OpenCredentials,

@@ -28,8 +28,8 @@ const maxResponseBytes = 4 * 1024 * 1024;
 
 /**
  * Sends a call to one BFF after another, healthy BFFs first, until a BFF serves it. The call bypasses breakers and is
- * not counted as load. Returns undefined if the BFFs that responded do not know the call: a configuration can make
- * other services pass for BFFs. Throws `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
+ * not counted as load. Returns undefined if the BFFs that responded do not know the call: a configuration can cause
+ * other services to be treated as BFFs. Throws `TOO_MANY_REVOCATIONS` or `UNAVAILABLE`.
  */
 export async function callSomeBff<Result>(bffs: readonly Bff[], call: BffCall<Result>): Promise<Result | undefined> {
   let failure = 'no instance was found';

@@ -6,7 +6,7 @@ import type { Revocations } from './revocations.ts';
 /** How to reach a cluster under the current configuration. */
 export type FollowedCluster = Pick<FollowPorts, 'source' | 'sign'>;
 
-/** By cell; the only cluster of a gateway without cells has no name. */
+/** The clusters by the name of their cell. A gateway without cells has one cluster, whose key is undefined. */
 export type FollowedClusters = ReadonlyMap<string | undefined, FollowedCluster>;
 
 /** The revocations of every cluster behind the gateway. Each list applies to the credentials of its own cell. */
@@ -47,7 +47,9 @@ export class ClusterRevocations implements Revocations {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Follows these clusters and no others. Resolves after the first attempt to load the lists of new clusters. */
+  /**
+   * Follows these clusters and no other clusters. Resolves after the first attempt to load the lists of new clusters.
+   */
   async follow(clusters: FollowedClusters): Promise<void> {
     this.#clusters = clusters;
     const removed = [...this.#followed].filter(([cell]) => !clusters.has(cell));

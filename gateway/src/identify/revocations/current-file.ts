@@ -5,8 +5,8 @@ type FileOwner = Pick<Credentials, 'revocations'>;
 
 /**
  * Applies the revocation file of the current configuration to streams that began under an earlier configuration, which
- * may have had another file or none. `own` are the credentials of the stream's configuration. If they are the current
- * credentials, this class adds nothing.
+ * may have had another file or none. The parameter `own` has the credentials of the stream's configuration. If these
+ * are the current credentials, this class adds nothing.
  */
 export class CurrentRevocationFile {
   #current: FileOwner | undefined;

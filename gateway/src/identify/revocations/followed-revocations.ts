@@ -24,7 +24,7 @@ import type { Revocations } from './revocations.ts';
 export const followStates = ['off', 'loading', 'following', 'unsupported', 'cut-off'] as const;
 export type FollowState = (typeof followStates)[number];
 
-/** What follows from the current configuration. */
+/** Where the current configuration gets revocations from. */
 export interface RevocationSource {
   /** Undefined if no upstream is a BFF. */
   readonly bffs: readonly Bff[] | undefined;
@@ -49,7 +49,7 @@ const pausesMs: Readonly<Record<FollowState, number>> = {
   unsupported: 10_000,
   'cut-off': 1_000,
 };
-/** Milliseconds for a BFF's response, in addition to the time for which it may wait. */
+/** Milliseconds for a BFF's response, in addition to the time for which the BFF may wait for new revocations. */
 const responseMs = 3_000;
 /** Longest delay of the gateway's start by the first load. */
 const startMs = 2_000;
@@ -57,7 +57,7 @@ const startMs = 2_000;
 const dropEveryMs = 60_000;
 /**
  * Milliseconds between two reads of the whole list. The repair of a corrupted or forked log can put revocations before
- * the position.
+ * the position up to which the gateway has read.
  */
 const rereadEveryMs = 3_600_000;
 
@@ -109,7 +109,9 @@ export class FollowedRevocations implements Revocations {
     await pause(startMs, attempted.signal);
   }
 
-  /** Call this when the source has changed. With its first BFF, the list is loaded as at a start. */
+  /**
+   * Call this when the source has changed. If the source has gained its first BFF, the list is loaded as at a start.
+   */
   review(): void {
     if (this.#state !== 'off' || this.#ports.source().bffs === undefined) return;
     this.#enter('loading');
@@ -122,8 +124,8 @@ export class FollowedRevocations implements Revocations {
   }
 
   /**
-   * Revokes a session of `subject`: in this process immediately, and in all others if the cluster has revocations.
-   * Throws `UNAVAILABLE` or `TOO_MANY_REVOCATIONS` if the cluster may not have stored it.
+   * Revokes a session of `subject`: in this process immediately, and in all other processes if the cluster has
+   * revocations. Throws `UNAVAILABLE` or `TOO_MANY_REVOCATIONS` if the cluster may not have stored the revocation.
    */
   async revokeSession(tokenId: string, subject: string, expiresMs: number): Promise<void> {
     const { ofOperators, ofSessions } = revocationLimits;

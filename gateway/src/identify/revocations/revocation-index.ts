@@ -2,7 +2,7 @@ import { isObsolete, type Revocation } from '@grapevine/shared/contracts/edge/re
 import type { Revocable } from '../../request/credential.ts';
 import type { Revocations } from './revocations.ts';
 
-/** Revocations from the log, by what they revoke. They can be added in any order, and repeatedly. */
+/** Revocations from the log, by what they revoke. Revocations can be added in any order, and repeatedly. */
 export class RevocationIndex implements Revocations {
   /** Tokens and sessions. */
   readonly #tokens = new Map<string, Revocation>();

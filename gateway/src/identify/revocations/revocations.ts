@@ -7,7 +7,7 @@ import { readCredentials, unusableCredentials } from '../credential-file.ts';
 /** Credentials that were revoked before they expired. Each call uses the current list. */
 export interface Revocations {
   covers(credential: Revocable): boolean;
-  /** Whether the credential may be revoked, because its list was not loaded yet. */
+  /** Whether it is unknown if the credential is revoked, because the list for that credential was not loaded yet. */
   isIncomplete?(credential: Revocable): boolean;
 }
 
@@ -23,8 +23,8 @@ export const noRevocations: Revocations = { covers: () => false };
 
 /**
  * Parses a revocation list. Throws `CONFIG_INVALID` naming `path` and what is wrong. `before` is the file's previous
- * contents. A list that had entries there must still exist: if that list were missing, all its credentials would become
- * valid again.
+ * contents. A list that had entries in `before`, such as `tokens`, must still exist: if that list were missing, all the
+ * credentials in it would become valid again.
  */
 export function parseRevocations(text: string, path: string, before?: RevocationList): RevocationList {
   const lists = readCredentials(revocationFileSchema, text, what, path);

@@ -1,4 +1,6 @@
-/** The cookies of the sign-in (RFC 6265). They are the gateway's own: upstreams can neither read nor set them. */
+/**
+ * The cookies of the sign-in (RFC 6265). Only the gateway uses these cookies: upstreams can neither read nor set them.
+ */
 
 /**
  * Also matches a cookie without a name, `=grapevine-session=…`, which browsers send back as if its value began with the
@@ -6,10 +8,10 @@
  */
 const ownPattern = /^[\s=]*(__host-|__secure-)?grapevine-(session|login-)/i;
 
-/** Browsers silently discard a cookie whose name and value are longer together. */
+/** Browsers silently discard a cookie whose name and value together are longer than this. */
 export const maxCookieLength = 4_096;
 
-/** Returns a `Cookie` header without the gateway's cookies; undefined if no others remain. */
+/** Returns a `Cookie` header without the gateway's cookies; undefined if no other cookies remain. */
 export function withoutOwnCookies(header: string | undefined): string | undefined {
   if (header === undefined) return undefined;
   const others = header.split(';').filter((pair) => !ownPattern.test(pair));
@@ -21,7 +23,7 @@ export function withoutOwnSetCookies(lines: string | readonly string[] | undefin
   return [lines ?? []].flat().filter((line) => !ownPattern.test(line));
 }
 
-/** Reads and writes the cookies of one site. Their names are given without the common prefix. */
+/** Reads and writes the cookies of one site. Methods take the names of cookies without the common prefix. */
 export class Cookies {
   readonly #prefix: string;
   readonly #attributes: string;
@@ -33,13 +35,13 @@ export class Cookies {
   constructor(publicUrl: string, path = '/') {
     const isSecure = publicUrl.startsWith('https:');
     this.#prefix = isSecure ? `${path === '/' ? '__Host' : '__Secure'}-grapevine-` : 'grapevine-';
-    // With `Strict`, browsers would not send them when they return from the provider.
+    // With `SameSite=Strict`, browsers would not send the cookies when the user returns from the provider.
     this.#attributes = `Path=${path}; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
   }
 
   /**
    * Returns the values in a `Cookie` header by name, in the order of browsers: the oldest first. If two cookies have
-   * the same name, the last is used, unlike in the package `cookie`.
+   * the same name, the last cookie is used, unlike in the package `cookie`.
    */
   read(header: string | undefined): ReadonlyMap<string, string> {
     const values = new Map<string, string>();

@@ -94,7 +94,8 @@ async function repeatAsGet({ config, byAddress }: EndpointParts, request: EdgeRe
 async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
   const { config, issuer, cells, logger } = parts;
   const pending = await parts.logins.take(request, query.get('state') ?? '');
-  // The login was already charged for its first callback. Its user has typed a password, and is not refused now.
+  // The first callback of a login is not charged, because the request that began the login has paid for it. The user
+  // has just typed a password, and must not be refused now.
   if (pending?.isFirstReturn !== true) await limitProviderUse(parts, request);
   if (pending === undefined) {
     // The Back button leads a user who is signed in to the provider, and from there to here.
@@ -118,7 +119,7 @@ async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSe
   const cookie = await parts.sessions.begin(caller, tenant, isSameUser ? previous.tokenId : undefined);
   if (previous !== undefined && !isSameUser) {
     // The cell of the previous session may be down, which must not keep a user of another cell from signing in. The new
-    // cookie replaces the old one anyway.
+    // cookie replaces the old cookie anyway.
     await revoke(parts, previous).catch((error: unknown) =>
       logger.warn({ err: error }, 'could not revoke the previous session of a browser'),
     );
@@ -172,7 +173,7 @@ async function logoutAtProvider(parts: EndpointParts, request: EdgeRequest): Pro
   return url ?? home;
 }
 
-/** Returns the browser's session, unless it is known to have ended. */
+/** Returns the browser's session, unless the session is known to have ended. */
 async function sessionOf({ sessions }: EndpointParts, { headers }: EdgeRequest): Promise<Session | undefined> {
   let session: Session | undefined;
   try {
@@ -195,8 +196,8 @@ async function revoke(
 }
 
 /**
- * Returns the parameters of a callback that came as a form (`response_mode=form_post`). Throws `SIGN_IN_FAILED` if it
- * is too long or breaks off.
+ * Returns the parameters of a callback that came as a form (`response_mode=form_post`). Throws `SIGN_IN_FAILED` if the
+ * form is too long or breaks off.
  */
 async function postedCallback({ body }: EdgeRequest): Promise<URLSearchParams> {
   let form = Buffer.alloc(0);

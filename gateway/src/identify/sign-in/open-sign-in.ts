@@ -25,8 +25,8 @@ export interface SignIn {
 }
 
 /**
- * A new key seals only after this time, in which its file must reach all gateways. Kubernetes takes up to two minutes
- * for a secret.
+ * A new key is used for sealing only after this time, in which the key file must reach all gateways. Kubernetes takes
+ * up to two minutes to distribute a secret.
  */
 export const signInRotateAfterMs = 5 * 60_000;
 
@@ -41,7 +41,7 @@ export async function openSignIn(
   if (config === undefined) return undefined;
   const issuer = issuersOf(auth).get(config.issuer);
   if (issuer === undefined) throw new Error(`the configuration has no issuer ${config.issuer}`);
-  // Loaded on demand, with openid-client.
+  // The module is loaded only when sign-in is on, because it imports openid-client.
   const provider = await (await import('./provider.ts')).Provider.open(config);
   const keyFile = await openKeyFile(config.keyFile);
   const keys = keyFile.identityKeys('sign-in');

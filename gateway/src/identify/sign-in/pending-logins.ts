@@ -18,11 +18,11 @@ const loginSchema = z.object({
 export type PendingLogin = Omit<z.output<typeof loginSchema>, 'expiresMs'>;
 type ReturnedLogin = PendingLogin & { readonly isFirstReturn: boolean };
 
-/** Time at the provider: enough to reset a password or to enrol a second factor. */
+/** The time that a user may spend at the provider: enough to reset a password or to enrol a second factor. */
 const loginSeconds = 30 * 60;
 /**
- * Limit for the cookies of earlier sign-ins, about ten. A browser sends them with every request, whose headers may have
- * 16 KiB.
+ * Limit for the total length of the cookies of earlier sign-ins: enough for about ten. A browser sends these cookies
+ * with every request, whose headers may have 16 KiB.
  */
 const maxEarlierLength = 4_096;
 /**
@@ -40,7 +40,10 @@ export class PendingLogins {
   readonly #cookies: Cookies;
   readonly #keys: IdentityKeys;
   readonly #clock: Clock;
-  /** When the sign-ins that have returned to this process expire, by their state, in the order of their return. */
+  /**
+   * The expiry times of the sign-ins that have returned to this process, by their `state`, in the order of their
+   * return.
+   */
   readonly #returned = new Map<string, number>();
 
   constructor(cookies: Cookies, keys: IdentityKeys, clock: Clock) {
@@ -62,8 +65,9 @@ export class PendingLogins {
   }
 
   /**
-   * Returns the sign-in that this browser began with `state`, and removes its cookie. Returns undefined if there is
-   * none. A client can keep the cookie and return again; `isFirstReturn` is false if it may have done so.
+   * Returns the sign-in that this browser began with `state`, and removes its cookie. Returns undefined if there is no
+   * such sign-in. A client can keep the cookie and return again; `isFirstReturn` is false if the client may have done
+   * so.
    */
   async take({ headers, context }: EdgeRequest, state: string): Promise<ReturnedLogin | undefined> {
     const sealed = this.#cookies.read(headers.cookie).get(nameOf(state));

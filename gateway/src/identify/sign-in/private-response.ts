@@ -1,4 +1,7 @@
-/** `private` with a list of headers would allow sharing the rest. */
+/**
+ * Matches the directives of `Cache-Control` that let shared caches store a response. It also matches `private`, because
+ * `private` with a list of headers would allow sharing the rest of the response.
+ */
 const forSharedCaches = /(^|,)\s*(public|s-maxage\s*=[^,]*|private(\s*=\s*("[^"]*"|[^,]*))?)\s*(?=,|$)/gi;
 /**
  * These headers override `Cache-Control`: in the caches that the headers name (RFC 9213), in some CDNs, and in nginx.

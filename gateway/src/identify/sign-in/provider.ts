@@ -30,7 +30,7 @@ export class Provider {
   }
 
   /**
-   * Sends no request, so a gateway starts while the provider is down. Throws `CONFIG_INVALID` if there is no client
+   * Sends no request, so a gateway can start while the provider is down. Throws `CONFIG_INVALID` if there is no client
    * secret.
    */
   static async open(config: SignInConfig): Promise<Provider> {
@@ -82,7 +82,10 @@ export class Provider {
     });
   }
 
-  /** Returns the page that ends the provider's own session and leads back to `home`; undefined if it has none. */
+  /**
+   * Returns the page that ends the provider's own session and leads back to `home`; undefined if the provider has no
+   * such page.
+   */
   async logoutUrl(home: URL, idToken: string | undefined): Promise<URL | undefined> {
     if (this.#config.logoutUrl !== undefined) return new URL(this.#config.logoutUrl);
     return this.#use((provider) =>

@@ -11,7 +11,10 @@ export function seal(content: object, keys: IdentityKeys): Promise<string> {
     .encrypt(keys.signing);
 }
 
-/** Returns the content and the member of `keys` that opens `text`; undefined if none does, or `schema` does not fit. */
+/**
+ * Returns the content and the member of `keys` that opens `text`; undefined if no key opens it, or if the content does
+ * not match `schema`.
+ */
 export async function unseal<Schema extends z.ZodType>(
   text: string,
   schema: Schema,

@@ -13,14 +13,14 @@ const anyUser = 'any';
 
 /**
  * Decides which pages may use a session. Browsers also send the cookie with requests that other pages cause (cross-site
- * request forgery). But those pages cannot add a header unless CORS allows it, and cannot forge `Origin`.
+ * request forgery). But other pages cannot add a header unless CORS allows it, and cannot forge `Origin`.
  */
 export class SessionGate {
   readonly #sessions: Sessions;
   readonly #rates: AddressRates;
   readonly #origin: string;
   /**
-   * Whether pages of an origin may act as the user: the gateway's own, and the origins that CORS allows to send
+   * Whether pages of an origin may act as the user: the gateway's own origin, and the origins that CORS allows to send
    * cookies.
    */
   readonly trusts: (origin: string) => boolean;
@@ -42,7 +42,10 @@ export class SessionGate {
     );
   }
 
-  /** Returns where a browser without a session goes; undefined unless it navigates to a route with `pages`. */
+  /**
+   * Returns the sign-in URL to which a browser without a session is redirected; undefined unless the browser navigates
+   * to a route with `pages`.
+   */
   signInFor(request: EdgeRequest): string | undefined {
     return isNavigation(request) ? `${this.#origin}/auth/login?returnTo=${encodeURIComponent(request.url)}` : undefined;
   }

@@ -44,7 +44,7 @@ export interface SessionsOptions {
   readonly logger: Logger;
 }
 
-/** Sessions are stored only in their cookies, so every gateway with the keys knows them. */
+/** Sessions are stored only in their cookies, so every gateway with the keys can read every session. */
 export class Sessions {
   readonly #options: SessionsOptions;
   /** Sessions that were decrypted before. The key is the hash of the cookie, because the cookie may have 4 KiB. */
@@ -56,8 +56,8 @@ export class Sessions {
   }
 
   /**
-   * Returns the header that begins a session, under `tokenId` if it continues an earlier session. Throws `REVOKED` for
-   * a banned principal, and `SIGN_IN_FAILED` if the cookie is too large even without claims.
+   * Returns the header that begins a session, under `tokenId` if the session continues an earlier session. Throws
+   * `REVOKED` for a banned principal, and `SIGN_IN_FAILED` if the cookie is too large even without claims.
    */
   async begin(
     caller: Caller,
@@ -101,8 +101,8 @@ export class Sessions {
   }
 
   /**
-   * Returns the session in a cookie, which may have ended. Throws `SIGNED_OUT` if there is none. `limit` runs the
-   * decryption of a cookie that is not cached.
+   * Returns the session in a cookie, without checking whether the session has ended. Throws `SIGNED_OUT` if there is no
+   * readable cookie. `limit` runs the decryption of a cookie that is not cached.
    */
   async open(
     cookie: string | undefined,

@@ -21,10 +21,13 @@ const apiKeyHeader = 'x-api-key';
 
 /**
  * Authenticates the caller by a bearer token or an API key in the headers, or by the token that a WebSocket offers as a
- * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
- * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without
- * these credentials, a session cookie is used if `gate` admits it. `rates` limits signature checks and rejections. The
- * upstreams in `acting` may send the identity of their caller as a bearer token.
+ * subprotocol. Without these credentials, a session cookie is used if `gate` admits it. Tokens in the URL are ignored,
+ * because they would appear in logs. Public routes need no credentials, and ignore any that are sent. A cached token
+ * passes synchronously.
+ *
+ * - `streams` checks the caller of a stream until the stream ends.
+ * - `rates` limits signature checks and rejections.
+ * - The upstreams in `acting` may send the identity of their caller as a bearer token.
  */
 export function authenticate(
   { tokens, apiKeys, returned, streams }: Verifiers & { readonly streams: StreamWatch },
@@ -34,8 +37,8 @@ export function authenticate(
 ): Step {
   const verifyReturned = async (jwt: string, context: RequestContext): Promise<Proof> => {
     const { route } = context;
-    // Another service would get a newly signed identity. Two services could then renew theirs for ever, by calling each
-    // other.
+    // A returned identity is valid only on the routes of the BFFs. Another service would get a newly signed identity,
+    // so two services could renew their identities for ever by calling each other.
     if (route === undefined || route.isExtra || !builtInBffs.includes(route.upstream ?? '')) {
       throw rejectedIdentity('it is valid only on the built-in routes');
     }
@@ -134,12 +137,14 @@ function credentialIn(headers: IncomingHttpHeaders): SentCredential | GrapevineE
   return unauthenticated('The Authorization header must read: Bearer <token>, or ApiKey <key>.');
 }
 
-/** Returns `Authorization`, unless it is meant for a proxy. */
+/** Returns `Authorization`, unless that header is meant for a proxy. */
 function authorizationIn({ authorization }: IncomingHttpHeaders): string | undefined {
   return authorization === undefined || proxyLoginPattern.test(authorization) ? undefined : authorization;
 }
 
-/** Client libraries know only this scheme, so it can contain the other credentials too. */
+/**
+ * Many client libraries know only the scheme `Bearer`, so a bearer token can also be an API key or a returned identity.
+ */
 function bearer(text: string): SentCredential {
   if (text.startsWith(apiKeyPrefix)) return { apiKey: text };
   return isServiceIdentity(text) ? { returned: text } : { token: text };

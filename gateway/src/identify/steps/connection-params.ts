@@ -23,9 +23,9 @@ interface WaitParts {
 }
 
 /**
- * Accepts a GraphQL WebSocket whose handshake has no credentials, and waits for its `connectionParams`. Their
- * credential becomes the header `Authorization`, so it takes precedence over a session cookie, as in any request. The
- * request then continues in `currentApp`, because the configuration may have changed meanwhile.
+ * Accepts a GraphQL WebSocket whose handshake has no credentials, and waits for its `connectionParams`. The credential
+ * in these parameters becomes the header `Authorization`, so it takes precedence over a session cookie, as in any
+ * request. The request then continues in `currentApp`, because the configuration may have changed meanwhile.
  */
 export function awaitConnectionParams({ waiting, currentApp, gate, corsOrigins, clock }: WaitParts): Step {
   const isCorsOrigin = originMatcher(corsOrigins);
@@ -36,7 +36,8 @@ export function awaitConnectionParams({ waiting, currentApp, gate, corsOrigins, 
   };
   const wait = async (request: EdgeRequest, response: EdgeResponse): Promise<void> => {
     const { context, headers } = request;
-    // Also for a socket over the limit: graphql-ws retries after a close code, but not after a failed handshake.
+    // The handshake is accepted even for a socket over the limit, because graphql-ws retries after a close code, but
+    // not after a failed handshake.
     acceptEarly(request);
     using _place = waiting.enter(context.address);
     const init = await readParams(request, clock);

@@ -6,8 +6,8 @@ import { type EndpointParts, endpoints, type Reply } from '../sign-in/endpoints.
 import { errorPage, errorPageHeaders } from '../sign-in/error-page.ts';
 
 /**
- * Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers
- * get these as pages. Returns undefined if sign-in is off.
+ * Serves the endpoints of the cookie sign-in, which override all routes. People see most errors of these endpoints, so
+ * browsers get the errors as HTML pages. Returns undefined if sign-in is off.
  */
 export function serveSignIn(parts: EndpointParts | undefined, logger: Logger): Step | undefined {
   if (parts === undefined) return undefined;
@@ -17,7 +17,7 @@ export function serveSignIn(parts: EndpointParts | undefined, logger: Logger): S
     const handlers = endpoints.get(path);
     if (handlers === undefined) return next();
     const handle = async (): Promise<void> => {
-      // By HTTP/2, a method can be any word, such as `constructor`.
+      // With HTTP/2, a method can be any word, such as `constructor`.
       const handler = Object.hasOwn(handlers, method) ? handlers[method] : undefined;
       if (handler === undefined) {
         const allowed = Object.keys(handlers);

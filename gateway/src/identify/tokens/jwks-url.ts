@@ -20,26 +20,27 @@ export interface JwksUrlOptions {
   readonly requireKeyId?: boolean;
   /** Milliseconds between two fetches. */
   readonly refreshMs: number;
-  /** Applies until a fetch succeeds, and is updated then. */
+  /** The keys that apply until a fetch succeeds. Each fetch that finds other keys updates this object. */
   readonly last?: FetchedKeys;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 /**
- * Shortest time between two fetches caused by a token with an unknown key. That may be the issuer's new key, or an
- * invented key.
+ * Shortest time between two fetches caused by a token with an unknown key. The unknown key may be the issuer's new key,
+ * or an invented key.
  */
 const cooldownMs = 10_000;
 /**
- * The same limit while no fetch has succeeded yet. It is shorter, because all of the issuer's tokens wait for the keys.
+ * Like `cooldownMs`, while no fetch has succeeded yet. This time is shorter, because all of the issuer's tokens wait
+ * for the keys.
  */
 const firstCooldownMs = 1_000;
 
 /**
- * The JWK set that an issuer publishes. It is fetched at the start, at an interval, and when a token names an unknown
- * key, so that key rotations are noticed immediately. While the issuer is unreachable or returns invalid data, the
- * previous keys remain valid. (jose's own remote set then has no keys, and does not limit the response size.)
+ * The JWK set that an issuer publishes. The set is fetched at the start, at an interval, and when a token names an
+ * unknown key, so that key rotations are noticed immediately. While the issuer is unreachable or returns invalid data,
+ * the previous keys remain valid. (jose's own remote set then has no keys, and does not limit the response size.)
  */
 export class JwksUrl implements KeySource {
   readonly #options: JwksUrlOptions;
@@ -137,7 +138,7 @@ export class JwksUrl implements KeySource {
   }
 }
 
-/** The token may be valid, and clients do not retry a 401. */
+/** The error is not a 401, because the token may be valid, and clients do not retry a 401. */
 function keysUnavailable(): GrapevineError {
   const message = 'The token cannot be checked yet, because the keys of its issuer could not be fetched.';
   return new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: firstCooldownMs / 1_000 });

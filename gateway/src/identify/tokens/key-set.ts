@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { readCredentials, unusableCredentials } from '../credential-file.ts';
 
 const what = 'token keys';
-/** Key ids are looked up for every new token. Ours are never longer than this. */
+/** Key ids are looked up for every new token. The ids of Grapevine's own keys are never longer than this. */
 const keyId = z.string().min(1).max(128);
 const use = z.literal('sig').default('sig');
 /** A coordinate or a public key. The longest, of P-521, has 88 characters. */
@@ -17,14 +17,14 @@ const coordinate = z.string().max(88);
 const modulus = z.string().refine((text) => bitsOf(text) >= 2_048 && bitsOf(text) <= 8_192, {
   error: 'expected 2048 to 8192 bits as base64url',
 });
-/** With exponent 1 anyone can sign, and an even exponent is never valid. Issuers use 65537 (AQAB), some 3. */
+/** With exponent 1 anyone can sign, and an even exponent is never valid. Issuers use 65537 (AQAB), and some use 3. */
 const exponent = z
   .string()
   .max(16)
   .refine((text) => bitsOf(text) > 1 && ((Buffer.from(text, 'base64url').at(-1) ?? 0) & 1) === 1, {
     error: 'expected an odd exponent of at least 3 as base64url',
   });
-/** What a key may be used for, if it says so (RFC 7517 section 4.3). */
+/** What a key may be used for, if the key says so (RFC 7517 section 4.3). */
 const operations = z
   .array(z.string())
   .refine((names) => names.includes('verify'), { error: 'expected "verify" among them: the key is for something else' })
@@ -89,9 +89,9 @@ export interface PinnedKey {
 export type KeySet = ReadonlyMap<string, PinnedKey>;
 
 /**
- * Parses our own JWK set (RFC 7517), in which every key has a `kid` and an `alg`. The algorithm is pinned to the key,
- * so that a token cannot choose how it is checked (RFC 8725 section 3.1). Throws `CONFIG_INVALID` naming `source` and
- * what is wrong.
+ * Parses the JWK set of the gateway's key file (RFC 7517), in which every key has a `kid` and an `alg`. The algorithm
+ * is pinned to the key, so that a token cannot choose how it is checked (RFC 8725 section 3.1). Throws `CONFIG_INVALID`
+ * naming `source` and what is wrong.
  */
 export async function parseKeySet(text: string, source: string): Promise<KeySet> {
   const keys = new Map<string, PinnedKey>();
@@ -105,11 +105,11 @@ export async function parseKeySet(text: string, source: string): Promise<KeySet>
 }
 
 /**
- * Parses a JWK set that another party publishes. As RFC 7517 section 5 requires, it skips keys that we cannot use:
- * other types, encryption keys, keys without an id, and shared secrets, which are never published. `onLeftOut` gets the
- * reason for each skipped key. A key without `alg` is pinned to the default algorithm of its type. Throws
- * `CONFIG_INVALID` if no usable key remains. Unless `requireKeyId` is true, a key without an id gets its position as
- * its id.
+ * Parses a JWK set that another party publishes. As RFC 7517 section 5 requires, this function skips keys that the
+ * gateway cannot use: other types, encryption keys, keys without an id, and shared secrets, which are never published.
+ * `onLeftOut` gets the reason for each skipped key. A key without `alg` is pinned to the default algorithm of its type.
+ * Throws `CONFIG_INVALID` if no usable key remains. Unless `requireKeyId` is true, a key without an id gets its
+ * position as its id.
  */
 export async function parseForeignKeySet(
   text: string,
@@ -134,7 +134,7 @@ export async function parseForeignKeySet(
   throw unusableCredentials(what, source, reason);
 }
 
-/** Returns the members that we use, without certificates and hints. */
+/** Returns the members of a key that the gateway uses, without certificates and hints. */
 function relevantMembers({ alg, kty, kid, use, key_ops, crv, x, y, n, e }: Readonly<Record<string, unknown>>): unknown {
   const members = { alg: alg ?? defaultAlgorithm(kty, crv), kty, kid, use, key_ops, crv, x, y, n, e };
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));

@@ -15,8 +15,8 @@ export interface OpenTokenKeys extends Required<Pick<Credentials, 'tokenKeys' | 
 }
 
 /**
- * Opens the key files and URLs of all issuers. Disposing `opened` stops them. Throws `CONFIG_INVALID` when a file
- * cannot be used.
+ * Opens the key files and URLs of all issuers. Disposing `opened` stops watching these sources. Throws `CONFIG_INVALID`
+ * when a file cannot be used.
  */
 export async function openTokenKeys(
   auth: AuthSources,
@@ -43,7 +43,7 @@ export async function openTokenKeys(
     return file === undefined ? remote : allTokenKeys(file, remote);
   };
 
-  // At the same time, because each unreachable issuer takes a timeout.
+  // The issuers are opened concurrently, because each unreachable issuer takes a timeout.
   const main = open(auth, '');
   const named = Object.entries(auth.issuers).map(
     async ([name, issuer]) => [name, await open(issuer, `issuers.${name}.`)] as const,

@@ -6,20 +6,26 @@ import type { Issuer } from './issuers.ts';
 import { type PinnedKey, pinnedName } from './key-set.ts';
 import type { TokenKeys } from './token-keys.ts';
 
-/** The longest id that our own keys can have. */
+/** The longest key id that a key set can have. */
 const maxKeyIdLength = 128;
-/** Anyone can invent a token without `kid`, and each key costs one signature check. A rotation needs two or three. */
+/**
+ * The most keys that are tried for a token without `kid`. Anyone can invent such a token, and each key costs one
+ * signature check. A rotation needs two or three keys.
+ */
 const maxKeysToTry = 4;
 
 /**
- * Header members with which a token supplies its own key, or says where to fetch one. Trusting them would let anyone
- * sign tokens (RFC 8725 section 3.10).
+ * Header members with which a token supplies its own key, or says where to fetch a key. Trusting these members would
+ * let anyone sign tokens (RFC 8725 section 3.10).
  */
 const keyMembers = ['jwk', 'jku', 'x5c', 'x5u'];
 
 const malformed = 'it is not a well-formed signed JWT';
 
-/** Returns the `iss` that a token claims. It is not verified, and only chooses the keys that must verify the token. */
+/**
+ * Returns the `iss` that a token claims. The value is not verified, and only chooses the keys that must verify the
+ * token.
+ */
 export function claimedIssuer(token: string): string | undefined {
   const { iss } = decoded(decodeJwt, token);
   return typeof iss === 'string' ? normalClaim(iss) : undefined;
@@ -35,11 +41,12 @@ export async function signedClaims(
   keys: TokenKeys,
   options: JWTVerifyOptions,
 ): Promise<JWTPayload> {
-  // First, because the keys of another issuer would only be reported as unknown.
+  // The issuer is checked first, because a token of another issuer would otherwise only get the error that its key is
+  // unknown.
   if (claimedIssuer(token) !== issuer.issuer) throw invalidToken(unexpected('iss'));
   const claims = await verifySignature(token, issuer, keys, options);
   if (claims === undefined) throw invalidToken('its signature is invalid');
-  // A token that names other audiences is never meant for us (RFC 7519 section 4.1.3).
+  // A token that names other audiences is never meant for this gateway (RFC 7519 section 4.1.3).
   const isForUs =
     claims.aud === undefined ? issuer.requireAudience === false : isNamed(issuer.audience, [claims.aud].flat());
   if (!isForUs) throw invalidToken(unexpected('aud'));
@@ -61,8 +68,8 @@ async function verifySignature(
   if (keyMember !== undefined)
     throw invalidToken(`its header has the member ${keyMember}; only configured keys are used`);
   if (typeof alg !== 'string') throw invalidToken(malformed);
-  // The pinned algorithm: an HS256 token "signed" with the bytes of a public key must not be verified (RFC 8725
-  // section 2.1).
+  // A key verifies only tokens of its pinned algorithm: an HS256 token "signed" with the bytes of a public key must not
+  // be verified (RFC 8725 section 2.1).
   const fits = ({ algorithm }: PinnedKey): boolean => algorithm === pinnedName(alg);
   if (kid === undefined && issuer.requireKeyId === false) return verifyWithoutKeyId(token, keys, fits, options);
   const key = typeof kid === 'string' && kid.length <= maxKeyIdLength ? await keys.find(kid) : undefined;
@@ -72,8 +79,8 @@ async function verifySignature(
 }
 
 /**
- * Tries the known keys, and looks for new keys if none fits. Without `kid`, only a failed check shows that the issuer
- * may have a new key.
+ * Tries the known keys, and looks for new keys if no known key verifies the token. Without `kid`, only a failed check
+ * shows that the issuer may have a new key.
  */
 async function verifyWithoutKeyId(
   token: string,
@@ -127,7 +134,10 @@ function unexpected(claim: string): string {
   return `its claim ${claim} is missing or has an unexpected value`;
 }
 
-/** Whether `found` contains one of `expected`, which are in NFC. The library compares code units. */
+/**
+ * Whether `found` contains one of the audiences in `expected`, which are in NFC. jose's own check compares code units,
+ * without normalizing them.
+ */
 function isNamed(expected: Issuer['audience'], found: readonly unknown[]): boolean {
   return found.some((one) => typeof one === 'string' && [expected].flat().includes(normalClaim(one)));
 }

@@ -21,11 +21,13 @@ export interface VerifiedToken extends Proof {
 }
 
 /**
- * Longest token that is accepted. Ours have about 400 characters; tokens that list a user's groups have several
- * thousand. This leaves 4 KiB of the 16 KiB for all headers of a request.
+ * Longest token that is accepted. Grapevine's own tokens have about 400 characters; tokens that list a user's groups
+ * have several thousand. This limit leaves 4 KiB of the 16 KiB for all headers of a request.
  */
 const maxTokenLength = 12_288;
-/** Longer tokens are cached under their hash, so that the cache does not keep them as well as their claims. */
+/**
+ * Longer tokens are cached under their hash, so that the cache does not keep a long token in addition to its claims.
+ */
 const maxCacheKeyLength = 1_024;
 /** The cache keeps the claims of a token, so a long token counts as several entries. */
 const charactersPerEntry = 2_048;
@@ -105,8 +107,8 @@ export class TokenVerifier {
     const identity = callerOf(claims, issuer, cell);
     const { exp = Number.NaN, iat } = claims;
     if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
-    // A time in the future is ignored, because no revocation could cover it. An example is an `iat` that was written in
-    // milliseconds.
+    // An `iat` after the year 9999 is ignored, because no revocation could cover it. An example is an `iat` that was
+    // written in milliseconds.
     const issuedAtMs = iat === undefined || iat * 1_000 > latestMs ? undefined : iat * 1_000;
     const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs, cell };
     rejectRevoked(this.#credentials.revocations, revocable);
@@ -125,7 +127,10 @@ export class TokenVerifier {
   }
 }
 
-/** Only hashes begin with `#`, whatever a client sends. Otherwise the hash of a token would work as the token. */
+/**
+ * A token that begins with `#` is always hashed, so only hashes begin with `#` in the cache. Otherwise the hash of a
+ * token would work as the token.
+ */
 function cacheKeyOf(token: string): string {
   return token.length <= maxCacheKeyLength && !token.startsWith('#') ? token : `#${hash('sha256', token, 'base64')}`;
 }

@@ -10,7 +10,7 @@ type Options = GatewayConfig['rateLimit']['endUsers'];
 
 /**
  * Limits the open requests and streams of each end user in this process, so that one user cannot take the slots that
- * `gateway.load` has for all. `configure` applies other limits to what is open now and later.
+ * `gateway.load` has for all. `configure` applies new limits, to open requests and to later requests.
  */
 export function endUserQuotas(
   config: Options,

@@ -13,7 +13,7 @@ import type { KeyedRateLimiter } from '../rate-limiter.ts';
 
 /**
  * Bytes from an end user to a BFF that are charged as one more request. Forwarding and reading that many bytes takes
- * about as long as a request, even if the BFF then refuses them.
+ * about as long as a request, even if the BFF then refuses the request.
  */
 const bytesPerRequest = 16 * 1024;
 
@@ -70,7 +70,7 @@ export function limitPrincipal(
 }
 
 /**
- * Wraps `step`, which must be synchronous, so that each request that it refuses is charged to `limit` before the
+ * Wraps `step`, which must be synchronous, so that each request that `step` refuses is charged to `limit` before the
  * refusal is sent.
  */
 export function chargeRefusals(step: Step, limit: Step): Step {
@@ -109,8 +109,8 @@ export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step
 
 /**
  * Runs last, so that requests which another limit refuses cost the other callers at the address nothing. The address of
- * a service that acts for its callers is not counted: their requests to that service were already counted at their own
- * addresses.
+ * a service that acts for its callers is not counted: the callers' requests to that service were already counted at
+ * their own addresses.
  */
 export function limitAddress(rates: AddressRates): Step {
   return ({ context }, _response, next) => {
@@ -119,7 +119,10 @@ export function limitAddress(rates: AddressRates): Step {
   };
 }
 
-/** Synchronous if the admission is. */
+/**
+ * Calls `next` after the admission, unless the request has finished meanwhile. Runs synchronously if the admission is
+ * not a promise.
+ */
 function after(admission: void | Promise<void>, context: RequestContext, next: () => void): void | Promise<void> {
   if (admission instanceof Promise) return admission.then(() => after(undefined, context, next));
   if (!context.finished) next();

@@ -15,8 +15,8 @@ const explanations: Readonly<Record<ShedReason, string>> = {
 };
 
 /**
- * Rejects requests during overload, before they cost much. It runs after authentication, because callers take turns,
- * and operators are admitted longer. Checking a cached token costs only a lookup.
+ * Rejects requests during overload, before they cost much. This step runs after authentication, because it needs the
+ * caller: callers take turns, and operators may exceed some limits. Checking a cached token costs only a lookup.
  */
 export function shedLoad(limits: LoadLimits, random: Random): Step {
   // The errors are reused, because the stack trace of a new error would be much of the cost of a refusal.
@@ -45,7 +45,10 @@ export function shedLoad(limits: LoadLimits, random: Random): Step {
   };
 }
 
-/** Whether a call of gRPC is a stream shows only in its response. */
+/**
+ * Whether a request asks for a WebSocket, a long poll or an event stream. Whether a gRPC call is a stream shows only in
+ * its response.
+ */
 export function asksForStream({ context, headers }: EdgeRequest): boolean {
   return (
     context.upgrade !== undefined || context.route?.config.longPoll === true || headers.accept === 'text/event-stream'

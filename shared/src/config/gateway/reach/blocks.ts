@@ -1,7 +1,7 @@
 /**
- * A *block* is a route without an upstream that responds with an error, such as a 403 for `/metrics`. It names a path
- * as clients write it, but guards compare the paths of upstreams. This file translates the client's path into paths of
- * upstreams.
+ * A *block* is a route without an upstream that responds with an error, such as a 403 for `/metrics`. A block names a
+ * path as clients write it, but guards compare the paths of upstreams. This file translates the client's path into
+ * paths of upstreams.
  */
 import { saysAbsent } from '../all-routes.ts';
 import {
@@ -26,7 +26,8 @@ import { upstreamPattern } from './rewrite.ts';
  * `rewrite: /`, a block for `/shop/debug` closes `/debug` of the shop.
  *
  * If no route forwards the block's path, the operator can only have meant a path of an upstream. So a 403 for `/debug`
- * beside the same route closes `/debug` of every upstream. A 404 or 410 does not: it may be for a path that has moved.
+ * beside the same route closes `/debug` of every upstream. A 404 or 410 does not close these paths, because it may be
+ * for a path that has moved.
  */
 export function blockedBy(block: PlacedRoute, ways: readonly Reach[]): Reach[] {
   const { route, position } = block;
@@ -38,7 +39,8 @@ export function blockedBy(block: PlacedRoute, ways: readonly Reach[]): Reach[] {
     const reached = reachedBy(other, folded.segments.length);
     if (other.route === route || !overlaps(reached, folded)) return undefined;
     if (other.route.rewrite === undefined) return path;
-    // `/shop/**` above a block for `/**` is open on purpose, so the block closes nothing of what it leads to.
+    // A route for `/shop/**` that is listed above a block for `/**` is open on purpose, so the block closes none of the
+    // paths that this route leads to.
     const isException = other.position < position && covers(folded, other.clientPath);
     return isException ? undefined : upstreamPattern(other.route, formatPattern(commonPart(path, reached)));
   };

@@ -56,7 +56,10 @@ function mayReplaceUpstream(route: GatewayRouteConfig): boolean {
   return upstream === undefined && respond !== undefined && (isConfidential(route) || respond.status >= 500);
 }
 
-/** Whether the reach's route says that it means this upstream, as `upstream: web` or `rewrite: /web/graphql` do. */
+/**
+ * Whether the reach's route says that the route is meant for this upstream, as `upstream: web` or `rewrite:
+ * /web/graphql` do.
+ */
 function pointsToUpstream({ isBlock, route }: Reach): boolean {
   return !isBlock && (route.upstream !== undefined || route.rewrite !== undefined);
 }

@@ -12,7 +12,7 @@ import { commonPart, covers, formatPattern, type PathPattern, parsePattern } fro
 import type { Reach } from './reach.ts';
 import { rewriteOf } from './rewrite.ts';
 
-/** A large table compares each path thousands of times, so it is parsed once. */
+/** A large table compares each path thousands of times, so each path is parsed once. */
 interface ParsedRoute {
   readonly route: GatewayRouteConfig;
   readonly path: PathPattern;
@@ -53,8 +53,9 @@ export function addedRules(guard: GatewayRouteConfig, route: GatewayRouteConfig)
 }
 
 /**
- * Says where ordinary requests on a route must also pass the rules of other routes, as `/users/me` on `/users/me/**`
- * must pass the rules of `/users/{id}`. Guards that only other spellings meet, such as `/ADMIN`, cause no warning.
+ * Returns warnings that say where ordinary requests on a route must also pass the rules of other routes, as `/users/me`
+ * on `/users/me/**` must pass the rules of `/users/{id}`. Guards that only other spellings meet, such as `/ADMIN`,
+ * cause no warning.
  */
 export function guardWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
   const routes = routesInUse(gateway);
@@ -115,7 +116,7 @@ function firstFew(guards: Iterable<string>): string {
 
 /**
  * Returns a text such as `admin guards POST /shop/admin/**`. Returns undefined if no such request comes to `entry`,
- * because `entry` has other hosts, or because the `earlier` routes get them all.
+ * because `entry` has other hosts, or because the `earlier` routes get all such requests.
  */
 function describeGuard(entry: Reach, rival: Reach, earlier: readonly ParsedRoute[]): string | undefined {
   const atUpstream = formatPattern(commonPart(entry.path, rival.path));

@@ -20,8 +20,8 @@ export interface Entry {
    */
   readonly isBffApi: boolean;
   /**
-   * All reaches on the entry's upstream, including its own. A request that leaves the entry's path can meet any of
-   * them.
+   * All reaches on the entry's upstream, including the entry's own reach. A request that leaves the entry's path can
+   * meet any of these reaches.
    */
   readonly all: readonly Reach[];
   /** The reaches among `all` that can guard a request within the entry's path; see `rivalsOf`. */
@@ -35,8 +35,8 @@ export interface CoveredPath {
 }
 
 /**
- * Returns the reaches that cover a part of the entry, but not all of it. For `/users/me/**`, `/users/{id}` is such a
- * rival. `/users/**` is no rival, because the entry is an exception to it.
+ * Returns the reaches that cover a part of the entry, but not the whole entry. For `/users/me/**`, `/users/{id}` is
+ * such a rival. `/users/**` is no rival, because the entry is an exception to it.
  */
 export function rivalsOf(entry: Reach, all: readonly Reach[]): readonly Reach[] {
   return all.filter((other) => entry.meets(other) && !entry.liesWithin(other));
@@ -63,8 +63,8 @@ export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPat
 
 /**
  * Returns the guards of a path for one method: the reaches that cover the path, unless another covering reach is an
- * exception to them. For `/admin/login`, that drops `/admin/**` if `/admin/login` has a route. The caller must already
- * have removed the reaches for other hosts and headers from `covering`.
+ * exception to these reaches. For `/admin/login`, that drops `/admin/**` if `/admin/login` has a route. The caller must
+ * already have removed the reaches for other hosts and headers from `covering`.
  */
 export function guardsOf({ path, covering }: CoveredPath, method: string): readonly Reach[] {
   const opening = covering.filter((reach) => reach.opens(path, method));

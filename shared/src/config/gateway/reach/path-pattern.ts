@@ -1,6 +1,9 @@
 /** A set of paths, such as `/users/{id}/**`. The path of one request is a pattern without parameters. */
 export interface PathPattern {
-  /** Decoded. `undefined` is a parameter, which stands for any one segment. A final slash leaves an empty segment. */
+  /**
+   * The decoded segments. `undefined` is a parameter, which stands for any one segment. A final slash leaves an empty
+   * segment.
+   */
   readonly segments: readonly (string | undefined)[];
   /** Whether the pattern ends in `/**`. `/a/**` has `/a` and everything below it. */
   readonly isPrefix: boolean;
@@ -41,7 +44,7 @@ export function covers(outer: PathPattern, inner: PathPattern): boolean {
   return true;
 }
 
-/** Whether some path belongs to both, as `/users/me` does to `/users/{id}` and `/users/me/**`. */
+/** Whether some path belongs to both patterns, as `/users/me` does to `/users/{id}` and `/users/me/**`. */
 export function overlaps(first: PathPattern, second: PathPattern): boolean {
   const shorter = first.segments.length <= second.segments.length ? first : second;
   if (!shorter.isPrefix && first.segments.length !== second.segments.length) return false;
@@ -53,7 +56,7 @@ export function overlaps(first: PathPattern, second: PathPattern): boolean {
   return true;
 }
 
-/** Returns the paths of both patterns, which must overlap: `/a/b/**` for `/a/**` and `/{name}/b/**`. */
+/** Returns the paths that belong to both patterns, which must overlap: `/a/b/**` for `/a/**` and `/{name}/b/**`. */
 export function commonPart(first: PathPattern, second: PathPattern): PathPattern {
   const length = Math.max(first.segments.length, second.segments.length);
   return {

@@ -18,40 +18,45 @@ export interface PlacedRoute {
  */
 export class Reach {
   readonly route: GatewayRouteConfig;
-  /** The position of its route in the list. */
+  /** The position of the reach's route in the list. */
   readonly position: number;
   /**
    * Whether the reach comes from a block. A block sends no `Host` to an upstream, so its `hosts` are compared with the
    * client's `Host`.
    */
   readonly isBlock: boolean;
-  /** The path of its route before `rewrite`, folded: `/staff/**` in the example. */
+  /** The path of the reach's route before `rewrite`, folded: `/staff/**` in the example. */
   readonly clientPath: PathPattern;
   readonly upstream: string;
   /** The path after `rewrite`: `/admin/**` in the example. */
   readonly path: PathPattern;
   /** `path` after `fold`, to compare it with any spelling. */
   readonly folded: PathPattern;
-  /** `/api/**`, folded, if its route's `rewrite` removes `/api` and changes nothing else. */
+  /** `/api/**`, folded, if the `rewrite` of the reach's route removes `/api` and changes nothing else. */
   readonly removedPrefix: PathPattern | undefined;
-  /** The methods that its route forwards. */
+  /** The methods that the reach's route forwards. */
   readonly methods: ReadonlySet<string>;
   /**
-   * The methods that it guards. With the default `methods`, it guards all methods, so that PROPFIND is no way around
-   * the guard.
+   * The methods that the reach guards. If its route has the default `methods`, the reach guards all methods, so that
+   * PROPFIND is no way around the guard.
    */
   readonly protectedMethods: ReadonlySet<string>;
-  /** Whether its route forwards a method of WebDAV. */
+  /** Whether the reach's route forwards a method of WebDAV. */
   readonly isWebDav: boolean;
   /**
-   * Whether the requests that this reach guards get its route's error response. That is false for a protected 410 for
-   * `/v1/**` with `rewrite: /` and no upstream, which says only that `/v1` is gone. Other routes to the same paths get
-   * its rules, but not the 410.
+   * Whether the requests that this reach guards get the error response of the reach's route. That is false for a
+   * protected 410 for `/v1/**` with `rewrite: /` and no upstream, which says only that `/v1` is gone. Other routes to
+   * the same paths get the rules of that route, but not the 410.
    */
   readonly refuses: boolean;
-  /** Whether its route `keeps` the client's `Host`, `sets` a fixed `Host`, or `drops` it for the upstream's address. */
+  /**
+   * Whether the reach's route `keeps` the client's `Host`, `sets` a fixed `Host`, or `drops` the client's `Host` for
+   * the upstream's address.
+   */
   readonly #host: 'keeps' | 'sets' | 'drops';
-  /** Its route's `hosts` if it keeps `Host`, or the `Host` that it sets. Undefined stands for all sites. */
+  /**
+   * The route's `hosts` if the route keeps `Host`, or the `Host` that the route sets. Undefined stands for all sites.
+   */
   readonly #sites: readonly string[] | undefined;
 
   constructor({ route, position }: PlacedRoute, upstream: string, path: PathPattern, { isBlock = false } = {}) {
@@ -96,7 +101,10 @@ export class Reach {
     return this.#sites === undefined || (this.#host !== entry.#host && !hasSamePaths);
   }
 
-  /** Whether its route leads to all of `path`, exactly as that is spelled: `/a/**` opens `/a/b`, but not `/A/b`. */
+  /**
+   * Whether the reach's route leads to all of `path`, exactly as `path` is spelled: `/a/**` opens `/a/b`, but not
+   * `/A/b`.
+   */
   opens(path: PathPattern, method: string): boolean {
     return this.route.upstream !== undefined && this.methods.has(method) && covers(this.path, path);
   }
@@ -112,8 +120,8 @@ export class Reach {
 
   /**
    * Whether `other` covers this reach as a whole. A narrower path is enough: `/login` lies within `POST /**`. With
-   * equal paths, `other` must also have all its methods and sites, and no additional conditions: `/**` does not lie
-   * within `POST /**`.
+   * equal paths, `other` must also have all methods and sites of this reach, and no additional conditions: `/**` does
+   * not lie within `POST /**`.
    */
   liesWithin(other: Reach): boolean {
     if (!covers(other.folded, this.folded)) return false;
@@ -126,8 +134,9 @@ export class Reach {
   }
 
   /**
-   * Whether this reach opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. It is no exception
-   * if it stands below `other`, which then gets its requests, or if it does not have one of the sites of `other`.
+   * Whether this reach opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. This reach is no
+   * exception if its route is listed below the route of `other`, which then gets all the requests, or if this reach is
+   * missing one of the sites of `other`.
    */
   isExceptionTo(other: Reach): boolean {
     const isHidden = other.position < this.position && covers(other.clientPath, this.clientPath);

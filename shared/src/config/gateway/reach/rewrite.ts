@@ -17,7 +17,9 @@ export function upstreamPattern(route: GatewayRouteConfig, pattern: string): Pat
 
 /** Turns the paths of a route into the paths of its upstream, and back. */
 export class Rewrite {
-  /** `/api` if it turns `/api/v1/**` into `/v1/**`. Undefined if it does more than remove a beginning. */
+  /**
+   * `/api` if the rewrite turns `/api/v1/**` into `/v1/**`. Undefined if the rewrite does more than remove a prefix.
+   */
   readonly prefix: string | undefined;
   readonly #from: readonly string[];
   readonly #to: readonly string[];
@@ -54,8 +56,8 @@ export class Rewrite {
   }
 
   /**
-   * Undoes `apply`: `/carts/ada` for `/users/ada/cart`. Returns undefined if no target leads there, or if several do
-   * because the rewrite drops a parameter.
+   * Undoes `apply`: `/carts/ada` for `/users/ada/cart`. Returns undefined if no target leads there, or if several
+   * targets do, because the rewrite drops a parameter.
    */
   sourceOf(target: string): string | undefined {
     if (!startsWith(target, this.#to)) return undefined;
