@@ -28,7 +28,7 @@ export interface GatewayDependencies extends OwnEdgeKeys {
   readonly metrics: Registry;
   /** Undefined when tracing is off. */
   readonly tracing: Tracing | undefined;
-  /** Sends invalidations to the other workers that listen on the same port; undefined if there are none. */
+  /** Sends invalidations to the other workers that listen on the same port; undefined if there are no other workers. */
   readonly notifyWorkers?: NotifyWorkers;
   /** Opens the stores that count rates. */
   readonly openPoints: OpenPointStore;

@@ -1,4 +1,7 @@
-/** The gateway's two key files. A standalone gateway does without a file that is neither named nor present. */
+/**
+ * The gateway's two key files. A standalone gateway runs without a key file if that file is neither configured nor
+ * present.
+ */
 import { existsSync } from 'node:fs';
 import { defaultJwksFile } from '@grapevine/shared/config/gateway/auth-schema.ts';
 import type { Config, GatewayConfig } from '@grapevine/shared/config/schema.ts';

@@ -129,7 +129,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
           load.configure(next.load);
           shared.quotas.configure(next.rateLimit.endUsers);
           // Writes and purges reach only the current cache. But a stream can keep an earlier cache alive, and a later
-          // reload can make it current again. So both caches are emptied.
+          // reload can make that cache current again. So both caches are emptied.
           if (before.parts.cache !== current.parts.cache) {
             for (const { parts } of [before, current]) parts.cache.purge({ all: 'true' });
           }

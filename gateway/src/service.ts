@@ -163,8 +163,8 @@ async function openPoints({ rateLimit }: GatewayConfig, logger: Logger): Promise
 }
 
 /**
- * Returns the port for all workers. Throws `PORT_TAKEN` if another program listens on it: the kernel would let two
- * gateways share it, and each would silently get half of the requests.
+ * Returns the port for all workers. Throws `PORT_TAKEN` if another program listens on that port: the kernel would let
+ * two gateways share the port, and each gateway would silently get half of the requests.
  */
 function freePort({ host, port }: GatewayConfig): Promise<number> {
   return new Promise((resolve, reject) => {
@@ -173,7 +173,7 @@ function freePort({ host, port }: GatewayConfig): Promise<number> {
     probe.once('error', (error) => reject(listenFailure(error, 'Port', place)));
     probe.listen({ host, port, exclusive: true }, () => {
       const { port: found } = probe.address() as AddressInfo;
-      // Immediately, because clients may already try to connect, and these connections are lost.
+      // The probe is closed immediately, because clients may already try to connect, and these connections are lost.
       probe.close(() => resolve(found));
     });
   });

@@ -36,11 +36,11 @@ export interface Authentication extends Verifiers {
 }
 
 /**
- * Creates the parts that all generations share. `currentApp` passes a request to the newest one.
+ * Creates the parts that all generations share. `currentApp` passes a request to the newest generation.
  *
- * Whatever counts open things exists once, and gets new limits when a generation is committed. What is only learned or
- * cached is in a `RefCountedMap`, under the options that it depends on. "What a reload keeps" in
- * docs/reference/gateway.md lists the result.
+ * Each part that counts open requests or connections exists once, and gets new limits when a generation is committed. A
+ * part that only holds learned or cached state is in a `RefCountedMap`, under the options that it depends on. "What a
+ * reload keeps" in docs/reference/gateway.md lists the result.
  */
 export function createSharedParts(
   { config, clock, random, logger, metrics, rotateAfterMs, environment }: GatewayDependencies,
@@ -69,7 +69,7 @@ export function createSharedParts(
     revocations: new ClusterRevocations({ clock, logger }),
     revocationFile: new CurrentRevocationFile(),
     authentications: new RefCountedMap<Promise<Authentication>>((authentication) => {
-      // If it could not be opened, there is nothing to close, and the error was already reported.
+      // If the credentials could not be opened, there is nothing to close, and the error was already reported.
       authentication
         .then(({ close }) => close())
         .catch((error: unknown) => logger.debug({ err: error }, 'could not close the credentials'));

@@ -64,7 +64,7 @@ export function startAdmin(sources: AdminSources): Promise<ListeningServer> {
   });
 }
 
-/** Serves operators and probes. It has no authentication: keep it on loopback. */
+/** Serves operators and probes. This listener has no authentication: keep it on loopback. */
 function createAdminServer(sources: AdminSources): Server {
   const { config, development, status } = sources;
   const router = Router({ caseSensitive: true, strict: true });
@@ -78,7 +78,7 @@ function createAdminServer(sources: AdminSources): Server {
     router.route(path).post(refuseWebPages, handler).all(allowOnly('POST'));
   };
 
-  // Probes and Prometheus call these by any name of the machine.
+  // Probes and Prometheus call these endpoints by any name of the machine.
   get('/healthz', (request, response) => serveHealthWith(sources.files, request, response));
   get('/readyz', async (_, response) => sendReadiness(response, await sources.readiness()));
   get('/metrics', async (_, response) => sendMetrics(response, await sources.metrics()));
@@ -90,7 +90,7 @@ function createAdminServer(sources: AdminSources): Server {
     const purge = parsePurge(new URLSearchParams(url.slice(pathOf(url).length)));
     sendJson(response, 200, { purged: await sources.purge(purge) });
   });
-  // As configured, with defaults filled in.
+  // The routes as configured, with defaults filled in.
   get('/routes', (_, response) => {
     const { routes } = new RouteTable(config.current.gateway, { development });
     sendJson(response, 200, { routes: routes.map((route) => withEarlierNames(shownRoute(route.config))) });
@@ -174,8 +174,8 @@ function withEarlierNames(route: GatewayRouteConfig): object {
 }
 
 /**
- * Whether a `Host` header names the admin listener. The owner of any other name could point it at this machine (DNS
- * rebinding), and read the responses with a page in an operator's browser.
+ * Whether a `Host` header names the admin listener. The owner of any other name could point that name at this machine
+ * (DNS rebinding), and read the responses with a page in an operator's browser.
  */
 function isAdminHost(host: string | undefined, allowed: readonly string[]): boolean {
   const name = hostNameOf(host) ?? '';

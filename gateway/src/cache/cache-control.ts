@@ -3,7 +3,7 @@ import { gatewayCacheHeader } from '@grapevine/shared/contracts/headers.ts';
 
 /** One directive: a token, then optionally `=` and a token or a quoted string (RFC 9111 section 5.2). */
 const directivePattern = /\s*([!#$%&'*+.^`|~\w-]+)(?:=(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*)))?\s*(?:,|$)/y;
-/** Longer times mean "infinite" (RFC 9111 section 1.2.2). This number is exact in every arithmetic. */
+/** Longer times mean "infinite" (RFC 9111 section 1.2.2). The RFC recommends this number for such times. */
 export const longestSeconds = 2 ** 31;
 
 /** Directives by name in lower case. If a name is repeated, the first directive is used. */
@@ -58,7 +58,7 @@ export function requestDirectives({ 'cache-control': text, pragma }: IncomingHtt
 
 const noCache = new CacheDirectives('no-cache');
 
-/** Returns the directives for this cache, and whether they are for this cache only. */
+/** Returns the directives for this cache, and whether these directives are for this cache only. */
 export function responseDirectives(headers: IncomingHttpHeaders): {
   readonly directives: CacheDirectives;
   readonly targeted: boolean;

@@ -11,7 +11,7 @@ export interface CacheableRead extends CacheQuery {
   readonly directives: CacheDirectives;
   /** Whether the request has credentials that were not checked and that the upstream does not get. */
   readonly hasUncheckedCredentials: boolean;
-  /** Sends the request to the upstream with these conditions; `undefined` keeps the client's own. */
+  /** Sends the request to the upstream with these conditions; `undefined` keeps the client's own conditions. */
   fetch(conditions: readonly string[] | undefined): Forwarding;
   readonly client: WaitingClient;
 }

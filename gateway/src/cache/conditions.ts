@@ -81,7 +81,7 @@ const notModifiedNames: ReadonlySet<string> = new Set([
   consistencyHeader,
   'last-modified',
   'link',
-  // Responses with a cookie are not stored, so it was set for this very request.
+  // Responses with a cookie are never stored, so the cookie was set for this very request.
   'set-cookie',
   'vary',
 ]);

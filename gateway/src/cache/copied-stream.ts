@@ -37,7 +37,7 @@ export class CopiedStream implements ResponseStream, ResponseReader {
     this.#source.cancel();
   }
 
-  /** The client has disconnected; the rest is only copied. */
+  /** The client has disconnected; the rest of the body is only copied. */
   continueWithoutClient(): void {
     this.#reader = undefined;
     if (this.#isFlowing) this.#source.resume();
@@ -52,7 +52,7 @@ export class CopiedStream implements ResponseStream, ResponseReader {
       else this.#chunks.push(chunk);
     }
     if (this.#reader !== undefined) return this.#reader.write(chunk);
-    // Neither a client nor the copy needs the rest.
+    // Neither a client nor the copy needs the rest of the body.
     if (this.#settled) this.#source.cancel();
     return !this.#settled;
   }

@@ -1,7 +1,10 @@
 import type { StoredResponse } from './stored-response.ts';
 import { type HeaderReader, type Selection, selects } from './vary.ts';
 
-/** The result for the requests that wait: a response, or the reason why each must send its own request. */
+/**
+ * The result for the requests that wait: a response, or the reason why each of these requests must send its own
+ * request.
+ */
 export type FlightOutcome = StoredResponse | 'unshared' | 'failed';
 
 /** One request to an upstream, whose response is shared with identical requests that arrive meanwhile. */
@@ -41,7 +44,7 @@ export class Flight {
     return this.#waiting;
   }
 
-  /** Calls `listener` when no request waits any more, instead of any earlier listener. */
+  /** Calls `listener` when no request waits any more. It replaces any earlier listener. */
   onAbandoned(listener: () => void): void {
     this.#onAbandoned = listener;
   }
@@ -60,7 +63,7 @@ export class Flight {
 
   /** Resolves to the outcome, or to `late` after the timeout. */
   wait(): Promise<FlightOutcome | 'late'> {
-    // All waiting requests share one timer: the first of them has waited longest.
+    // All waiting requests share one timer: the first request has waited longest.
     this.#timeout ??= new Promise((resolve) => {
       this.#timer = setTimeout(() => resolve('late'), this.#timeoutMs);
     });
@@ -85,7 +88,9 @@ export class Flights {
     this.#byUri.getOrInsert(flight.uri, []).push(flight);
   }
 
-  /** Call it when the flight is settled. Until then, a change of its resource must be able to find the flight. */
+  /**
+   * Call this method when the flight is settled. Until then, a change of its resource must be able to find the flight.
+   */
   delete(flight: Flight): void {
     const left = (this.#byUri.get(flight.uri) ?? []).filter((one) => one !== flight);
     if (left.length === 0) this.#byUri.delete(flight.uri);
@@ -93,8 +98,8 @@ export class Flights {
   }
 
   /**
-   * The resources that `matches` have changed: responses in progress are not stored, and later requests cannot join
-   * them.
+   * Reports that the resources whose URIs pass `matches` have changed. Their responses in progress are not stored, and
+   * later requests cannot join their flights.
    */
   invalidate(matches: (uri: string) => boolean): void {
     for (const uri of this.#byUri.keys()) if (matches(uri)) this.invalidateAt(uri);

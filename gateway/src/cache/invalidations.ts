@@ -2,9 +2,9 @@
 export type NotifyWorkers = (changedUris: readonly string[]) => void;
 
 /**
- * Announces the resources that writes through this worker have changed, so that the other workers remove their
- * responses. The changes of one turn of the event loop go together, because one message per change would slow down
- * publishes.
+ * Announces the resources that writes through this worker have changed, so that the other workers remove the cached
+ * responses of these resources. The changes of one turn of the event loop are sent together, because one message per
+ * change would slow down publishes.
  */
 export class Invalidations {
   readonly #notify: NotifyWorkers;

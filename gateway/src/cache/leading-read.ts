@@ -32,8 +32,8 @@ const uncacheableSeconds = 10;
 const noBytes = Buffer.alloc(0);
 
 /**
- * The request that is sent to the upstream for itself and for all identical requests that wait. It settles their flight
- * and stores the response if that is allowed.
+ * The request that is sent to the upstream for itself and for all identical requests that wait. This read settles their
+ * flight and stores the response if that is allowed.
  */
 export class LeadingRead {
   readonly #parts: CacheParts;
@@ -174,7 +174,7 @@ export class LeadingRead {
 
   #storedResponse(status: number, received: IncomingHttpHeaders, body: Buffer, policy: StoragePolicy): StoredResponse {
     const { uri, route, principal, read } = this.#read;
-    // Many servers echo the request id. It must not be stored, because later requests have other ids.
+    // Many servers echo the request id. The id must not be stored, because later requests have other ids.
     const { [requestIdHeader]: _id, ...headers } = received;
     const selection = selectionOf(variedNames(headers), read);
     const owner = policy.sharing === 'principal' ? principal : undefined;

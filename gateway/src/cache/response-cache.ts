@@ -32,8 +32,8 @@ export interface CacheStatus {
 /** Used for refreshes in the background: the client has already received the stale response. */
 const noClient: WaitingClient = { onSent: () => {}, onFinished: () => {} };
 /**
- * A request joins at most one flight that started before it arrived, and one flight that started later. After that, it
- * is sent by itself.
+ * A request joins at most one flight that started before it arrived, and one flight that started later. After that, the
+ * request is sent to the upstream separately.
  */
 const maxWaits = 2;
 
@@ -71,7 +71,7 @@ export class ResponseCache {
   /**
    * Returns a stored response that can be sent immediately; `uncacheable` when it is known that the response cannot be
    * stored; otherwise undefined, and the caller uses `read`. `refresh` builds the request that replaces a stale
-   * response in the background; undefined if the response to this request cannot do that.
+   * response in the background. It is undefined if the response to this request could not replace the stored response.
    */
   lookUp(
     query: CacheQuery,
@@ -133,7 +133,10 @@ export class ResponseCache {
     for (const uri of changedUris) this.#removeChanged(uri);
   }
 
-  /** Handles the response to a HEAD: removes the stored GET response if it differs (RFC 9111 section 4.3.5). */
+  /**
+   * Handles the response to a HEAD: removes the stored GET response if the two responses differ (RFC 9111 section
+   * 4.3.5).
+   */
   updateFromHead(query: CacheQuery, { status, headers }: Pick<UpstreamResponse, 'status' | 'headers'>): void {
     const stored = this.#store.find(query);
     if (stored === undefined || stored.policy.sharing === 'none' || status !== 200) return;
@@ -194,7 +197,7 @@ export class ResponseCache {
         if (body instanceof CopiedStream) body.continueWithoutClient();
         else if ('cancel' in body) body.cancel();
       },
-      // The next request that needs it will fail in the same way and report the error.
+      // The next request that needs this response will fail in the same way and report the error.
       () => {},
     );
   }
@@ -205,7 +208,7 @@ function namedAddresses(uri: string, { location, 'content-location': contentLoca
   return [location, contentLocation].flatMap((reference) => {
     const url = typeof reference === 'string' ? URL.parse(reference, uri) : null;
     if (url === null || url.origin !== new URL(uri).origin) return [];
-    // Keys have the host as the client wrote it, which a URL parser may change.
+    // Cache keys have the host as the client wrote it, which a URL parser may change.
     return uri.slice(0, uri.indexOf('/', uri.indexOf('//') + 2)) + url.pathname + url.search;
   });
 }

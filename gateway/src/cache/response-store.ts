@@ -18,8 +18,8 @@ export interface CacheQuery {
 }
 
 /**
- * Stored responses per URI. All of them are compared with each request, and a client can create any number by varying a
- * header.
+ * The most stored responses per URI. All responses of a URI are compared with each request, and a client can create any
+ * number of variants by varying a header.
  */
 const maxVariants = 32;
 

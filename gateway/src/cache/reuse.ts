@@ -3,9 +3,11 @@ import type { StoredResponse } from './stored-response.ts';
 
 /**
  * How a stored response can be used for a request:
- * - `fresh`: send it. `accepted`: it is stale, and the client accepts that.
- * - `refresh`: send it stale, and fetch a new one in the background.
- * - `stale`: revalidate it first. `requested`: it is fresh, but the client wants it revalidated.
+ * - `fresh`: send the response.
+ * - `accepted`: the response is stale, and the client accepts that.
+ * - `refresh`: send the stale response, and fetch a new response in the background.
+ * - `stale`: revalidate the response first.
+ * - `requested`: the response is fresh, but the client wants it revalidated.
  */
 export type Reuse = 'fresh' | 'accepted' | 'refresh' | 'stale' | 'requested';
 

@@ -6,7 +6,7 @@ import type { Sharing, StoragePolicy } from './stored-response.ts';
 /**
  * Statuses that may be stored: the statuses that HTTP defines as cacheable, and redirects with explicit directives. 206
  * is only a part of a response. Other errors are often caused by request headers that are not part of the key: storing
- * them would let one client block a page for all others ("cache-poisoned denial of service").
+ * these errors would let one client block a page for all other clients ("cache-poisoned denial of service").
  */
 const storable = new Set([200, 203, 204, 300, 301, 302, 303, 307, 308, 404, 410]);
 /** The statuses that may be stored without explicit directives (RFC 9110 section 15.1). */
@@ -69,10 +69,11 @@ function sharingOf(
   // Every status that reaches this line is understood (RFC 9111 section 5.2.2.3).
   const noStore = directives.has('no-store') && !(directives.has('must-understand') && storable.has(status));
   if (noStore || directives.has('private') || headers.vary?.includes('*') === true) return 'none';
-  // A cookie is meant for one caller. The RFC would allow storing it, which is hardly ever intended.
+  // A cookie is meant for one caller. The RFC would allow storing the response, which is hardly ever intended.
   if (headers['set-cookie'] !== undefined) return 'none';
   if (!authenticated || directives.has('public') || directives.has('s-maxage')) return 'all';
-  // The RFC would allow sharing it with all callers, but services that send this directive rarely intend that.
+  // The RFC would allow sharing the response with all callers, but services that send this directive rarely intend
+  // that.
   return directives.has('must-revalidate') ? 'principal' : 'none';
 }
 

@@ -8,7 +8,7 @@ export type Sharing = 'all' | 'principal' | 'none';
 /** What the headers of a response say about storing it. */
 export interface StoragePolicy {
   readonly sharing: Sharing;
-  /** How long it is fresh, in seconds from age 0. */
+  /** How long the response is fresh, in seconds from age 0. */
   readonly lifetimeSeconds: number;
   /** The age of the response when it arrived, in seconds. */
   readonly initialAgeSeconds: number;
@@ -16,7 +16,7 @@ export interface StoragePolicy {
   readonly mustValidate: boolean;
   /** Must never be sent stale, whatever the client accepts. */
   readonly neverStale: boolean;
-  /** Whether a client can accept it stale for longer than the upstream allows. */
+  /** Whether a client can accept the stale response for longer than the upstream allows. */
   readonly clientMayExtend: boolean;
   /**
    * For how many seconds a stale response may still be sent: while a new response is fetched, and when the upstream
@@ -37,7 +37,7 @@ export interface ResponseKey {
   readonly uri: string;
   /** Two routes can send different requests for the same URI. */
   readonly route: string;
-  /** The only principal that may get it; undefined if all may. */
+  /** The only principal that may get the response; undefined if all callers may. */
   readonly principal: string | undefined;
   readonly selection: Selection;
 }
@@ -72,7 +72,7 @@ export class StoredResponse extends ListEntry {
     return this.policy.initialAgeSeconds + (nowMs - this.storedMs) / 1_000;
   }
 
-  /** How much longer it is fresh, in seconds; negative when it is stale. */
+  /** How much longer the response is fresh, in seconds; negative when it is stale. */
   leftSeconds(nowMs: number): number {
     return this.policy.lifetimeSeconds - this.ageSeconds(nowMs);
   }

@@ -7,7 +7,9 @@ import { forwardedHeaders } from '../upstreams/forwarding/forwarded-headers.ts';
 /** Names and values of the request headers that selected a response (RFC 9111 section 4.1). */
 export type Selection = readonly (readonly [name: string, value: string])[];
 
-/** Returns a text that is equal for requests if the upstream gets the same value of this header. */
+/**
+ * Returns a text that is the same for two requests if the upstream would get the same value of this header with both.
+ */
 export type HeaderReader = (name: string) => string;
 
 /** Returns the names in `Vary`, in lower case and without duplicates. */
@@ -26,8 +28,9 @@ export function selects(selection: Selection, read: HeaderReader): boolean {
 }
 
 /**
- * Returns a reader for the headers with which a request is forwarded. For headers that the gateway itself sets, it
- * returns the gateway's values: the client's are never forwarded. Credentials are represented by their principal.
+ * Returns a reader for the headers with which a request is forwarded. For headers that the gateway itself sets, the
+ * reader returns the gateway's values: the client's values are never forwarded. Credentials are represented by their
+ * principal.
  */
 export function forwardedHeaderReader({ headers, context }: EdgeRequest): HeaderReader {
   let lines: readonly string[] | undefined;
@@ -70,8 +73,8 @@ function principalText({ subject, scopes, ownScopes = [] }: Caller): string {
 
 /**
  * Returns the list members of the header `name` in `lines`, each after a comma: `gzip, br` becomes `,gzip,br`. So only
- * a missing header gives an empty text. White space around members is insignificant, but white space inside them is not
- * (RFC 9110 section 5.6.1).
+ * a missing header gives an empty text. White space around members is insignificant, but white space inside a member is
+ * not (RFC 9110 section 5.6.1).
  */
 function normalized(name: string, lines: readonly string[]): string {
   let text = '';

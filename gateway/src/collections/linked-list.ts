@@ -9,7 +9,7 @@ export class ListEntry {
 /**
  * A doubly linked list in insertion order. Adding and deleting change only the neighbours.
  *
- * A Set has the same operations, but when entries are added and deleted constantly it is rebuilt every few dozen
+ * A Set has the same operations, but when entries are added and deleted constantly a Set is rebuilt every few dozen
  * operations. Its abandoned tables, once in the old generation, retain all their entries until the next full
  * collection: with a Set of open requests, garbage collection took a fifth of the gateway's time.
  */
@@ -47,7 +47,7 @@ export class LinkedList<Entry extends ListEntry> {
     this.#size--;
   }
 
-  /** The entry being visited may be deleted during the iteration, but no others. */
+  /** The entry being visited may be deleted during the iteration, but no other entry. */
   *[Symbol.iterator](): Iterator<Entry> {
     let entry = this.#head.next;
     while (entry !== undefined && entry !== this.#head) {

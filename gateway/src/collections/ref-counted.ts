@@ -20,7 +20,7 @@ export class RefCountedMap<Value> {
     this.#close = close;
   }
 
-  /** Returns a reference to the value with this key, which `make` creates if there is none. */
+  /** Returns a reference to the value with this key, which `make` creates if the key has no value. */
   acquire(key: string, make: () => Value): Reference<Value> {
     const entry = this.#entries.getOrInsertComputed(key, () => ({ value: make(), references: 0 }));
     entry.references++;

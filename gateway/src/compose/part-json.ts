@@ -31,7 +31,7 @@ const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
  * Returns the JSON text of a successful response as it was sent: serializing it again would round large numbers. Throws
- * the error that another response stands for, and `UPSTREAM_FAILED` for a body that is not JSON.
+ * the error that an unsuccessful response stands for, and `UPSTREAM_FAILED` for a body that is not JSON.
  */
 export async function partJson(received: ReceivedPart, maxBytes: number): Promise<string> {
   const { status, headers } = received;

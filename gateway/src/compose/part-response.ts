@@ -14,7 +14,7 @@ export interface ReceivedPart {
 
 const jsonType = /^application\/(?:[\w.-]+\+)?json\s*(?:;|$)/i;
 
-/** Stands in for the client's connection for a part, and collects what the steps write. */
+/** Takes the role of the client's connection in the request for a part, and collects what the steps write. */
 export class PartResponse extends EventEmitter implements EdgeResponse {
   statusCode = 200;
   headersSent = false;

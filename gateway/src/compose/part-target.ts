@@ -23,9 +23,9 @@ export function parametersOf(pattern: string, target: string): Parameters {
 }
 
 /**
- * Fills in a part's path and query. Values are percent-encoded, so each stays within its segment or query parameter. A
- * query parameter without its value is left out, and a parameter with several values is repeated. Throws `BAD_REQUEST`
- * for a value that the path cannot take.
+ * Fills in a part's path and query. Values are percent-encoded, so each value stays within its segment or query
+ * parameter. A query parameter without its value is left out, and a parameter with several values is repeated. Throws
+ * `BAD_REQUEST` for a value that the path cannot take.
  */
 export function partTarget(template: string, parameters: Parameters): string {
   const [path = '', query] = template.split('?');

@@ -17,8 +17,8 @@ export interface ClientMessage {
 }
 
 /**
- * Decodes the first few frames of a WebSocket client, one message at a time. `ws` cannot do that: it never gives a
- * connection back, with the bytes that follow a message.
+ * Decodes the first few frames of a WebSocket client, one message at a time. `ws` cannot do that: it never releases a
+ * connection together with the bytes that follow a message.
  */
 export class ClientFrames {
   /** The bytes after the last message that `next` has returned. */

@@ -6,8 +6,8 @@ import { maxShortPayload, opcodes, serverFrame } from './client-frames.ts';
 import { lingeringClose } from './linger.ts';
 
 /**
- * Close codes of `graphql-transport-ws` (PROTOCOL.md of graphql-ws). Its clients give up only after `badRequest`. After
- * `forbidden`, they ask for `connectionParams` again, which may then have a new token.
+ * Close codes of `graphql-transport-ws` (PROTOCOL.md of graphql-ws). The protocol's clients give up only after
+ * `badRequest`. After `forbidden`, these clients ask for `connectionParams` again, which may then have a new token.
  */
 const badRequest = 4400;
 const forbidden = 4403;

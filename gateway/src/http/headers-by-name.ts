@@ -1,4 +1,7 @@
-/** Inherits nothing, because a header can be called `constructor`. V8 handles it faster than `Object.create(null)`. */
+/**
+ * An object that inherits nothing, because a header can be called `constructor`. V8 handles this class faster than
+ * `Object.create(null)`.
+ */
 class Headers {
   [name: string]: string | string[];
 }

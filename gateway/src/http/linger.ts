@@ -13,7 +13,8 @@ const maxTicks = 60;
 /**
  * Writes the last bytes to a connection and closes it. Data that still arrives is discarded until the peer closes too,
  * pauses, or has sent for too long (RFC 9112 section 9.6). Unread bytes would reset the connection, and the client
- * could lose the response. If the peer `mayBeBehind` by megabytes, a pause does not show that it has read everything.
+ * could lose the response. `mayBeBehind` says that the peer may still have megabytes to read, so a pause does not show
+ * that the peer has read everything.
  */
 export function lingeringClose(socket: Duplex, lastBytes?: string | Uint8Array, mayBeBehind = false): void {
   if (socket.destroyed) return;

@@ -9,8 +9,8 @@ const maxTicks = 300;
 
 /**
  * Discards the rest of a request whose response was sent early, and calls `close` once the client has stopped sending.
- * Many clients can read the response only if they can send until then. Other clients, such as Go's, do not send the
- * rest after an error, and wait for the end of the response.
+ * Many clients can read the response only if they can finish sending first. Other clients, such as Go's, do not send
+ * the rest after an error, and wait for the end of the response.
  */
 export function afterUpload(stream: Readable, close: () => void): void {
   let ticks = 0;

@@ -10,7 +10,10 @@ import { type EdgeServer, maxHeaderBytes } from './protocol-errors.ts';
 import type { EdgeCertificates } from './tls/gateway-certificates.ts';
 import { isWebSocketUpgrade } from './upgrades.ts';
 
-/** Idle timeout while many connections are open. Longer than the idle timeout of browsers, so that they close first. */
+/**
+ * Idle timeout while many connections are open. Longer than the idle timeout of browsers, so that the browsers close
+ * first.
+ */
 const crowdedIdleMs = 75_000;
 /**
  * Share of the maximum number of connections from which the shorter idle timeout applies, to keep the rest free for new
@@ -27,7 +30,7 @@ const handshakeMs = 10_000;
 
 /**
  * Creates the server for clients, without listening: HTTPS if there are certificates, else HTTP. `http2` gets the
- * connections of clients that speak HTTP/2; without it, the server speaks only HTTP/1.1.
+ * connections of clients that speak HTTP/2; without `http2`, the server speaks only HTTP/1.1.
  */
 export function createEdgeServer(
   app: EdgeApp,
@@ -42,7 +45,7 @@ export function createEdgeServer(
       maxHeaderSize: maxHeaderBytes,
       connectionsCheckingInterval: Math.min(slowSenderCheckMs, config.requestTimeoutMs),
       keepAliveTimeout: config.idleConnectionMs,
-      // Detects clients that vanished while a stream to them is idle.
+      // Detects clients that vanished while a stream to such a client is idle.
       keepAlive: true,
       noDelay: true,
       // Node's own response to a missing Host has no body; the step `wellFormed` sends a problem document.

@@ -15,7 +15,7 @@ const challengePath = /^\/\.well-known\/acme-challenge\/([\w-]{22,256})$/;
 const timeouts = { requestTimeout: 5_000, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
 
 export interface HttpPort {
-  /** Applies the domains of another configuration. */
+  /** Applies the domains of a new configuration. */
   configure(next: GatewayConfig): void;
 }
 
@@ -45,14 +45,17 @@ export async function openHttpPort(
   return { configure };
 }
 
-/** The response to a challenge depends only on the account (RFC 8555 section 8.1), so any gateway can give it. */
+/**
+ * The response to a challenge depends only on the account (RFC 8555 section 8.1), so any gateway can send that
+ * response.
+ */
 function respond(httpsPort: number, thumbprint: string | undefined): RequestListener {
   return ({ url = '', headers: { host } }, response) => {
     const token = challengePath.exec(url)?.[1];
     if (token !== undefined && thumbprint !== undefined) {
       return void response.writeHead(200, { 'content-type': 'text/plain' }).end(`${token}.${thumbprint}`);
     }
-    // A client that came to port 80 finds HTTPS at 443, also where both are mapped to other ports.
+    // A client that came to port 80 finds HTTPS at 443, even where both ports are mapped to other ports.
     const port = /:(?!80$)\d+$/.test(host ?? '') ? httpsPort : 443;
     const target = host !== undefined && url.startsWith('/') && URL.parse(`https://${hostNameOf(host)}:${port}${url}`);
     response.writeHead(target ? 308 : 400, target ? { location: target.href } : {}).end();

@@ -9,7 +9,7 @@ import { afterUpload } from './after-upload.ts';
 /** A request by HTTP/1.1 or 1.0. */
 export class Http1Request extends IncomingMessage implements EdgeRequest {
   readonly context = new RequestContext();
-  // The server sets both before the request is passed on.
+  // The server sets `method` and `url` before the request is passed on.
   declare method: string;
   declare url: string;
 
@@ -25,7 +25,7 @@ export class Http1Request extends IncomingMessage implements EdgeRequest {
 export class Http1Response extends ServerResponse<Http1Request> implements EdgeResponse {
   constructor(request: Http1Request) {
     super(request);
-    // Emitted once. `once` would allocate an extra function for every response.
+    // The event is emitted only once anyway. `once` would allocate an extra function for every response.
     this.on('close', finishRequest);
   }
 
@@ -33,7 +33,7 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
     return this.req.socket.bytesWritten;
   }
 
-  // Node calls it for every response, with one of several lists of arguments.
+  // Node calls this method for every response, with one of several lists of arguments.
   override writeHead(...head: unknown[]): this {
     if (!this.req.complete) prepareEarlyResponse(this.req, this);
     // Node would keep the reason phrase of a head that it has rejected.
@@ -69,8 +69,8 @@ function finishRequest(this: Http1Response): void {
 }
 
 /**
- * Lets the client receive a response although its request has not arrived completely. Call it before the head of the
- * response is written.
+ * Lets the client receive a response although its request has not arrived completely. Call this function before the
+ * head of the response is written.
  */
 function prepareEarlyResponse(request: EdgeRequest, response: Pick<ServerResponse, 'shouldKeepAlive'>): void {
   if (!request.hasOpenBody && announcedBytes(request) === 0) return;
@@ -78,7 +78,7 @@ function prepareEarlyResponse(request: EdgeRequest, response: Pick<ServerRespons
   // After the body of a request with `Upgrade`, Node's parser drops the next request if both arrive together.
   if (headers.upgrade !== undefined) response.shouldKeepAlive = false;
   // Node calls `destroySoon` after the last response. The original method closes the connection with unread data, which
-  // resets it.
+  // resets the connection.
   socket.destroySoon = () => {
     const close = (): void => {
       if (socket.destroyed) return;

@@ -21,7 +21,7 @@ export type EdgeServer = Server<typeof Http1Request, typeof Http1Response>;
 /**
  * Responds to errors that Node reports outside the request handler: invalid syntax, headers that are too large, senders
  * that are too slow, and CONNECT. The client gets a problem document and the connection is closed. If a response has
- * already started, the connection is closed without one.
+ * already started, the connection is closed without a problem document.
  */
 export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining, logger: Logger): void {
   const refused = new WeakSet<Duplex>();
@@ -31,7 +31,7 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     refused.add(socket);
     // The client has only gone away.
     if (error.code === 'ECONNRESET') return void socket.destroy();
-    // Clients open connections in advance, and would take an error for the response to their first request.
+    // Clients open connections in advance, and would mistake an error for the response to their first request.
     if (socket instanceof Socket && socket.bytesRead === 0) return void socket.destroy();
     const problem = errorFor(error);
     const current = pipelining.latest(socket);
@@ -84,7 +84,8 @@ function sendError(socket: Duplex, error: GrapevineError): void {
   const body = JSON.stringify(problemOf(error));
   const headers = { ...problemHeaders(error), 'content-length': Buffer.byteLength(body), connection: 'close' };
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
-  // If the parser got the rest of a late request, it would be executed although its client has an error.
+  // If the parser got the rest of a late request, that request would be executed although its client has received an
+  // error.
   socket.removeAllListeners('data');
   lingeringClose(socket, `HTTP/1.1 ${error.status} ${STATUS_CODES[error.status]}\r\n${lines.join('')}\r\n${body}`);
 }

@@ -13,8 +13,8 @@ export function isWebSocketUpgrade({ method, httpVersion, headers }: IncomingMes
 }
 
 /**
- * Passes upgrade requests through the same steps as all others; Node reports them separately, with a bare socket. If a
- * step rejects the upgrade, the client gets a response and the connection closes.
+ * Passes upgrade requests through the same steps as all other requests; Node reports upgrade requests separately, with
+ * a bare socket. If a step rejects the upgrade, the client gets a response and the connection closes.
  */
 export function handleUpgrades(server: EdgeServer, app: EdgeApp): void {
   server.on('upgrade', (request: Http1Request, socket: Duplex, head: Buffer) => {
@@ -29,8 +29,8 @@ export function handleUpgrades(server: EdgeServer, app: EdgeApp): void {
     }
     if (head.length > 0) socket.unshift(head);
     response.shouldKeepAlive = false;
-    // After an upgrade, the server no longer passes `drain` on to the response. A long refusal would wait for it for
-    // ever.
+    // After an upgrade, the server no longer passes `drain` on to the response. A long refusal would wait for that
+    // event for ever.
     request.socket.on('drain', () => response.emit('drain'));
     response.once('finish', () => lingeringClose(socket));
     request.context.upgrade = socket;

@@ -154,7 +154,7 @@ export function exposeUpstreams(registry: Registry, status: () => readonly Upstr
   });
 }
 
-/** Exposes the routes, for the console. Hosts and headers are left out: they can name other cells or contain keys. */
+/** Exposes the routes, for the console. Hosts and headers are left out: these can name other cells or contain keys. */
 export function exposeRoutes(registry: Registry, routes: () => readonly Route[]): void {
   exposeGauge(registry, {
     name: 'grapevine_gateway_route_info',

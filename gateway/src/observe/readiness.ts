@@ -6,7 +6,8 @@ import type { UpstreamStatus } from '../upstreams/choice/upstream-pool.ts';
 export interface ClusterReadiness {
   /**
    * - `starting`: no worker runs, or the revocations are not loaded.
-   * - `distrusted`: every instance of a BFF rejects this gateway's identity, or has a certificate that it rejects.
+   * - `distrusted`: every instance of a BFF rejects this gateway's identity, or has a certificate that the gateway
+   *   rejects.
    * - `unreachable`: no BFF of a cell passes its health checks.
    */
   readonly status: 'ready' | 'starting' | 'draining' | 'distrusted' | 'unreachable';
@@ -17,15 +18,16 @@ export interface ClusterReadiness {
 export interface Readiness extends Omit<ClusterReadiness, 'status'> {
   /** `uncertified`: the gateway has no valid certificate at all. */
   readonly status: ClusterReadiness['status'] | 'uncertified';
-  /** Absent if there are none. */
+  /** Absent if every domain has a certificate. */
   readonly domainsWithoutCertificate?: readonly string[];
   /** By name; absent without cells. */
   readonly cells?: Readonly<Record<string, ClusterReadiness>>;
 }
 
 /**
- * Returns whether a running gateway can serve its clients. The operator's own services play no part: each affects only
- * its routes. One certificate is enough, because a domain that fails its challenges does so at all gateways.
+ * Returns whether a running gateway can serve its clients. The operator's own services play no part: each of these
+ * services affects only its routes. One certificate is enough, because a domain that fails its challenges does so at
+ * all gateways.
  */
 export function readinessOf(
   upstreams: readonly UpstreamStatus[],
@@ -66,8 +68,8 @@ function cellReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolea
 }
 
 /**
- * If one instance distrusts the gateway, requests go to the other instances. If all instances of a BFF do, the fault
- * may be this gateway's, and other gateways can serve the clients.
+ * If one instance distrusts the gateway, requests go to the other instances. If all instances of a BFF distrust it, the
+ * fault may be this gateway's, and other gateways can serve the clients.
  */
 function clusterReadiness(bffs: readonly UpstreamStatus[], lacksRevocations: boolean): ClusterReadiness {
   for (const { name, instances, mayBeOwnService } of bffs) {

@@ -41,7 +41,7 @@ function namesOf(list: readonly unknown[]): readonly string[] | undefined {
   return isNamed && new Set(names).size === names.length ? (names as string[]) : undefined;
 }
 
-/** Reports a list with a new order: the first matching route wins, so their order matters. */
+/** Reports a list with a new order: the first matching route wins, so the order of routes matters. */
 function changedOrder(path: string, before: unknown, after: unknown): readonly ConfigChange[] {
   if (!Array.isArray(before) || !Array.isArray(after)) return [];
   const left = namesOf(before) ?? [];

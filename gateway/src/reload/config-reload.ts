@@ -205,8 +205,9 @@ function problemsOf(error: unknown): readonly ConfigProblem[] {
 
 /**
  * Returns why the issuers in `next` cannot be applied. Revocations, bans and authors name principals, so users would
- * escape them if a reload renamed their principals. `known` has every issuer since the start, with its latest rules. So
- * removing an issuer and adding it again can neither rename its principals nor drop its required claims.
+ * escape revocations and bans if a reload renamed their principals. `known` has every issuer since the start, with its
+ * latest rules. So removing an issuer and adding it again can neither rename its principals nor drop its required
+ * claims.
  */
 function changedIssuers(known: Issuers, next: Issuers, { options }: WrittenConfig): readonly ConfigProblem[] {
   return [...next].flatMap(([iss, issuer]) => {

@@ -63,6 +63,6 @@ export class Generation {
 export interface PreparedChange {
   /** Uses the new configuration for every request that starts from now on. */
   commit(): void;
-  /** Releases its resources. */
+  /** Releases the resources of the new configuration. */
   abort(): void;
 }

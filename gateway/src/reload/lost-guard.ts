@@ -6,7 +6,7 @@ import type { Route } from '@grapevine/shared/routes/route.ts';
 import type { Match } from '@grapevine/shared/routes/route-table.ts';
 import type { Check } from '@grapevine/shared/routes/verdict.ts';
 
-/** What a request has to pass. If it is refused whoever sends it, `checks` has only the refusing route. */
+/** What a request has to pass. If the request is refused for every caller, `checks` has only the refusing route. */
 export interface Access {
   readonly isRefused: boolean;
   readonly checks: readonly Check[];

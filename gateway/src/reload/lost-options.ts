@@ -51,7 +51,7 @@ export function lostOptions(
     return [{ place: 'configuration', message: 'the file is empty, but contained options before' }];
   }
   const isCutOff = next.text.length < before.text.length && before.text.startsWith(next.text);
-  // The BFFs of cells replace the BFFs in `gateway.upstreams`, and a standalone gateway has none.
+  // The BFFs of cells replace the BFFs in `gateway.upstreams`, and a standalone gateway has no BFFs.
   const lacksBffs = isSet(next.options, 'gateway.cells') || before.config?.gateway.standalone === true;
   const options = lacksBffs ? guarded.filter((one) => !one.startsWith('gateway.upstreams.')) : guarded;
   const problems = changes.flatMap((change) => {
@@ -70,7 +70,8 @@ export function lostOptions(
 
 /**
  * Whether the option only has to stay in the file, while its members may go. That holds for options from which entries
- * may be removed. It also holds for an upstream that is not added or removed, because its forms have different members.
+ * may be removed. It also holds for an upstream that is not added or removed, because the ways to write an upstream
+ * have different members.
  */
 function onlyHasToExist(option: string, { before, after }: ConfigChange): boolean {
   if (option.startsWith('gateway.upstreams.')) return before === undefined || after === undefined;

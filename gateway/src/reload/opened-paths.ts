@@ -104,8 +104,8 @@ class Comparison {
     const earlier = this.#byPlainRequest(route, sample) ?? this.#bySameRoute(route, sample);
     if (earlier !== undefined) return lostGuard(earlier, now);
 
-    // The route is a new way to this path. The route opens nothing if an earlier way to the path demanded no more than
-    // this route does.
+    // The route now leads to this path, and did not before. The route opens nothing if an earlier way to the path
+    // demanded no more than this route does.
     const isGuarded =
       guard.protectedMethods.has(sample.method) && guard.appliesAt(sample.headers.host, judge.entry.reach);
     const guardRoute = this.#before.routes.find(({ config }) => config === guard.route);

@@ -16,7 +16,7 @@ import type { Route } from '@grapevine/shared/routes/route.ts';
 /** A request that stands for all requests with its method and host within `pattern`. */
 export interface Sample {
   readonly pattern: PathPattern;
-  /** One path of `pattern`. Both are paths of the upstream. */
+  /** One path of `pattern`. `pattern` and `path` are both paths of the upstream. */
   readonly path: PathPattern;
   /** The client's path. Undefined if only another spelling leads to `path`, as `/users/ada%2Forders` does. */
   readonly url: string | undefined;

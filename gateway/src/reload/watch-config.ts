@@ -4,7 +4,10 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import type { ConfigReload } from './config-reload.ts';
 
-/** Milliseconds between two tries of a valid file that could not be applied. Each opens all that the file adds. */
+/**
+ * Milliseconds between two tries of a valid file that could not be applied. Each try opens everything that the file
+ * adds.
+ */
 const defaultReviewMs = 10_000;
 
 /** Reloads the configuration when its file has changed and the write is complete. */

@@ -5,10 +5,10 @@ export type Claims = Readonly<Record<string, unknown>>;
 
 /** An authenticated caller. */
 export interface Caller extends Identity {
-  /** Scopes for the operator's own services. BFFs never get them. */
+  /** Scopes for the operator's own services. BFFs never get these scopes. */
   readonly ownScopes?: readonly string[];
-  /** The verified claims of its token. API keys have none. */
+  /** The verified claims of the caller's token. API keys have no claims. */
   readonly claims?: Claims;
-  /** The only cell in which its credential is valid; undefined without cells. */
+  /** The only cell in which the caller's credential is valid; undefined without cells. */
   readonly cell?: string | undefined;
 }

@@ -6,7 +6,7 @@ export interface Cell {
   readonly name: string;
   /** The host names that serve only this cell; they may begin with `*.`. */
   readonly hosts: readonly string[];
-  /** The names of its upstreams in the pool, by their names in routes. */
+  /** The names of the cell's upstreams in the pool, by their names in routes. */
   readonly upstreams: ReadonlyMap<string, string>;
   /** Maximum number of open requests in this process, not counting streams. */
   readonly maxInFlight: number;

@@ -20,7 +20,7 @@ export interface Revocable {
   readonly cell?: string | undefined;
 }
 
-/** A caller whose credential was verified, and what can end that credential. */
+/** A caller whose credential was verified, with the ids under which that credential can be revoked, and its expiry. */
 export interface Proof {
   readonly identity: Caller;
   readonly revocable: Revocable;
@@ -33,9 +33,9 @@ export interface ApiKey {
   readonly id: string;
   readonly hash: Uint8Array;
   readonly identity: Caller;
-  /** As in the file, where it may be a value that stands for a cell. */
+  /** The key's cell as written in the file: the name of a cell, or a value that maps to a cell. */
   readonly cell?: string | undefined;
-  /** Replaces the rate of its principal. */
+  /** Replaces the rate of the key's principal. */
   readonly rate: Rate | undefined;
   /** First wall-clock millisecond at which the key is no longer valid. */
   readonly expiresMs: number;
@@ -53,7 +53,7 @@ export interface Session {
   readonly identity: Caller & { readonly ownScopes: readonly string[]; readonly claims: Claims };
   /** Stands for the principal in headers and subprotocols, which allow few characters. */
   readonly tag: string;
-  /** The key that has opened its cookie. */
+  /** The key that has decrypted the session's cookie. */
   readonly key: Uint8Array;
 }
 
@@ -76,6 +76,9 @@ export interface WatchedStream {
   readonly credential: Credential;
   /** The caller when the stream began. */
   readonly identity: Caller;
-  /** `refusal`: the error that a new request with the credential would get, unless it has only lost a scope. */
+  /**
+   * `refusal`: the error that a new request with the credential would get, or undefined if the credential has only lost
+   * a scope.
+   */
   readonly endStream: (refusal?: GrapevineError) => void;
 }

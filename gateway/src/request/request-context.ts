@@ -35,9 +35,9 @@ export class RequestContext {
   /** The scheme that the client used, as far as the gateway or a trusted proxy knows. */
   scheme: 'http' | 'https' = 'http';
   /**
-   * Headers for every response to this request, as alternating names in lower case and values. They stay in one list
-   * until the head is written: Node sends such a list unchanged, whereas headers that are set one by one are checked
-   * and copied twice.
+   * Headers for every response to this request, as alternating names in lower case and values. The headers stay in one
+   * list until the head is written: Node sends such a list unchanged, whereas headers that are set one by one are
+   * checked and copied twice.
    */
   readonly responseHeaders: string[] = [];
   route: Route | undefined = undefined;
@@ -45,21 +45,24 @@ export class RequestContext {
   verdict: Verdict | undefined = undefined;
   /** The routes that guard the request, also if a guard has refused the request before there was a verdict. */
   guardNames: readonly string[] | undefined = undefined;
-  /** Whether this is a preflight request that the upstream responds to. Browsers send these without credentials. */
+  /**
+   * Whether this is a preflight request that the upstream responds to. Browsers send preflight requests without
+   * credentials.
+   */
   isPreflight = false;
   identity: Caller | undefined = undefined;
-  /** `identity`, with what can end its credential. */
+  /** `identity`, with the ids under which its credential can be revoked, and the credential's expiry. */
   proof: Proof | undefined = undefined;
   /** The cluster that gets the request, if there are several. */
   cell: Cell | undefined = undefined;
-  /** The caller's credential, and the watch that ends a stream when it becomes invalid. */
+  /** The caller's credential, and the watch that ends a stream when the credential becomes invalid. */
   credential: Credential | undefined = undefined;
   streams: { watch(stream: WatchedStream): () => void } | undefined = undefined;
   /** The API key that proved `identity`, if there was one. */
   apiKey: ApiKey | undefined = undefined;
   /** The `copyHeaders` of forward auth, including headers without a value. Undefined unless a service was asked. */
   copiedHeaders: ReadonlyMap<string, string | string[] | undefined> | undefined = undefined;
-  /** The lines of `Set-Cookie` from the services of forward auth. They are also among the `responseHeaders`. */
+  /** The lines of `Set-Cookie` from the services of forward auth. These lines are also among the `responseHeaders`. */
   refreshedCookies: readonly string[] | undefined = undefined;
   /** For a part: the client's request on the composed route. */
   composed: RequestContext | undefined = undefined;
@@ -82,10 +85,10 @@ export class RequestContext {
   readonly onResponse: ((response: { readonly status: number; readonly headers: IncomingHttpHeaders }) => void)[] = [];
   /**
    * Charges the caller's rate limit with bytes that were not announced: the bytes of a streamed body or of a WebSocket.
-   * Rejects with `RATE_LIMITED`. Undefined if they are free.
+   * Rejects with `RATE_LIMITED`. Undefined if these bytes are not charged.
    */
   chargeBytes: ((context: RequestContext, bytes: number) => Promise<void> | undefined) | undefined = undefined;
-  /** Bytes that do not yet make up a request. */
+  /** Bytes that were not charged yet, because they are fewer than the bytes that cost one request. */
   unchargedBytes = 0;
   /** The cost that the upstream reported. */
   cost = 0;
@@ -132,7 +135,7 @@ export class RequestContext {
 
   /**
    * Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is
-   * checked until it has ended.
+   * checked until the stream has ended.
    */
   beginStream(endStream: WatchedStream['endStream']): void {
     this.endStream = endStream;
@@ -193,7 +196,7 @@ export interface EdgeResponse {
   shouldKeepAlive: boolean;
   /** `headers` alternate between names and values. */
   writeInformation(status: number, headers: string[]): unknown;
-  /** Throws if HTTP does not allow one of the headers. A list of them alternates between names and values. */
+  /** Throws if HTTP does not allow one of the headers. A list of headers alternates between names and values. */
   writeHead(status: number, headers: string[] | Record<string, string>): EdgeResponse;
   /** Sends the head without waiting for the body. */
   flushHeaders(): void;
@@ -209,7 +212,7 @@ export interface EdgeResponse {
 }
 
 /**
- * Express middleware for one aspect of a request: it calls `next`, sends a response, or throws the error for the
+ * Express middleware for one aspect of a request: the step calls `next`, sends a response, or throws the error for the
  * client. A step that has waited calls `next` only if the request is not `finished`: what later steps count would never
  * be released. `pipeline.ts` lists all steps.
  */

@@ -4,7 +4,8 @@ import type { RequestContext } from '../request/request-context.ts';
 
 /**
  * Status codes of gRPC by the HTTP status of an error. A path without a route is a method that does not exist. A
- * service that does not respond is unavailable; clients notice themselves when the deadline of a call is over.
+ * service that does not respond is reported as unavailable, because clients notice by themselves when the deadline of a
+ * call is over.
  */
 const grpcStatuses: Readonly<Record<number, number>> = {
   400: 3,

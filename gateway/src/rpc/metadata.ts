@@ -5,8 +5,8 @@ import type { EdgeRequest } from '../request/request-context.ts';
 
 /**
  * Returns the headers of a call with a list for repeated metadata, which Node has joined. Binary values are also split
- * where the client has joined them: the C core of gRPC closes its connection, which other callers share, when a binary
- * value contains a comma.
+ * where the client has joined the values: the C core of gRPC closes its connection, which other callers share, when a
+ * binary value contains a comma.
  */
 export function withSeparateLines({ headers, rawHeaders }: EdgeRequest): IncomingHttpHeaders {
   const separate = { ...headers };

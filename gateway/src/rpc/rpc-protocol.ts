@@ -29,7 +29,9 @@ export function hasRpcMessages(headers: IncomingHttpHeaders): boolean {
 /** Milliseconds of each unit of `grpc-timeout`. */
 const units: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 
-/** Returns how long the client waits for the end of its call, in milliseconds; undefined if it does not say. */
+/**
+ * Returns how long the client waits for the end of its call, in milliseconds; undefined if the client sends no timeout.
+ */
 export function callTimeoutMs(headers: IncomingHttpHeaders): number | undefined {
   const { 'grpc-timeout': grpc, 'connect-timeout-ms': connect } = headers;
   if (typeof connect === 'string' && /^\d{1,10}$/.test(connect)) return Number(connect);

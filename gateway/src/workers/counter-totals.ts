@@ -3,7 +3,7 @@ import type { MetricsAsJson } from './report.ts';
 /** One series, as the Prometheus client prints it. */
 interface Series {
   readonly labels: object;
-  /** For a histogram: which of its parts. */
+  /** For a histogram, the part that this series is: a bucket, the sum or the count. */
   readonly metricName?: string;
   readonly value: number;
 }
@@ -19,9 +19,9 @@ export function isCumulative({ type }: MetricsAsJson[number]): boolean {
 }
 
 /**
- * Adds up the counters of all workers, so that they never decrease: Prometheus would treat that as a restart and count
- * everything twice. Each report adds the increase since the worker's last report. Counts of workers that have ended
- * stay.
+ * Adds up the counters of all workers, so that the totals never decrease: Prometheus would treat that as a restart and
+ * count everything twice. Each report adds the increase since the worker's last report. Counts of workers that have
+ * ended stay.
  */
 export class CounterTotals<Worker> {
   /** By name. */
@@ -65,7 +65,10 @@ export class CounterTotals<Worker> {
     });
   }
 
-  /** Workers remove series of upstream instances that no longer exist. Keeping them would use more and more memory. */
+  /**
+   * Workers remove series of upstream instances that no longer exist. Keeping these series would use more and more
+   * memory.
+   */
   #forgetUnlessReported(key: string): void {
     if (![...this.#reported.values()].some((reported) => reported.has(key))) this.#totals.delete(key);
   }

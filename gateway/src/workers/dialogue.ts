@@ -1,10 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 
-/** What is used of a cluster's `Worker`: the connection between two processes of the gateway over Node's IPC. */
+/**
+ * The members of Node's `cluster.Worker` that are used here: the connection between two processes of the gateway over
+ * Node's IPC.
+ */
 export interface Channel {
   isConnected(): boolean;
-  /** `onSent` is called when the message has left this process, or cannot. Without it, that would emit an error. */
+  /**
+   * `onSent` is called when the message has left this process, or cannot be sent. Without that callback, a failure
+   * would emit an error.
+   */
   send(message: object, onSent: () => void): unknown;
   on(event: 'message', listener: (message: unknown) => void): unknown;
 }
@@ -31,7 +37,7 @@ const messageSchema = z.discriminatedUnion('dialogue', [
 ]);
 
 export interface DialogueHandlers {
-  /** Handles a question from the other side. If it rejects, the other side gets the error. */
+  /** Handles a question from the other side. If the promise rejects, the other side gets the error. */
   answer(question: unknown): Promise<unknown>;
   /** Handles a notice, which needs no answer: the URIs that writes through a worker have changed. */
   onNotice(changedUris: readonly string[]): void;
@@ -68,7 +74,7 @@ export class Dialogue {
     return Promise.race([this.ask(question), delay(timeoutMs, undefined, { ref: false })]);
   }
 
-  /** Sends a notice. It is dropped if the other side is overloaded or has ended. */
+  /** Sends a notice. The notice is dropped if the other side is overloaded or has ended. */
   notify(changedUris: readonly string[]): void {
     if (this.#over || this.#unsentNotices >= maxUnsentNotices) return;
     this.#unsentNotices++;
@@ -101,7 +107,7 @@ export class Dialogue {
 
   async #reply(id: number, question: unknown): Promise<void> {
     try {
-      // JSON has no undefined, and `askWithin` uses it for a timeout.
+      // JSON has no undefined, and `askWithin` uses undefined for a timeout.
       const answer = (await this.#handlers.answer(question)) ?? null;
       this.#send({ dialogue: 'tell', id, answer });
     } catch (error) {

@@ -5,7 +5,7 @@ type Labels = MetricValue<string>['labels'];
 
 /**
  * Merges the workers' values of each series by its metric's `aggregator`. If a metric has more than six labels, version
- * 0.16.1 of the Prometheus client returns its first series twice. So the client gets all labels packed into one.
+ * 0.16.1 of the Prometheus client returns its first series twice. So the client gets all labels packed into one label.
  */
 export async function mergeMetrics(reports: readonly MetricsAsJson[]): Promise<MetricsAsJson> {
   const packed = reports.map((report) => relabelled(report, (labels) => ({ all: JSON.stringify(labels) })));

@@ -62,7 +62,7 @@ export class Workers {
   readonly #counters = new CounterTotals<Worker>();
   /** The current configuration. */
   #config: Config;
-  /** Resolves when the change in progress is applied or rejected; undefined if there is none. */
+  /** Resolves when the change in progress is applied or rejected; undefined if no change is in progress. */
   #change: Promise<void> | undefined = undefined;
   #restarts = 0;
   #stopping = false;
@@ -85,7 +85,7 @@ export class Workers {
   static async start(count: number, options: WorkersOptions): Promise<Workers> {
     cluster.setupPrimary({ stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
     const workers = new Workers(options);
-    // Starts one worker first: an error would affect all of them, and should be logged only once.
+    // Starts one worker first: an error would affect all workers, and should be logged only once.
     await workers.#startOne();
     try {
       await Promise.all(Array.from({ length: count - 1 }, () => workers.#startOne()));
@@ -110,7 +110,7 @@ export class Workers {
     return `${all}\n${await this.#options.metrics.metrics()}`;
   }
 
-  /** Returns the report of this process, with the files that only its workers read. Rejects if none responds. */
+  /** Returns the report of this process, with the files that only its workers read. Rejects if no worker responds. */
   async files(): Promise<FileReport> {
     const [own, responses] = await Promise.all([fileInventory.report(), this.#askEach<FileReport>({ kind: 'files' })]);
     const all = [own, ...Array.from(responses, ([, report]) => report)];
@@ -138,8 +138,8 @@ export class Workers {
   }
 
   /**
-   * Applies `config` in all workers or in none: all of them prepare it first. Throws `CONFIG_INVALID` with the error of
-   * a worker that cannot use it. Calls must not overlap.
+   * Applies `config` in all workers or in none: all workers prepare the configuration first. Throws `CONFIG_INVALID`
+   * with the error of a worker that cannot use it. Calls must not overlap.
    */
   async apply(config: Config): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -199,7 +199,7 @@ export class Workers {
       sentConfig = this.#config;
       return sentConfig;
     };
-    // A write through one worker removes cached responses in all.
+    // A write through one worker removes cached responses in all workers.
     const onNotice = (changedUris: readonly string[]): void => {
       for (const [other, its] of this.#ready) if (other !== worker) its.notify(changedUris);
     };
@@ -248,14 +248,14 @@ export class Workers {
     }
   }
 
-  /** Returns the answers that arrive in time. Throws `UNAVAILABLE` when there are none. */
+  /** Returns the answers that arrive in time. Throws `UNAVAILABLE` when no answer arrives. */
   async #askAll<Answer>(question: WorkerQuestion): Promise<readonly Answer[]> {
     const answers = await this.#askEach<Answer>(question);
     if (answers.size > 0) return [...answers.values()];
     throw new GrapevineError('UNAVAILABLE', 'No worker of the gateway responds.', { retryAfterSeconds: 1 });
   }
 
-  /** Returns the answers of the workers that respond in time. They run the same program, so the type is known. */
+  /** Returns the answers of the workers that respond in time. Workers run the same program, so the type is known. */
   async #askEach<Answer>(question: WorkerQuestion): Promise<ReadonlyMap<Worker, Answer>> {
     const asked = [...this.#ready].map(async ([worker, dialogue]) => {
       const answer = await dialogue.askWithin(reportMs, question).catch(() => undefined);
@@ -277,8 +277,8 @@ async function prepare(dialogue: Dialogue, config: Config): Promise<void> {
 }
 
 /**
- * Resolves when all workers have responded, or after a timeout. Workers that have ended are replaced by others, which
- * start with the current configuration.
+ * Resolves when all workers have responded, or after a timeout. Workers that have ended are replaced by new workers,
+ * which start with the current configuration.
  */
 async function tell(dialogues: readonly Dialogue[], question: WorkerQuestion): Promise<void> {
   await Promise.allSettled(dialogues.map((dialogue) => dialogue.askWithin(reportMs, question)));

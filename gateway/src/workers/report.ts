@@ -13,8 +13,8 @@ const worst = <State>(order: readonly State[], a: State, b: State): State =>
   order.indexOf(b) > order.indexOf(a) ? b : a;
 
 /**
- * Merges the entries with equal keys. The lists of two workers can differ: each discovers instances by itself, and they
- * do not change their configuration at the very same moment.
+ * Merges the entries with equal keys. The lists of two workers can differ: each worker discovers instances by itself,
+ * and workers do not change their configuration at the very same moment.
  */
 function mergeBy<Entry>(
   keyOf: (entry: Entry) => string,
@@ -51,7 +51,7 @@ function mergeRate(a: RateStatus, b: RateStatus): RateStatus {
   return { ...a, tracked: Math.max(a.tracked, b.tracked), refused: a.refused + b.refused };
 }
 
-/** Merges the status of two workers. Each has its own cache, and the load limits apply per worker. */
+/** Merges the status of two workers. Each worker has its own cache, and the load limits apply per worker. */
 export function mergeStatus(a: GatewayStatus, b: GatewayStatus): GatewayStatus {
   const { inFlight, streams, shed } = added(a.load, b.load);
   return {

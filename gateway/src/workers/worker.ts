@@ -37,7 +37,10 @@ export interface WorkerHandlers {
 export class Primary {
   readonly dialogue: Dialogue;
   #handlers: WorkerHandlers | undefined;
-  /** The change that is being prepared. The primary may give up on it, and send the next change, before it is ready. */
+  /**
+   * The change that is being prepared. The primary may abort this change, and send the next change, before the
+   * preparation has ended.
+   */
   #prepared: Promise<PreparedChange> | undefined;
 
   constructor() {

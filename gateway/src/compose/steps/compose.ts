@@ -9,8 +9,8 @@ import { Composition, type CompositionPorts } from '../composition.ts';
 import { PartRequest } from '../part-request.ts';
 
 /**
- * Responds on composed routes. `deadlineMs` applies to routes that do not set one. Returns undefined if no route is
- * composed.
+ * Responds on composed routes. `deadlineMs` applies to routes that do not set a deadline. Returns undefined if no route
+ * is composed.
  */
 export function compose({ routes }: RouteTable, deadlineMs: number, ports: CompositionPorts): Step | undefined {
   if (routes.every(({ config }) => config.compose === undefined)) return undefined;
@@ -24,7 +24,7 @@ export function compose({ routes }: RouteTable, deadlineMs: number, ports: Compo
       const headers = {
         'content-type': 'application/json',
         'content-length': String(json.length),
-        // Parts differ in who may read them and for how long. Each is cached by its own route.
+        // Parts differ in who may read them and for how long. Each part is cached by its own route.
         'cache-control': 'no-store',
       };
       const body = request.method === 'HEAD' ? Buffer.alloc(0) : json;

@@ -18,7 +18,7 @@ const limits = {
   settings: {
     /**
      * Requests and streams at once. All tabs of a browser share a connection, and a service may have hundreds of
-     * subscriptions on one. Each takes about 10 KB.
+     * subscriptions on one connection. Each stream takes about 10 KB.
      */
     maxConcurrentStreams: 1_000,
     /** Headers of one request. More than the gateway accepts, so that clients get an error that says why. */
@@ -30,7 +30,8 @@ const limits = {
   maxSessionMemory: 16,
   /**
    * Requests that a client may cancel: this many at once, and in the long run this many per second. Leaving a page
-   * cancels all that it was loading. Without a limit, a client could start and cancel any number ("rapid reset").
+   * cancels all requests of that page. Without a limit, a client could start and cancel any number of requests ("rapid
+   * reset").
    */
   streamResetBurst: 1_000,
   streamResetRate: 33,
@@ -53,9 +54,9 @@ const proxyLimits = {
   maxSessionRejectedStreams: unlimited,
 };
 /**
- * PING and SETTINGS frames that a client may send at once, and in the long run per second. Each needs a response, but
- * rate limits count only requests. Clients of gRPC send a PING for every round trip while they measure the bandwidth.
- * Trusted proxies have no limit, because some send a PING with each cancelled request.
+ * PING and SETTINGS frames that a client may send at once, and in the long run per second. Each of these frames needs a
+ * response, but rate limits count only requests. Clients of gRPC send a PING for every round trip while they measure
+ * the bandwidth. Trusted proxies have no limit, because some proxies send a PING with each cancelled request.
  */
 const controlFrameBurst = 20_000;
 const controlFrameRate = 5_000;
@@ -63,7 +64,10 @@ const controlFrameRate = 5_000;
 const checkMs = 1_000;
 /** Time after the response for a client to notice that the rest of its request is not needed. */
 const discardMs = 5_000;
-/** How much of a request may be on its way. Node's default of 64 KB would limit uploads from far away to 1 MB/s. */
+/**
+ * The flow-control windows: how much of a request may be in transit. Node's default of 64 KB would limit uploads from
+ * far away to 1 MB/s.
+ */
 const connectionWindowBytes = 1024 * 1024;
 const streamWindowBytes = 256 * 1024;
 /** A proxy's connection has capacity for 64 uploads at full speed, instead of four. */
@@ -72,7 +76,7 @@ const proxyWindowBytes = 64 * streamWindowBytes;
 /** Time until no worker accepts connections any more. Clients that are sent away before that could come back. */
 const portClosedMs = 100;
 
-/** Timeouts in milliseconds, as the server for HTTP/1.1 has them. They can change at any time. */
+/** Timeouts in milliseconds, as in the server for HTTP/1.1. The values can change at any time. */
 type ConnectionTimeouts = Readonly<Pick<Server, 'keepAliveTimeout' | 'requestTimeout'>>;
 
 /** A request whose body has not arrived completely. */
@@ -82,7 +86,7 @@ interface OpenUpload {
   readonly response: Http2Response;
   /** Whether the response is complete. */
   isAnswered: boolean;
-  /** Checks since the request, its last sufficient progress or its response. */
+  /** The number of checks since the request began, since its last sufficient progress, or since its response. */
   checks: number;
 }
 
@@ -96,7 +100,7 @@ class Connection {
   openStreams = 0;
   /** Recent PING and SETTINGS frames. Every check subtracts the allowed rate. */
   controlFrames = 0;
-  /** Checks since its last request ended. */
+  /** The number of checks since the connection's last request ended. */
   idleChecks = 0;
   /**
    * The number of checks with an open call since the client last sent anything. `bytesRead` is what the client had sent
@@ -110,7 +114,9 @@ class Connection {
   }
 }
 
-/** Serves the connections of clients that speak HTTP/2. It does not listen, because HTTP/1.1 uses the same port. */
+/**
+ * Serves the connections of clients that speak HTTP/2. This class does not listen, because HTTP/1.1 uses the same port.
+ */
 export class Http2Connections {
   readonly #forClients: Http2Server;
   readonly #forProxies: Http2Server;
@@ -152,7 +158,7 @@ export class Http2Connections {
 
   /**
    * Asks clients to use other connections for their next requests (GOAWAY). Requests that are already on their way are
-   * served for `graceMs`: proxies cannot repeat all of them. Then each connection closes after its last request.
+   * served for `graceMs`: proxies cannot retry all requests. Then each connection closes after its last request.
    */
   drain(graceMs: number): void {
     const ask = (): void => {
@@ -192,15 +198,16 @@ export class Http2Connections {
     session.on('ping', countFrame);
     session.on('remoteSettings', countFrame);
     session.on('stream', (stream, headers, _flags, rawHeaders) => {
-      // `close` follows.
+      // The error needs no handling, because the event `close` follows.
       stream.on('error', () => {});
-      // Cancelled before it was handled.
+      // The request was cancelled before it was handled.
       if (stream.closed || stream.destroyed) return void stream.destroy();
       const request = new Http2Request(stream, headers, rawHeaders, connection.socket);
       const response = new Http2Response(stream);
       this.#track(connection, { stream, request, response, isAnswered: false, checks: 0 });
       if (this.#isDraining) session.close();
-      // The client waits for this before it sends the body (RFC 9110 section 10.1.1). Node does it only for HTTP/1.1.
+      // The client waits for this interim response before it sends the body (RFC 9110 section 10.1.1). Node sends it
+      // only for HTTP/1.1.
       if (headers.expect?.toLowerCase() === '100-continue') stream.additionalHeaders({ ':status': 100 });
       const leave = this.#requests.open(connection.socket.remoteAddress);
       if (leave === undefined) {
@@ -240,8 +247,8 @@ export class Http2Connections {
   }
 
   /**
-   * The client of a call may send messages for any time, so only a PING shows that it has stalled, for example behind a
-   * proxy that keeps the connection open. A stream of jobs would otherwise use up the attempts of its jobs.
+   * The client of a call may send messages for any time, so only a PING shows that the client has stalled, for example
+   * behind a proxy that keeps the connection open. A stream of jobs would otherwise use up the attempts of its jobs.
    * `timeoutChecks`: the timeout as a number of checks.
    */
   #checkCalls(session: ServerHttp2Session, connection: Connection, timeoutChecks: number): void {

@@ -71,7 +71,7 @@ export class Http2Request implements EdgeRequest {
   }
 }
 
-/** Highest status that HTTP/2 allows; Node rejects others. */
+/** Highest status that HTTP/2 allows; Node rejects higher statuses. */
 const maxStatus = 599;
 
 /**
@@ -81,10 +81,10 @@ export class Http2Response implements EdgeResponse {
   statusCode = 200;
   /** Bytes of the body. Headers are compressed for the connection as a whole. */
   bytesWritten = 0;
-  /** Setting it has no effect, because the connection serves other requests too. */
+  /** Setting this property has no effect, because the connection serves other requests too. */
   shouldKeepAlive = true;
   readonly #stream: ServerHttp2Stream;
-  /** Whether nothing will be added. */
+  /** Whether nothing will be added to the response. */
   hasEnded = false;
   #head: string[] | undefined = undefined;
   #trailers: Record<string, string | string[]> = {};
@@ -124,7 +124,7 @@ export class Http2Response implements EdgeResponse {
 
   flushHeaders(): void {
     if (this.closed || this.#stream.headersSent) return;
-    // Trailers must be announced to Node before the body, when it is not known whether there will be any.
+    // Trailers must be announced to Node before the body, when it is not known whether there will be any trailers.
     this.#stream.respond(this.#head, { waitForTrailers: true });
     this.#stream.once('wantTrailers', () => this.#stream.sendTrailers(this.#trailers));
   }

@@ -2,7 +2,10 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { type FreezeWatch, readCloses } from '@grapevine/shared/http/freeze-watch.ts';
 import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-context.ts';
 
-/** Time in which the host of a client that has gone rejects what it is sent, in milliseconds: a long round trip. */
+/**
+ * The time in which the host of a disconnected client resets the connection after it is sent data, in milliseconds: a
+ * long round trip.
+ */
 const resetMs = 500;
 
 /**
@@ -22,7 +25,8 @@ async function isStillThere({ context, socket, httpVersion }: EdgeRequest, respo
   // HTTP/2 has no half-close, and HTTP/1.0 has no interim responses (RFC 9110 section 15.2).
   if (httpVersion !== '1.1' || !socket.readableEnded) return isOpen();
   // A client that has closed only its side looks the same as a client that has gone. To tell them apart, send two
-  // interim responses: if the client has gone, its host resets the connection at the first, and the second fails.
+  // interim responses: if the client has gone, its host resets the connection at the first response, and writing the
+  // second response fails.
   for (const pause of [() => wait(resetMs), readCloses]) {
     if (!isOpen()) return false;
     response.writeInformation(100, []);

@@ -36,8 +36,8 @@ export function cors(
 }
 
 /**
- * If the request's method override is refused, returns the match without it, so that the route's pages can read the
- * error. The step `matchRoute` refuses the request.
+ * If the request's method override is refused, returns the match without the override, so that the route's pages can
+ * read the error. The step `matchRoute` refuses the request.
  */
 function matchOf(table: RouteTable, request: RoutedRequest): Match {
   try {
@@ -81,7 +81,8 @@ function applyRules(all: readonly Rules[]): Step {
   const config = all.map((rules): Permissions => rules.config).reduce(commonPermissions);
   return (request, response, next) => {
     const { context, headers } = request;
-    // Also without an origin: a cache must not use that response for a page.
+    // `Vary` is also set for a request without `Origin`: a cache must not use that response for a page of another
+    // origin.
     context.setResponseHeader('vary', 'origin');
     const { origin } = headers;
     if (origin === undefined) return next();

@@ -59,8 +59,8 @@ export function matchRoute(table: RouteTable): Step {
 }
 
 /**
- * Returns a relative location for a browser on its way to the console, so that it keeps the path below which a proxy
- * serves the gateway. Scripts get the configured path, which they may compare.
+ * Returns a relative location for a browser on its way to the console, so that the browser keeps the path below which a
+ * proxy serves the gateway. Scripts get the configured path, which they may compare.
  */
 function relativeLocation({ config: { path, redirect } }: Route, { headers }: EdgeRequest): string | undefined {
   const isToConsole = redirect === '/console/' && (path === '/' || path === '/console');

@@ -4,7 +4,7 @@ import type { EdgeRequest, EdgeResponse, Step } from '../../request/request-cont
 
 /**
  * Requests that may wait on one connection; as many as HTTP/2 allows at once. Node stops reading only when responses
- * pile up, and these requests have none yet.
+ * pile up, and these requests have no responses yet.
  */
 const maxWaiting = 1_000;
 
@@ -14,7 +14,7 @@ export interface PipelinedRequest {
   readonly response: EdgeResponse;
   /** True if the request is being handled; false while it waits for the responses to earlier requests. */
   started: boolean;
-  /** The number of requests that wait on its connection. All of them share this object. */
+  /** The number of requests that wait on this connection. All requests of the connection share this object. */
   readonly queue: { waiting: number };
 }
 

@@ -3,7 +3,7 @@ import type { RequestContext, Step } from '../../request/request-context.ts';
 /**
  * Headers for every response, except on transparent routes: no content sniffing, no framing, no referrer for other
  * origins. (With `no-referrer`, browsers would send `Origin: null` with a page's own forms.) An upstream can override
- * them. Each service sets the content security policy of its pages.
+ * these headers. Each service sets the content security policy of its pages.
  */
 const headers = [
   'x-content-type-options',
@@ -28,8 +28,8 @@ export function securityHeaders(hstsSeconds: number): Step {
 }
 
 /**
- * Relaxes the headers for the operator's own pages: they may frame each other, and embedded maps and videos get the
- * origin as referrer, without which they refuse to load.
+ * Relaxes the headers for the operator's own pages: these pages may frame each other, and embedded maps and videos get
+ * the origin as referrer, without which they refuse to load.
  */
 export function allowOwnPages(context: RequestContext): void {
   context.setResponseHeader('x-frame-options', 'SAMEORIGIN');

@@ -10,9 +10,9 @@ import { lastMessage } from '../../rpc/last-message.ts';
 import { rpcProtocolOf } from '../../rpc/rpc-protocol.ts';
 
 /**
- * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol, or as
- * the close frame of an accepted WebSocket. Errors of status 500 and above are also logged, with their cause, except
- * errors that a stop of the gateway or an overload causes.
+ * Returns an error handler that sends a problem document, or the same problem as an error of the client's RPC protocol,
+ * or as the close frame of an accepted WebSocket. Errors of status 500 and above are also logged, with their cause,
+ * except errors that a stop of the gateway or an overload causes.
  */
 export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {
@@ -60,8 +60,8 @@ function sendBody(
 }
 
 /**
- * Clients of gRPC expect the status 200, and read the reason from trailers. Without a body, the trailers are part of
- * the head.
+ * Clients of gRPC expect the status 200, and read the reason from trailers. In a response without a body, the trailers
+ * are part of the head.
  */
 function sendGrpcError(error: GrapevineError, context: RequestContext, response: EdgeResponse): void {
   const trailers = grpcTrailers(error, context);

@@ -13,7 +13,7 @@ import { ShownAutomaticCertificates, type StoredFiles } from './acme/shown-certi
 export interface EdgeCertificates {
   /** For all names without a certificate of their own. */
   readonly usual: ShownCertificates;
-  /** Undefined if no name can have one. */
+  /** Undefined if no name can have a certificate of its own. */
   readonly byName: { contextFor(name: string): SecureContext | undefined } | undefined;
 }
 
@@ -26,13 +26,13 @@ export interface MissingCertificates {
 
 /** All certificates that the gateway shows. Changed files are reloaded; invalid files are ignored. */
 export interface GatewayCertificates {
-  /** For connections from clients; undefined if they use HTTP. */
+  /** For connections from clients; undefined if clients use HTTP. */
   readonly edge: EdgeCertificates | undefined;
   /** For upstreams with https URLs; undefined if their certificates are checked against the system's authorities. */
   readonly upstreams: MutualTls | undefined;
   /** Checks the files now. */
   reload(): Promise<unknown>;
-  /** Applies the domains of another configuration. */
+  /** Applies the domains of a new configuration. */
   configure(next: GatewayConfig): void;
   /** Undefined if every domain has a valid certificate. */
   missingAt(nowMs: number): MissingCertificates | undefined;
@@ -40,7 +40,10 @@ export interface GatewayCertificates {
   readonly shown: Record<string, ShownCertificates>;
 }
 
-/** Disposing `opened` stops watching them. Throws `CONFIG_INVALID` when files cannot be read, or do not match. */
+/**
+ * Disposing `opened` stops watching the certificate files. Throws `CONFIG_INVALID` when files cannot be read, or do not
+ * match.
+ */
 export async function openCertificates(
   { tls, upstreamTls: files }: GatewayConfig,
   logger: Logger,

@@ -5,7 +5,7 @@ import type { RequestContext, Step } from '../../request/request-context.ts';
 import { httpStatusOf } from '../../upstreams/engines/grpc-status.ts';
 import type { GatewayMetrics } from '../gateway-metrics.ts';
 
-/** The status by which a request is counted. Alerts take a 5xx for a failure of the servers. */
+/** The status by which a request is counted. Alerts treat a 5xx as a failure of the servers. */
 function outcomeOf({ grpcStatus, isBackpressure }: RequestContext, status: number): number {
   if (grpcStatus !== undefined) return httpStatusOf(grpcStatus);
   return isBackpressure ? 429 : status;
@@ -60,7 +60,9 @@ function upstreamMs({ sentMs, responseStartedMs }: RequestContext, overMs: numbe
   return sentMs === undefined ? undefined : loggedMs((responseStartedMs ?? overMs) - sentMs);
 }
 
-/** Returns the time until a stream or WebSocket started, because these last as long as the client listens. */
+/**
+ * Returns the time until a stream or WebSocket started, because such connections last as long as the client listens.
+ */
 function latencyMs({ endStream, responseStartedMs }: RequestContext, startedMs: number): number | undefined {
   return endStream === undefined || responseStartedMs === undefined ? undefined : responseStartedMs - startedMs;
 }

@@ -3,9 +3,9 @@ import type { Step } from '../../request/request-context.ts';
 import type { Readiness } from '../readiness.ts';
 
 /**
- * Tells load balancers at `path` whether to send requests here: 200 or 503. It requires no token and precedes the
- * access log, address lists and limits, because balancers ask every few seconds. Only operators see the reason. Returns
- * undefined without a path.
+ * Tells load balancers at `path` whether to send requests here: 200 or 503. This step requires no token and precedes
+ * the access log, address lists and limits, because balancers ask every few seconds. Only operators see the reason.
+ * Returns undefined without a path.
  */
 export function health(path: string | undefined, readiness: () => Readiness): Step | undefined {
   if (path === undefined) return undefined;

@@ -10,8 +10,9 @@ import type { Step } from '../../request/request-context.ts';
 
 /**
  * Creates a span for each request: a child of the client's span if there is one, and the parent of the spans of the
- * services behind. The services, the access log and the request id use its trace id. The span of an event stream or a
- * WebSocket lasts until it closes. Without tracing, a valid trace context from the client is passed on to the services.
+ * services behind. The services, the access log and the request id use the span's trace id. The span of an event stream
+ * or a WebSocket lasts until it closes. Without tracing, a valid trace context from the client is passed on to the
+ * services.
  */
 export function traceRequest(tracing: Tracing | undefined): Step {
   return (request, response, next) => {

@@ -20,8 +20,8 @@ export interface ChoicePorts<Instance> {
 /** An instance that is about to be ejected gets this many times fewer requests. */
 const suspicionPenalty = 27;
 /**
- * Limits for how much suspicion and slowness can reduce an instance's share. Its remaining requests show when it has
- * recovered.
+ * Limits for how much suspicion and slowness can reduce an instance's share. The requests that the instance still gets
+ * show when it has recovered.
  */
 const maxSuspicion = 2;
 const maxSlowness = 16;
@@ -60,15 +60,15 @@ export function setPeers<Instance extends Candidate>(
 }
 
 /**
- * Returns the instances that have passed a check and are not isolated. Returns all instances if none is ready and in
- * use.
+ * Returns the instances that have passed a check and are not isolated. Returns all instances if no instance is ready
+ * and in use.
  */
 export function admitted<Instance extends Candidate>(instances: readonly Instance[]): readonly Instance[] {
   if (!instances.some(({ health }) => health.isReady)) return instances;
   return instances.filter(({ health }) => health.checks.readiness === 'ready');
 }
 
-/** Returns the instance for a request, among some that have capacity; undefined if there are none. */
+/** Returns the instance for a request, among `instances`, which all have capacity; undefined if the list is empty. */
 export function chooseInstance<Instance extends Candidate>(
   instances: readonly Instance[],
   request: JudgedRequest,
@@ -109,7 +109,8 @@ export function chooseInstance<Instance extends Candidate>(
   const first = candidates[at];
   const second = candidates.at(at - 1 - random.below(candidates.length - 1));
   if (first === undefined || second === undefined) return undefined;
-  // By chance, so that an instance that is only a little worse keeps a good share: a third if it is twice as slow.
+  // The choice is random, so that an instance that is only a little worse keeps a good share: a third if it is twice as
+  // slow.
   return random.float() * (1 + costRatio(first, second, request, peers, nowMs)) < 1 ? first : second;
 }
 
@@ -118,14 +119,14 @@ export function tierOf({ health, host }: Candidate): number {
   if (health.refuses) return 5;
   if (host.away) return 4;
   const isPaused = health.breaker.state !== 'closed' && !health.awaitsTrial;
-  // An ejection counts even if all instances fail their checks.
+  // An ejected instance stays in a worse tier even if all instances fail their checks.
   if (isPaused && (!health.checks.arePassing || health.checks.readiness !== 'ready')) return 3;
   // An instance that has served before is a better last resort than an instance that is still starting.
   if (health.checks.readiness !== 'ready') return 2;
   return isPaused || !health.checks.arePassing ? 1 : 0;
 }
 
-/** Returns how many times worse `a` is than `b`. Load counts squared, so requests do not pile up where they hang. */
+/** Returns how many times worse `a` is than `b`. The load is squared, so requests do not pile up where they hang. */
 function costRatio(a: Candidate, b: Candidate, request: JudgedRequest, peers: Peers, nowMs: number): number {
   const { route } = request;
   const rampA = a.health.warmUp.rampAt(peers.slowStartMs, nowMs);

@@ -35,7 +35,7 @@ export class Discovery {
   readonly #logger: Logger;
   readonly #environment: Environment;
   readonly #registries = new RefCountedMap<Promise<DiscoveredInstances>>((found) => {
-    // If it could not be opened, there is nothing to stop.
+    // If the registry could not be opened, there is nothing to stop.
     found.then((one) => one.stop()).catch(() => {});
   });
 

@@ -36,7 +36,10 @@ export interface OpenUpstreams {
 
 const gatewayItself: Identity = { subject: 'gateway', scopes: [] };
 
-/** Adds what it opens to `resources`. Throws `CONFIG_INVALID` for files that cannot be used. */
+/**
+ * Opens the upstreams of a configuration, and adds everything that was opened to `resources`. Throws `CONFIG_INVALID`
+ * for files that cannot be used.
+ */
 export async function openUpstreams(
   config: GatewayConfig,
   { cellKeys, discovery, fleet, clock, random, ...own }: UpstreamPorts,

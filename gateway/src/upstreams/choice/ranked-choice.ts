@@ -11,7 +11,7 @@ export interface Rank {
   readonly weight: number;
 }
 
-/** The rank of instances for which none is stated. */
+/** The rank of instances for which no rank is stated. */
 export const unranked: Rank = { priority: 0, weight: 1 };
 
 /** Returns the rank for a weight in a list or a file, where 0 marks a standby. */

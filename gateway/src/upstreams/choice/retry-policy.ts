@@ -12,8 +12,8 @@ const transientStatuses = new Set([502, 503, 504]);
 export type RetryTarget = 'none' | 'other-instance' | 'any-instance';
 
 /**
- * Returns where a failed request may be retried. Requests that never reached an instance always may. Other requests
- * must be idempotent, by their method or by an `Idempotency-Key`. A streamed body cannot be read twice.
+ * Returns where a failed request may be retried. Requests that never reached an instance may always be retried. Other
+ * requests must be idempotent, by their method or by an `Idempotency-Key`. A streamed body cannot be read twice.
  */
 export function retryTargetAfter(
   outcome: { readonly error: unknown } | { readonly status: number },

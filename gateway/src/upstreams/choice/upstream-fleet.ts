@@ -40,14 +40,14 @@ interface Member {
 }
 
 /**
- * All instances that can get requests. Configurations with the same settings for an instance share it, so that its
- * connections, breaker and health survive a reload. An instance's open requests stay counted even if its settings
- * change.
+ * All instances that can get requests. Configurations with the same settings for an instance share that instance, so
+ * that its connections, breaker and health survive a reload. An instance's open requests stay counted even if its
+ * settings change.
  */
 export class UpstreamFleet {
   readonly #ports: FleetPorts;
   readonly #idleTimeouts = new IdleTimeouts();
-  /** The checks of a retired instance continue, because it may hang with open calls. */
+  /** The checks of a retired instance continue, because the instance may hang with open calls. */
   readonly #members = new RefCountedMap<Member>(({ instance, check, load }) =>
     instance.retire(() => {
       check?.stop();
@@ -112,7 +112,10 @@ export class UpstreamFleet {
     return { upstream, instance, check, load };
   }
 
-  /** Whether an instance joins an upstream that has already had requests. At the gateway's start, no instance does. */
+  /**
+   * Whether an instance joins an upstream that has already had requests. At the gateway's start, no instance is treated
+   * as joining.
+   */
   #joins(name: string, url: string): boolean {
     const known = [...this.#members.values()].flatMap(({ upstream, instance }) => (upstream === name ? instance : []));
     return known.some(({ hasHadRequests }) => hasHadRequests) && known.every((instance) => instance.url !== url);

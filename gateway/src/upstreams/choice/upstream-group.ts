@@ -19,7 +19,7 @@ import { instanceFor, type Sticky } from './sticky.ts';
 
 export interface GroupOptions extends Pick<GatewayConfig, 'retry' | 'breaker'> {
   readonly slowStartMs?: number;
-  /** Asks the source of the instances again, if it may be out of date. */
+  /** Asks the source of the instances again, if the list may be out of date. */
   readonly refresh?: () => Promise<void> | undefined;
 }
 
@@ -168,7 +168,10 @@ export class UpstreamGroup {
     await delay(Math.min(left, longest * random.float()));
   }
 
-  /** Returns the instance for the next attempt. A sticky request gets its own instance, however busy. */
+  /**
+   * Returns the instance for the next attempt. A sticky request gets the instance that it is tied to, however busy that
+   * instance is.
+   */
   #pick(exchange: Exchange): UpstreamInstance {
     const own = this.#stickyInstance(exchange);
     const { client } = exchange.options;
@@ -193,11 +196,11 @@ export class UpstreamGroup {
     return chooseInstance(instances, options, this.#choice, this.#ports.clock.monotonicMs());
   }
 
-  /** Returns the instance to which the request is tied, among the best that can be reached. */
+  /** Returns the instance to which the request is tied, among the best instances that can be reached. */
   #stickyInstance({ options: { affinity } }: Exchange): UpstreamInstance | undefined {
     if (affinity === undefined) return undefined;
     const reachable = admitted(this.instances).filter(({ host, health }) => !host.away && !health.refuses);
-    // A cookie shows that its instance has served, even if this process has not checked it yet.
+    // A cookie shows that its instance has served, even if this process has not checked that instance yet.
     const isUnchecked = ({ health }: UpstreamInstance): boolean =>
       health.checks.readiness === 'unknown' && health.isInUse;
     const unchecked = 'instanceId' in affinity ? this.instances.filter(isUnchecked) : [];
@@ -206,7 +209,7 @@ export class UpstreamGroup {
 
   /**
    * Returns the instances for another attempt. Broken instances are included, because they may have recovered and the
-   * client would otherwise get an error. A sticky request has only its own instance.
+   * client would otherwise get an error. A sticky request has only the instance that it is tied to.
    */
   #untried(exchange: Exchange): readonly UpstreamInstance[] {
     const own = this.#stickyInstance(exchange);

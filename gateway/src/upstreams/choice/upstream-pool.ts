@@ -80,14 +80,14 @@ export class UpstreamPool implements Disposable {
     this.#resources.defer(source.onChange(update));
   }
 
-  /** Returns the upstream with this name. The configuration was already checked for it. */
+  /** Returns the upstream with this name. The configuration was already checked to have this upstream. */
   group(name: string): UpstreamGroup {
     const group = this.#groups.get(name);
     if (group === undefined) throw new Error(`there is no upstream ${name}`);
     return group;
   }
 
-  /** Returns none for an upstream that this configuration does not have. */
+  /** Returns an empty list for an upstream that this configuration does not have. */
   instancesOf(name: string): readonly UpstreamInstance[] {
     return this.#groups.get(name)?.instances ?? [];
   }

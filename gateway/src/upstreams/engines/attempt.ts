@@ -15,7 +15,7 @@ import type { ResponseReader, ResponseStream, UpstreamResponse } from './upstrea
 /**
  * Longest response that is buffered until it is complete, and written together with its head. Until something is
  * written, the request can still be retried elsewhere; and one write costs half as much as two. With 4,096 requests in
- * flight, all with incomplete responses, this needs 256 MiB.
+ * flight, all with incomplete responses, the buffers need 256 MiB.
  */
 const maxBufferedBytes = 64 * 1024;
 
@@ -34,10 +34,10 @@ const clientPatience = 10;
  */
 const trailersMs = 250;
 
-/** The instance that gets the request. It does not count the attempts of its health checks. */
+/** The instance that gets the request. The attempts of the instance's health checks are not counted as its load. */
 export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
-  /** Whether its host can be reached. */
+  /** Whether the instance's host can be reached. */
   readonly host: HostWatch;
   readonly life: Pick<SignsOfLife, 'isFrozen' | 'heard' | 'watchStream'>;
   /** A request that should be quick has waited for a second. */
@@ -66,13 +66,16 @@ export interface AttemptedRequest {
 }
 
 const noBytes = Buffer.alloc(0);
-/** The gateway removes `Transfer-Encoding`, so a body in any other coding would reach the client without a label. */
+/**
+ * The gateway removes `Transfer-Encoding`, so a body in any other coding would reach the client without a header that
+ * names the coding.
+ */
 const decodedCodings = /^(?:chunked|identity)$/i;
 
 /**
  * One attempt to get a response from one instance. `response` settles exactly once: for a short response when it is
- * complete, for other responses when the head has arrived. It rejects with `ClientDisconnected`, or with the error for
- * the client if no retry helps.
+ * complete, for other responses when the head has arrived. `response` rejects with `ClientDisconnected`, or with the
+ * error for the client if no retry helps.
  */
 export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStream {
   readonly #response = Promise.withResolvers<UpstreamResponse>();
@@ -159,7 +162,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#status = status;
     this.#headers = headers;
     this.#flow = flow;
-    // A 304 has no body, whatever length it states, so there may be no reader that would let it end.
+    // A 304 has no body, whatever length it states, so there may be no reader that would let the response end.
     if (status === 304) return;
     const length = headers['content-length'];
     if (length === undefined) {
@@ -184,8 +187,8 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   }
 
   /**
-   * Like `upgraded`, for a WebSocket on a link. The attempt lasts until it is cancelled, and the link watches the
-   * instance.
+   * Like `upgraded`, for a WebSocket on a link. The attempt lasts until the attempt is cancelled, and the link watches
+   * the instance.
    */
   linked(socket: LinkedSocket): void {
     this.#switchTo(socket, {});

@@ -21,7 +21,7 @@ export interface ExchangeOptions extends AttemptedRequest {
   readonly engine: Engine;
   /** The name of the route. */
   readonly route: string;
-  /** The caller's principal, or without one its address. */
+  /** The caller's principal, or the caller's address if there is no principal. */
   readonly caller: string;
   /** Whether the upstream decides how long the response takes, unlike for a long poll or an upload. */
   readonly isTimed: boolean;
@@ -76,8 +76,8 @@ export class Exchange {
 
   /**
    * Returns the request for an attempt that starts now, with a header that tells the instance how much time is left.
-   * The identity is signed now, because the identity of an earlier attempt may have expired. Valid until the following
-   * attempt.
+   * The identity is signed now, because the identity of an earlier attempt may have expired. The result is valid only
+   * until the next attempt.
    */
   requestAt(nowMs: number): HttpRequestOptions {
     const { signIdentity } = this.options;
@@ -106,7 +106,10 @@ export class Exchange {
     for (const attempt of this.#attempts) if (attempt.settledResponse !== response) attempt.cancel();
   }
 
-  /** Cancels all attempts, because the client has its response or has disconnected. Discards the rest of its body. */
+  /**
+   * Cancels all attempts, because the client has its response or has disconnected. Discards the rest of the request's
+   * body.
+   */
   cancel(): void {
     this.#cancelled = true;
     for (const attempt of this.#attempts) attempt.cancel();

@@ -22,7 +22,10 @@ export class RequestNotSent extends GrapevineError {
   }
 }
 
-/** OpenSSL's codes for certificates that Node rejects, and Node's own for one that does not name the host. */
+/**
+ * OpenSSL's codes for certificates that Node rejects, and Node's own code for a certificate that does not name the
+ * host.
+ */
 const certificateCodes = /^(CERT_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|ERR_TLS_CERT_)/;
 
 /** The codes of Node and undici for a response whose head is too long. */
@@ -41,7 +44,7 @@ export function unreachable(cause?: Error): RequestNotSent {
 
 /**
  * Returns the client's error for a failed exchange with an upstream. `sent`: whether any part of the request may have
- * reached it.
+ * reached the upstream.
  */
 export function explainFailure(error: Error, sent: boolean): GrapevineError | ClientDisconnected {
   if (error instanceof GrapevineError || error instanceof ClientDisconnected) return error;

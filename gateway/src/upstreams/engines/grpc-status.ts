@@ -39,7 +39,7 @@ export function outcomeOf({ status, headers, trailers }: UpstreamResponse): numb
   return grpcStatus === undefined ? status : httpStatusOf(grpcStatus);
 }
 
-/** Returns the status of a call: after its messages, or in the head of a response without any. */
+/** Returns the status of a call: after its messages, or in the head of a response without messages. */
 export function grpcStatusOf(headers: IncomingHttpHeaders, trailers?: IncomingHttpHeaders): string | undefined {
   const status = trailers?.['grpc-status'] ?? headers['grpc-status'];
   return typeof status === 'string' ? status : undefined;

@@ -28,15 +28,15 @@ const maxStreams = 100;
  */
 const lastStreamId = 2 ** 30;
 /**
- * A connection is also replaced after this many cancelled requests. Servers take the gateway for one client, and
- * servers built on nghttp2 close its connection after 1,000, with the streams of all other callers.
+ * A connection is also replaced after this many cancelled requests. Servers treat the gateway as one client, and
+ * servers built on nghttp2 close its connection after 1,000 cancellations, with the streams of all other callers.
  */
 const maxCancelled = 500;
-/** A new connection after a pause costs a few milliseconds; an idle one costs both sides memory. */
+/** A new connection after a pause costs a few milliseconds; an idle connection costs both sides memory. */
 const idleMs = 60_000;
 /**
- * How much of a response may be on its way, for each request and for the whole connection. Node's default of 64 KB
- * would limit responses from another data centre to a few megabytes per second.
+ * The flow-control windows: how much of a response may be in transit, for each request and for the whole connection.
+ * Node's default of 64 KB would limit responses from another data centre to a few megabytes per second.
  */
 const streamWindowBytes = 256 * 1024;
 const connectionWindowBytes = 4 * 1024 * 1024;
@@ -82,7 +82,7 @@ export class Http2Upstream implements Upstream {
   }
 
   /**
-   * Asks for a sign of life, which counts in `bytesRead`. Use it rarely: servers of gRPC close connections with
+   * Sends a PING, whose reply increases `bytesRead`. Use this method rarely: servers of gRPC close connections with
    * frequent PINGs.
    */
   ping(): void {

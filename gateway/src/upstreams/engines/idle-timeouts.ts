@@ -7,13 +7,13 @@ const quietTicks = 3;
 
 /** Something with an idle timeout. */
 export abstract class TimeoutEntry extends ListEntry {
-  /** `IdleTimeouts.tick` at its last activity. */
+  /** `IdleTimeouts.tick` at the entry's last activity. */
   lastActiveTick = 0;
-  /** Ticks without activity after which it times out. */
+  /** Ticks without activity after which the entry times out. */
   abstract readonly timeoutTicks: number;
   /** Called in every tick after a short time without activity. */
   abstract onQuiet(): void;
-  /** Called when it has timed out. */
+  /** Called when the entry has timed out. */
   abstract onTimeout(): void;
 }
 

@@ -30,7 +30,8 @@ export class ProxyUpstream implements Upstream {
       target,
       agent: this.#agent,
       selfHandleResponse: true,
-      // The library parses `url`, and gives up on a raw path such as `//a%2Fb`, whose start it takes for a host.
+      // The library parses `url`, and gives up on a raw path such as `//a%2Fb`, whose start the library mistakes for a
+      // host.
       pathRewrite: (_url, request) => request.target,
       // The default plugins would log, and respond to errors in plain text.
       ejectPlugins: true,
@@ -49,8 +50,8 @@ export class ProxyUpstream implements Upstream {
 
   send(options: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
     const request = new ProxiedRequest(options, this.#host, sink);
-    // The event loop first reads the idle connections. Otherwise the request could be sent where the server has closed
-    // already, or get data that the server sent before as its response.
+    // The event loop first reads the idle connections. Otherwise the request could be sent on a connection that the
+    // server has already closed, or could mistake data that the server sent earlier for its response.
     setImmediate(() => request.start(this.#proxy));
     return request;
   }
@@ -69,7 +70,9 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   /** The path and query to send. */
   readonly target: string;
   readonly #body: HttpRequestOptions['body'];
-  /** Whether the client has stated the length of its body. The library adds a length of 0 to a DELETE without one. */
+  /**
+   * Whether the client has stated the length of its body. The library adds a length of 0 to a DELETE without a length.
+   */
   readonly #hasLength: boolean;
   readonly #closesConnection: boolean;
   /** Undefined once the attempt has ended. */
@@ -77,7 +80,7 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   #outgoing: ClientRequest | undefined;
   #response: IncomingMessage | undefined;
 
-  /** `host` is sent unless `headers` has one. */
+  /** `host` is sent unless `headers` has a `Host`. */
   constructor(
     { method, path, headers, body, upgrade, closesConnection = false }: HttpRequestOptions,
     host: string,

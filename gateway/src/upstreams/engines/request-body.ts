@@ -7,7 +7,7 @@ import { ClientDisconnected } from './failures.ts';
 
 /**
  * Longest body that is buffered before it is sent. A slow client then occupies no upstream connection, and the request
- * can be retried. Longer bodies are streamed. With 4,096 requests in flight, this needs at most 256 MiB.
+ * can be retried. Longer bodies are streamed. With 4,096 requests in flight, the buffers need at most 256 MiB.
  */
 const maxBufferedBodyBytes = 64 * 1024;
 
@@ -16,7 +16,7 @@ export type RequestBody = Buffer | StreamedBody | undefined;
 
 /**
  * Returns the body of a request, after buffering a short body completely. Rejects with `ClientDisconnected` if the
- * client disconnects before, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with that
+ * client disconnects first, and with `PAYLOAD_TOO_LARGE` if more than `maxBytes` arrive; a stream fails with that
  * error. The messages of a call are streamed unless all have arrived, because the client may wait for a response to the
  * first message.
  */
@@ -63,7 +63,10 @@ export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | 
 export class StreamedBody extends Readable {
   readonly #request: EdgeRequest;
   readonly #maxBytes: number;
-  /** Follows the messages on a route for calls. Their number is not limited, so the limit applies to each of them. */
+  /**
+   * Follows the messages on a route for calls. The number of messages is not limited, so the size limit applies to each
+   * message.
+   */
   readonly #messages: FrameBoundary | undefined;
   #bytes = 0;
   #onProgress: (() => void) | undefined;
@@ -72,7 +75,7 @@ export class StreamedBody extends Readable {
     super();
     this.#request = request;
     this.#maxBytes = maxBytes;
-    // The client chooses the content type, so that alone must not lift the limit.
+    // The client chooses the content type, so the content type alone must not lift the limit.
     const isCall = rpcProtocolOf(request.headers) !== undefined && request.context.route?.engine === 'http2';
     this.#messages = isCall ? new FrameBoundary(rpcMessages) : undefined;
     // The body can fail before it has a reader.
@@ -88,7 +91,7 @@ export class StreamedBody extends Readable {
     });
   }
 
-  /** Whether the client is idle; otherwise, the upstream does not read. */
+  /** Whether the body waits for data from the client. If it does not, the upstream is the side that does not read. */
   get waitsForClient(): boolean {
     return !this.#request.complete && !this.#request.body.isPaused();
   }
@@ -98,7 +101,7 @@ export class StreamedBody extends Readable {
     return !this.readableDidRead && !this.readableEnded && !this.destroyed;
   }
 
-  /** Calls `listener` for each chunk from the client, instead of any earlier listener. */
+  /** Calls `listener` for each chunk from the client. It replaces any earlier listener. */
   onProgress(listener: () => void): void {
     this.#onProgress = listener;
   }

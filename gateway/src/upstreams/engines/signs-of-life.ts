@@ -12,7 +12,7 @@ export class SignsOfLife {
   /** The functions that end the open streams, which have no timeout. */
   readonly #streams = new Set<() => void>();
   /**
-   * WebSockets, with the bytes that each had received at the last look. Their data is not reported, because that would
+   * WebSockets, with the bytes that each had received at the last check. Their data is not reported, because that would
    * cost time for each message.
    */
   readonly #sockets = new Map<Duplex, number>();

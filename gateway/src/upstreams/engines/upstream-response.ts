@@ -8,7 +8,7 @@ export interface UpstreamResponse {
   readonly headers: IncomingHttpHeaders;
   /** The whole body, a stream of it, or a WebSocket: its own connection, or a socket on a link. */
   readonly body: Buffer | ResponseStream | Duplex | LinkedSocket;
-  /** Headers after a whole body. A stream passes them to its reader. */
+  /** The trailers of a complete body. A stream passes its trailers to its reader instead. */
   readonly trailers?: IncomingHttpHeaders | undefined;
 }
 
@@ -16,7 +16,9 @@ export function isWebSocket(body: UpstreamResponse['body']): body is Duplex | Li
   return body instanceof Duplex || body instanceof LinkedSocket;
 }
 
-/** A response body that is still arriving. It waits for a reader, which then gets it from the first byte. */
+/**
+ * A response body that is still arriving. The stream waits for a reader, which then gets the body from the first byte.
+ */
 export interface ResponseStream {
   pipeTo(reader: ResponseReader): void;
   /** Continues after `write` returned false. */

@@ -2,7 +2,7 @@ import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevi
 
 /**
  * How requests are sent: by HTTP/1.1 with `HttpClient` (`dispatch`) or with http-proxy-middleware, or by HTTP/2. Only
- * the first supports upgrades.
+ * the two engines for HTTP/1.1 support upgrades.
  */
 export type Engine = 'dispatch' | 'proxy' | 'http2';
 

@@ -58,7 +58,7 @@ export function acceptClient(
 
 /**
  * `ws` takes over a connection only by responding to its handshake, but a client that the gateway has accepted already
- * has that response. This drops the second response, and relies on `ws` sending it with a single `write`.
+ * has that response. This function drops the second response, and relies on `ws` sending it with a single `write`.
  */
 function skipNextWrite(connection: Socket): void {
   const { write } = connection;

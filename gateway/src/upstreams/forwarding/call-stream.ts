@@ -15,7 +15,9 @@ import { returnedTrailers } from './returned-trailers.ts';
  */
 const graceMs = 1_000;
 
-/** Forwards the response to a call. If it must end early, the client learns that it can continue elsewhere. */
+/**
+ * Forwards the response to a call. If the response must end early, the client learns that it can continue elsewhere.
+ */
 export class CallStream implements ResponseReader {
   readonly #body: ResponseStream;
   readonly #response: EdgeResponse;
@@ -66,7 +68,8 @@ export class CallStream implements ResponseReader {
   #endWith(error: GrapevineError): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    // The client may keep its side open. The upstream would go on to serve it, for example with jobs that never arrive.
+    // The client may keep its side open. The upstream would go on to serve the call, for example with jobs that never
+    // arrive.
     this.#body.cancel();
     if (!this.#boundary.reached) this.#response.destroy();
     else if (this.#protocol === 'grpc') this.#response.endWithTrailers(grpcTrailers(error, this.#context));

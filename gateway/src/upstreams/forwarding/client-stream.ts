@@ -44,7 +44,8 @@ export class ClientStream implements ResponseReader {
   }
 
   /**
-   * Ends an event stream early. Clients discard an incomplete event; a comment inside such an event would complete it.
+   * Ends an event stream early. Clients discard an incomplete event; a comment inside such an event would complete that
+   * event.
    */
   endEvents(): void {
     if (this.#hasEnded) return;

@@ -13,12 +13,12 @@ import { isEventStream } from '../engines/attempt.ts';
 import { isWebSocket, type ResponseStream, type UpstreamResponse } from '../engines/upstream-response.ts';
 import { confirmedTag, encodedTag } from './encoded-tags.ts';
 
-/** The headers of RFC 9530 and their predecessors. Compression would make them wrong. */
+/** The headers of RFC 9530 and their predecessors. Compression would make these digests wrong. */
 const digests = ['content-digest', 'repr-digest', 'digest', 'content-md5'];
 
 /**
- * Returns the response in the encoding that the client prefers, if it may be changed and gains from that. Returns the
- * same object if no client would get it compressed.
+ * Returns the response in the encoding that the client prefers, if the response may be changed and benefits from
+ * compression. Returns the same object if no client would get the response compressed.
  */
 export function compressed(response: UpstreamResponse, request: EdgeRequest): UpstreamResponse {
   const { status, headers, body } = response;
@@ -75,7 +75,8 @@ function encodedHeaders(headers: IncomingHttpHeaders, encoding: Encoding): Incom
 }
 
 /**
- * The headers of a 304 replace the headers that the client has stored, so they need the same `Vary` and the same tag.
+ * The headers of a 304 replace the headers that the client has stored, so the 304 needs the same `Vary` and the same
+ * tag.
  */
 function confirmingHeaders(headers: IncomingHttpHeaders, request: EdgeRequest): IncomingHttpHeaders {
   const encoding = wantedEncoding(request);

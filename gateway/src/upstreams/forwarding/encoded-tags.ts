@@ -1,7 +1,7 @@
 /**
  * A strong entity tag stands for exact bytes, so a compressed response needs a tag of its own (RFC 9110 section
  * 8.8.3.3). A weak tag would not do, because it never passes `If-Match`. So the gateway adds a suffix to the upstream's
- * tag, and removes it from the conditions of requests.
+ * tag, and removes the suffix from the conditions of requests.
  */
 import type { Encoding } from '@grapevine/shared/http/compress.ts';
 

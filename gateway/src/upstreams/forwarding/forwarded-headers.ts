@@ -59,7 +59,7 @@ const notForwarded = new Set([
   timeLeftHeader,
   // A custom route may lead to the `/healthz` of a BFF, which reports on its secret files without asking for a token.
   filesHeader,
-  // Some frameworks use these instead of the request's own address, by which the gateway chose route, scope and
+  // Some frameworks use these headers instead of the request's own address, by which the gateway chose route, scope and
   // cache key.
   'x-host',
   'x-original-host',
@@ -70,13 +70,13 @@ const notForwarded = new Set([
   'x-script-name',
   // An upstream gets only the override that the verdict has judged.
   ...overrideHeaders,
-  // CGI turns this into `HTTP_PROXY`, which tells a program where to send its own requests.
+  // CGI turns this header into `HTTP_PROXY`, which tells a program where to send its own requests.
   'proxy',
 ]);
 /** Only proxies may set these headers. */
 const forgeable = /^(?:proxy|x-forwarded)-/;
 
-/** The gateway sets these itself, unless a route leaves that to its upstream. */
+/** The gateway sets these headers itself, unless a route leaves that to its upstream. */
 const corsHeader = /^access-control-(allow-(credentials|headers|methods|origin)|expose-headers|max-age)$/;
 
 /** Headers that belong to the connection between gateway and upstream, or reveal the upstream's software. */
@@ -120,9 +120,9 @@ export function forwardedHeaders(headers: IncomingHttpHeaders, context: RequestC
 }
 
 /**
- * Returns the client's headers for any service, as alternating names and values. It leaves out hop-by-hop headers,
- * headers that `Connection` names, and all spellings of headers that are `dropped` or that state an identity or an
- * address. The gateway adds where the request came from.
+ * Returns the client's headers for any service, as alternating names and values. The result leaves out hop-by-hop
+ * headers, headers that `Connection` names, and all spellings of headers that are `dropped` or that state an identity
+ * or an address. The gateway adds where the request came from.
  */
 export function relayedHeaders(
   headers: IncomingHttpHeaders,
@@ -137,7 +137,7 @@ export function relayedHeaders(
       append(relayed, name, name === 'cookie' ? withoutOwnCookies(headers.cookie) : headers[name]);
     }
   }
-  // A route that keeps these two headers gets them, whatever `Connection` and other routes say.
+  // A route that keeps these two headers gets both headers, whatever `Connection` and other routes say.
   if (kept.includes('host')) append(relayed, 'host', headers.host);
   if (kept.includes('authorization')) append(relayed, 'authorization', headers.authorization);
   append(relayed, traceparentHeader, headers[traceparentHeader]);
@@ -176,19 +176,19 @@ export function returnedHeaders(
     const value = gatewayHeaders[index + 1];
     // `Vary` and `Link` may have several lines, which are combined.
     const isMissing = headers[name] === undefined || isWithheld(name, rules) || name === 'vary' || name === 'link';
-    // Without the gateway's `Vary`, a cache would give one origin the CORS headers for another.
+    // Without the gateway's `Vary`, a cache would give one origin the CORS headers for another origin.
     const isDropped = name !== 'vary' && rules?.dropped.has(name) === true;
     if (isMissing && !isDropped) append(returned, name, value);
   }
   if (rules !== undefined) returned.push(...rules.set);
-  // Last, because Node decodes a `Content-Disposition` that follows `Content-Length` as UTF-8.
+  // `Content-Length` comes last, because Node decodes a `Content-Disposition` that follows `Content-Length` as UTF-8.
   append(returned, 'content-length', length);
   return returned;
 }
 
 /**
  * Returns the headers of an interim response, or the trailers, for the client. The route's rules remove the same
- * headers as from the final head, but add none.
+ * headers as from the final head, but add no headers.
  */
 export function returnedExtraHeaders(headers: IncomingHttpHeaders, { verdict }: RequestContext): string[] {
   const rules = verdict?.responseHeaders;
@@ -239,9 +239,9 @@ function namedByConnection(connection: string | undefined): readonly string[] {
 }
 
 /**
- * Returns headers with claims of the caller, as alternating names and values. `claimsByHeader` names them; `sub` is the
- * principal, because the claim itself is unique only within one issuer. Values are percent-encoded, and the members of
- * a list are separated by commas.
+ * Returns headers with claims of the caller, as alternating names and values. `claimsByHeader` names the claims; `sub`
+ * is the principal, because the claim itself is unique only within one issuer. Values are percent-encoded, and the
+ * members of a list are separated by commas.
  */
 function claimHeaders(claimsByHeader: Readonly<Record<string, string>>, caller: Caller): string[] {
   return Object.entries(claimsByHeader).flatMap(([header, claim]) => {

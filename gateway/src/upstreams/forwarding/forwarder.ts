@@ -18,7 +18,7 @@ import type { UpstreamResponse } from '../engines/upstream-response.ts';
 import { forwardedHeaders } from './forwarded-headers.ts';
 import { withPublicLocation } from './public-location.ts';
 
-/** Routes can override both. */
+/** Routes can override both times. */
 type ForwardTimes = Pick<GatewayConfig, 'upstreamTimeoutMs' | 'deadlineMs'>;
 
 /**
@@ -143,7 +143,7 @@ export class Forwarder {
   }
 }
 
-/** Whether the upstream may wait for news, so that a late response says nothing about it. */
+/** Whether the upstream may wait for news, so that a late response says nothing about the upstream's health. */
 function mayWait({ config: { longPoll, longPollWord: word } }: Route, url: string, body: RequestBody): boolean {
   if (!longPoll) return false;
   if (word === undefined || body instanceof StreamedBody) return true;

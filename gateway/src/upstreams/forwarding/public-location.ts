@@ -25,12 +25,12 @@ export function withPublicLocation(
   const path = publicTarget(route, routes, target, request, response);
   // The gateway cannot serve that location, but the client may be able to reach the service itself.
   if (path === undefined) return response;
-  // Browsers would take the start of `//name/` for a host.
+  // Browsers would read the start of `//name/` as a host.
   const corrected = path.startsWith('//') ? `/.${path}` : path;
   return { ...response, headers: { ...response.headers, location: corrected + url.hash } };
 }
 
-/** Returns the client's form of an upstream's target; undefined if the gateway knows none. */
+/** Returns the client's form of an upstream's target; undefined if the gateway knows no such form. */
 function publicTarget(
   route: Route,
   routes: RouteTable,
@@ -41,7 +41,8 @@ function publicTarget(
   const { rewrite } = route;
   if (rewrite?.hasPrefix(target) === true) {
     // If the location begins with the route's public prefix, the service may have added the prefix, or may have paths
-    // of that name itself. We can tell only if the location is a new member of the collection that the request named.
+    // of that name itself. The gateway can tell which only if the location is a new member of the collection that the
+    // request named.
     const asked = rewrite.apply(url);
     const isOwnPath = status === 201 && rewrite.hasPrefix(asked) && isMemberOf(asked, target);
     if (!isOwnPath) return target;

@@ -22,7 +22,7 @@ export function returnCookies(received: IncomingHttpHeaders, context: RequestCon
 
 /**
  * Returns the `Cookie` header that the client would send after the responses so far. One request can lead to several
- * questions, and with the old cookie, each would spend the same refresh token.
+ * requests to services, and with the old cookie, each of these requests would spend the same refresh token.
  */
 export function currentCookies({ context, headers }: EdgeRequest): string | undefined {
   const lines = (context.composed ?? context).refreshedCookies;

@@ -18,7 +18,8 @@ export class Tunnel {
     client.pipe(upstream, { end: false });
     upstream.on('data', (chunk: Buffer) => this.#forward(chunk));
     client.on('drain', () => upstream.resume());
-    // The end of the upstream's connection is noticed only if it is read, even though the client takes no more data.
+    // The end of the upstream's connection is noticed only if that connection is read, even though the client takes no
+    // more data.
     client.once('close', () => upstream.resume());
     endTogether(client, upstream);
     endTogether(upstream, client);
@@ -56,7 +57,7 @@ function endTogether(side: Duplex, other: Duplex): void {
   // A client may have gone during the handshake.
   if (side.readableEnded) onEnd();
   else side.once('end', onEnd);
-  // `close` follows.
+  // The error needs no handling, because the event `close` follows.
   side.on('error', () => {});
   side.once('close', () => side.readableEnded || other.destroy());
 }

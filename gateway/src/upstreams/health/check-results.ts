@@ -2,11 +2,12 @@ import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 
 /** What the regular health checks say about one instance. */
 export class CheckResults {
-  /** Only several results in a row change this. True without any checks. */
+  /** Only several results in a row change this value. It is true if there are no checks. */
   arePassing = true;
   /**
-   * Whether the instance's process has passed a check, or has only failed them. `ready` also if it need not pass a
-   * check. A BFF that is `isolated` has passed, but is avoided like an instance that has not.
+   * Whether the instance's process has passed a check (`ready`), or has only failed checks (`unready`). An instance
+   * that need not pass a check is `ready` too. A BFF that is `isolated` has passed a check, but is avoided like an
+   * instance that has not passed one.
    */
   readiness: 'unknown' | 'unready' | 'isolated' | 'ready' = 'ready';
   /** How many of the latest results in a row contradict `arePassing`. */

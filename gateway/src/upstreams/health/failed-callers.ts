@@ -1,6 +1,9 @@
 import { forgetMs } from '@grapevine/shared/resilience/track-record.ts';
 
-/** Callers in memory, some hundred kilobytes. If more are failing, the failures are not caused by one caller. */
+/**
+ * The most callers in memory, which take some hundred kilobytes. If more callers are failing, the failures are not
+ * caused by one caller.
+ */
 const maxCallers = 1_024;
 
 /**
@@ -9,7 +12,7 @@ const maxCallers = 1_024;
  * fail says nothing about any instance.
  */
 export class FailedCallers<Instance extends object> {
-  /** The times of the failures. Weak, because discovery replaces instances without end. */
+  /** The times of the failures. The maps are weak, because discovery replaces instances without end. */
   readonly #failures = new Map<string, WeakMap<Instance, number>>();
 
   hasFailed(caller: string, instance: Instance, nowMs: number): boolean {

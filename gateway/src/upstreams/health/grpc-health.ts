@@ -22,7 +22,8 @@ export function grpcHealthRequest(service: string, headers: readonly string[]): 
 }
 
 /**
- * Whether the call succeeds with `SERVING`. It is cancelled if the rest of its response takes longer than `timeoutMs`.
+ * Whether the call succeeds with `SERVING`. The call is cancelled if the rest of its response takes longer than
+ * `timeoutMs`.
  */
 export async function isServing({ headers, body, trailers }: UpstreamResponse, timeoutMs: number): Promise<boolean> {
   const whole = 'pipeTo' in body ? await readToEnd(body, timeoutMs) : { body, trailers };

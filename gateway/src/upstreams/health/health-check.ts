@@ -44,7 +44,7 @@ export interface HealthCheckPorts {
   readonly connectivityOfPeers: () => readonly Connectivity[];
   /**
    * Returns a signed identity of the gateway itself. A BFF that rejects this identity would reject every caller. Other
-   * services get none.
+   * services get no identity.
    */
   readonly signIdentity: (() => string) | undefined;
 }
@@ -55,11 +55,11 @@ export interface HealthCheckPorts {
  */
 const quickChecks = { perInterval: 10, most: 240 };
 /**
- * A BFF without a majority is checked more often, because its node may only be starting. Its streams stay for two
- * intervals, by which time the other BFFs have been checked again: they may have lost the same nodes.
+ * A BFF without a majority is checked more often, because its node may only be starting. The BFF keeps its streams for
+ * two intervals, by which time the other BFFs have been checked again: these BFFs may have lost the same nodes.
  */
 const minorityChecks = { perInterval: 5, untilStreamsLeave: 10 };
-/** With an interval this long, checks are as good as off, and no instance has to pass one before it is used. */
+/** With an interval this long, checks are as good as off, and no instance has to pass a check before it is used. */
 const rareChecksMs = 600_000;
 
 /**
@@ -105,7 +105,8 @@ export class HealthCheck {
     this.#target = target;
     this.#options = options;
     this.#ports = ports;
-    // Unlike a request, a check gets its full time at a frozen instance: nothing else can show that it has recovered.
+    // Unlike a request, a check gets its full time at a frozen instance: nothing else can show that the instance has
+    // recovered.
     const life = { isFrozen: false, heard: () => instance.life.heard(), watchStream: () => () => {} };
     this.#owner = { idleTimeouts: new IdleTimeouts(), host: instance.host, life };
     instance.isBroken = () => this.#isBroken();
@@ -140,13 +141,13 @@ export class HealthCheck {
     if (this.#hasNews()) this.#silentChecks = 0;
     const result = await this.#sharedProbe();
     this.#isChecking = false;
-    // Stopped during the check.
+    // The checks were stopped during this check.
     if (this.#timer === undefined) return;
     const { health } = this.#instance;
     // The last instance keeps its requests while they succeed.
     const shouldLeave = showsBroken(result) && this.#ports.hasSubstitute();
-    // A timeout does not make the instance `unready`: it may only be busy, and may keep the clients that it had before
-    // this process began to check it.
+    // A timeout does not make the instance `unready`: the instance may only be busy, and may keep the clients that it
+    // had before this process began to check it.
     if (health.checks.readiness === 'unknown' && result !== 'passed' && result !== 'timeout')
       health.checks.readiness = 'unready';
     const isQuick = health.checks.readiness !== 'ready' && result === 'failed' && this.#quickChecks < quickChecks.most;
@@ -185,8 +186,8 @@ export class HealthCheck {
   }
 
   /**
-   * Whether checks may come before their time. A BFF never blocks for seconds; other services may, for one slow
-   * request.
+   * Whether checks may come before their time. A BFF never blocks for seconds; other services may block that long for
+   * one slow request.
    */
   #mayHurry(): boolean {
     return this.#ports.signIdentity !== undefined && this.#ports.hasSubstitute();
@@ -200,8 +201,8 @@ export class HealthCheck {
   }
 
   /**
-   * Does not count for the instance's health: callers cause these checks, and could otherwise make one bad moment count
-   * several times.
+   * Checks whether the instance is broken. The result is not recorded as a regular check, because callers cause these
+   * checks, and could otherwise make one bad moment count several times.
    */
   async #isBroken(): Promise<boolean> {
     return this.#timer !== undefined && showsBroken(await this.#sharedProbe());
@@ -264,8 +265,8 @@ export class HealthCheck {
 
   /**
    * Streams have no timeout, and the timeout of requests is long, so their clients would stay with a frozen instance. A
-   * live instance may miss checks too, but responds to a PING. Without a substitute, requests have nothing better to do
-   * than to wait.
+   * live instance may miss checks too, but responds to a PING. Without a substitute, the requests keep waiting, because
+   * no other instance could serve them.
    */
   #leaveIfFrozen(): void {
     const { http2, life, health } = this.#instance;

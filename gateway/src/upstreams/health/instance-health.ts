@@ -40,7 +40,7 @@ export interface JudgedRequest {
   readonly route: string;
   readonly method: string;
   readonly path: string;
-  /** The caller's principal, or without one its address. */
+  /** The caller's principal, or the caller's address if there is no principal. */
   readonly caller: string;
   /** Whether the instance decides how long the response takes, unlike for a long poll or an upload. */
   readonly isTimed: boolean;
@@ -56,12 +56,12 @@ export interface Call {
 }
 
 /**
- * A call is late, and counts like a failure, once it has waited at least `ms`, and `times` as long as the route takes
+ * A call is late, and is treated as a failure, once it has waited at least `ms`, and `times` as long as the route takes
  * at the quickest instance. Late calls that began within `stallMs` of each other may have waited for the same short
  * stall, and count once.
  */
 const late = { ms: 1_000, times: 20, stallMs: 500 };
-/** A sticky or new instance may respond slowly, but a call that is still open after this time is taken to hang. */
+/** A sticky or new instance may respond slowly, but a call that is still open after this time is treated as hung. */
 const hangsMs = 10_000;
 /**
  * Requests that go to other instances between two trials. Otherwise, with little traffic, a large share of the requests
@@ -72,22 +72,22 @@ const requestsPerTrial = 30;
 const maxEjectionMs = 30_000;
 /**
  * How many callers must fail at an instance before it is ejected. A caller who can predict the instance could fail
- * there on purpose, and can appear as two callers: with a token and without.
+ * there on purpose, and can appear as two callers: once with a token, and once without.
  */
 const callersToEject = ({ peers }: Call): number => (peers.isPredictable ? 3 : 1);
 /**
- * After `failures` in a row, callers who have failed at an instance avoid it for `ms`, whatever its stated weight. Each
- * additional failure makes that time `growth` times as long.
+ * After `failures` in a row, callers who have failed at an instance avoid that instance for `ms`, whatever its stated
+ * weight. Each additional failure makes that time `growth` times as long.
  */
 const failingRow = { failures: 4, ms: 500, growth: 8 };
 /** After so many failures in a row, the clients of a sticky instance have nothing to lose by a move. */
 const servesNobodyAfter = 10;
-/** The most routes with a track record. Without a limit, every reload that renames a route would add one. */
+/** The most routes with a track record. Without a limit, every reload that renames a route would add a record. */
 const maxRoutes = 1_024;
 
 /**
- * Judges one instance. This class has no clock and no I/O: it is told of calls, checks and connections, and opens and
- * closes the instance's breaker, which times the pauses.
+ * Tracks the health of one instance. This class has no clock and no I/O: its callers report calls, checks and
+ * connections. The class opens and closes the instance's circuit breaker, which times the pauses.
  */
 export class InstanceHealth implements Disposable {
   readonly breaker: Breaker;
@@ -99,7 +99,7 @@ export class InstanceHealth implements Disposable {
    * mistake.
    */
   onEjectedAgain = (): void => {};
-  /** Ejections since its record was last clean. */
+  /** Ejections since the instance's record was last clean. */
   #ejectionsInARow = 0;
   readonly #options: HealthOptions;
   readonly #host: { readonly away: boolean };
@@ -131,7 +131,10 @@ export class InstanceHealth implements Disposable {
     });
   }
 
-  /** `hasReadyPeer` tells whether another instance `isReady`. Without one, a new instance is used like any other. */
+  /**
+   * `hasReadyPeer` tells whether another instance `isReady`. Without a ready peer, a new instance is used like any
+   * other.
+   */
   stateAt(nowMs: number, hasReadyPeer: () => boolean): HealthState {
     if (this.#host.away) return 'unreachable';
     if (!this.checks.arePassing) return 'unhealthy';
@@ -165,7 +168,7 @@ export class InstanceHealth implements Disposable {
     return (this.checks.arePassing || !other.checks.arePassing) && !this.#host.away && this.breaker.state === 'closed';
   }
 
-  /** Whether its pause has ended, and no trial request is open. */
+  /** Whether the instance's pause has ended, and no trial request is open. */
   get awaitsTrial(): boolean {
     return this.breaker.state === 'half-open' && this.#trial === undefined && this.#requestsUntilTrial <= 0;
   }
@@ -175,7 +178,7 @@ export class InstanceHealth implements Disposable {
     return this.#cause === 'broken' && this.breaker.state !== 'closed' && !this.awaitsTrial;
   }
 
-  /** Whether all its latest calls have failed, from any callers. */
+  /** Whether all the latest calls of the instance have failed, from any callers. */
   keepsFailingAt(nowMs: number): boolean {
     const further = this.#failuresInARow - failingRow.failures;
     return further >= 0 && nowMs - this.#failedMs < failingRow.ms * failingRow.growth ** further;
@@ -223,8 +226,9 @@ export class InstanceHealth implements Disposable {
     this.#failuresInARow = 0;
     const { servedKinds } = call.peers;
     if (nowMs - call.startedMs < hangsMs && !this.#isOverdue(call, nowMs)) servedKinds?.served(call.request, this);
-    // A success lets the caller's next failure count again, unless callers can predict their instance. There, one
-    // caller could alternate between good and bad requests, and so eject an instance as if several callers had failed.
+    // A success lets the caller's next failure count again, unless callers can predict their instance. In that case,
+    // one caller could alternate between good and bad requests, and so eject an instance as if several callers had
+    // failed.
     if (!call.peers.isPredictable) call.peers.failedCallers.succeeded(caller);
     this.#beginProbation(call, nowMs);
     this.breaker.record('succeeded');
@@ -238,7 +242,10 @@ export class InstanceHealth implements Disposable {
     this.#end(call, nowMs, this.recordOf(call.request.route).waitMs ?? Infinity);
   }
 
-  /** The instance has refused the call because of overload. That is no failure, and its speed says nothing. */
+  /**
+   * The instance has refused the call because of overload. That is no failure, and the speed of the refusal says
+   * nothing about the instance.
+   */
   shed(call: Call, nowMs: number): void {
     if (this.#trial === call) this.#trial = undefined;
     this.#shedMs = nowMs;
@@ -298,9 +305,9 @@ export class InstanceHealth implements Disposable {
     if (nowMs - this.#shedMs < late.ms) return false;
     const usualMs = (instance: InstanceHealth): number => instance.recordOf(call.request.route).waitMs ?? Infinity;
     const elsewhereMs = Math.min(...this.#othersIn(call).map(usualMs));
-    // All instances are measured against the quickest, even if this instance is the quickest. If each were measured
-    // only against the other instances, a request that is slow everywhere would count only at the instance that has
-    // lately had more requests of that kind.
+    // All instances are measured against the quickest, even if this instance is the quickest. If each instance were
+    // measured only against the other instances, a request that is slow everywhere would count only at the instance
+    // that has lately had more requests of that kind.
     return elsewhereMs !== Infinity && waitedMs > late.times * Math.min(elsewhereMs, usualMs(this));
   }
 
@@ -323,7 +330,8 @@ export class InstanceHealth implements Disposable {
   }
 
   /**
-   * Records a failed or late call, compares this instance with the other instances, and ejects it if it is much worse.
+   * Records a failed or late call, compares this instance with the other instances, and ejects this instance if it is
+   * much worse.
    */
   #compare(call: Call, nowMs: number): void {
     const { route, caller } = call.request;

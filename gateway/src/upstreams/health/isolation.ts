@@ -6,7 +6,7 @@ export function lacksMajority({ reached, known }: Connectivity): boolean {
 
 /**
  * Whether a BFF reaches no majority of the nodes, while another BFF reaches more. The nodes that the other BFF knows
- * count too, because a host that has started with a wrong key takes its own node for the whole cluster.
+ * count too, because a host that has started with a wrong key mistakes its own node for the whole cluster.
  */
 export function isIsolated({ reached, known }: Connectivity, others: readonly Connectivity[]): boolean {
   return others.some(

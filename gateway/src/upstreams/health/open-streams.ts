@@ -1,13 +1,18 @@
 import type { AttemptedRequest } from '../engines/attempt.ts';
 
-/** Time over which clients are sent away, in milliseconds: all at once, they would overwhelm the next instance. */
+/**
+ * Time over which the clients of streams are disconnected, in milliseconds. If all clients reconnected at once, they
+ * would overwhelm the next instance.
+ */
 const spreadMs = 3_000;
 
 /** The WebSockets, streams and long polls at one instance. */
 export class OpenStreams extends Set<AttemptedRequest> {
   readonly #dismissed = new WeakSet<AttemptedRequest>();
 
-  /** Asks their clients to reconnect, as a gateway does that stops. Long polls end soon enough by themselves. */
+  /**
+   * Asks the clients of the streams to reconnect, as a stopping gateway does. Long polls end soon enough by themselves.
+   */
   dismiss(): void {
     const streams = [...this].filter((stream) => !isWaitingPoll(stream) && !this.#dismissed.has(stream));
     for (const [index, stream] of streams.entries()) {

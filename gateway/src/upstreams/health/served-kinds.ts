@@ -1,4 +1,7 @@
-/** Kinds in memory. Callers can invent paths without end, and the usual kinds are soon learned again. */
+/**
+ * The most kinds of requests in memory. Callers can invent paths without end, and the usual kinds are soon learned
+ * again.
+ */
 const maxKinds = 1_024;
 const maxPathLength = 128;
 
@@ -10,8 +13,8 @@ type Request = Readonly<Record<'route' | 'method' | 'path', string>>;
  */
 export class ServedKinds {
   /**
-   * Per kind, the number of successes at all instances. `seen` is how many of them are no news to an instance: its own
-   * successes, and all successes before its last failure.
+   * Per kind, the number of successes at all instances. `seen` is how many of these successes do not count against an
+   * instance: its own successes, and all successes before its last failure.
    */
   readonly #kinds = new Map<string, { served: number; readonly seen: WeakMap<object, number> }>();
 
@@ -24,7 +27,7 @@ export class ServedKinds {
 
   /**
    * Records a failure. Returns `elsewhere` if another instance has served a similar request since this instance last
-   * failed one. Otherwise returns `earlier` if a similar request was ever served, or `never`.
+   * failed such a request. Otherwise returns `earlier` if a similar request was ever served, or `never`.
    */
   failed(request: Request, instance: object): 'elsewhere' | 'earlier' | 'never' {
     const kind = this.#kinds.get(kindOf(request));

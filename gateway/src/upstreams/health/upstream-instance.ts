@@ -41,7 +41,7 @@ import { hasFailedInside, isPartialFailure, isShed } from './partial-failure.ts'
 export interface InstanceOptions extends HealthOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
-  /** Maximum number of open requests, not counting streams. Above it, clients get 503. */
+  /** Maximum number of open requests, not counting streams. Above this limit, clients get 503. */
   readonly maxInFlight: number;
   /** Whether health checks use HTTP/2, because requests do. */
   readonly speaksHttp2: boolean;
@@ -58,7 +58,7 @@ export interface InstancePorts {
   readonly signIdentity?: (() => string) | undefined;
   /** Whether another instance of the same upstream has passed a check and is in use. */
   readonly hasReadyPeer: () => boolean;
-  /** Names the upstream in its lines. */
+  /** A logger whose lines name the upstream. */
   readonly logger: Logger;
 }
 
@@ -92,7 +92,7 @@ export interface InstanceStatus {
   readonly healthy: boolean;
   /** Why the instance rejects the identities that this gateway signs, if it does: clocks or keys differ. */
   readonly distrust: string | undefined;
-  /** The code that it runs; undefined until it has passed a health check. */
+  /** The release that the instance runs; undefined until it has passed a health check. */
   readonly release: Release | undefined;
   /** Whether the instance is ejected now. */
   readonly ejected: boolean;
@@ -105,12 +105,15 @@ export interface InstanceStatus {
   readonly window: Breaker['window'];
 }
 
-/** One process of an upstream, with its connections and load. It reports what happens to its `InstanceHealth`. */
+/**
+ * One process of an upstream, with its connections and load. This class reports the outcomes of calls to its
+ * `InstanceHealth`.
+ */
 export class UpstreamInstance implements AttemptOwner {
   readonly url: string;
   /** The instance's name in cookies. */
   readonly id: string;
-  /** Whether its host can be reached. */
+  /** Whether the instance's host can be reached. */
   readonly host: HostWatch;
   readonly life = new SignsOfLife();
   readonly health: InstanceHealth;
@@ -126,7 +129,7 @@ export class UpstreamInstance implements AttemptOwner {
   readonly links: InstanceLinks | undefined;
   /** Why the instance rejected the gateway's identity in the last health check; undefined if it did not. */
   distrust: string | undefined = undefined;
-  /** The code that it runs, according to the last health check that it passed. */
+  /** The release that the instance runs, according to the last health check that it passed. */
   release: Release | undefined = undefined;
   /**
    * How much of the cluster the instance reaches according to that check, if the instance is a BFF that reports its
@@ -142,7 +145,7 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #load: InstanceLoad;
   /** The part of the load that was sent through this object. */
   #inFlight = 0;
-  /** Undefined until it is retired. */
+  /** Undefined until the instance is retired. */
   #onUnused: (() => void) | undefined;
 
   constructor(url: string, options: InstanceOptions, ports: InstancePorts, load: InstanceLoad) {
@@ -185,7 +188,7 @@ export class UpstreamInstance implements AttemptOwner {
     return this.health.stateAt(this.#clock.monotonicMs(), this.#ports.hasReadyPeer);
   }
 
-  /** Logs a line if the instance's state has changed. Call it after every report to `health`. */
+  /** Logs a line if the instance's state has changed. Call this method after every report to `health`. */
   logState(): void {
     const state = this.#state;
     const { state: before, atMs } = this.#logged;
@@ -210,7 +213,8 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /**
-   * Breaks off a stalled download here, if a download has to yield to this request. Returns whether a slot is free now.
+   * Breaks off a stalled download at this instance, if a download has to yield to this request. Returns whether a slot
+   * is free now.
    */
   freeSlotFor({ address, load }: RequestContext): boolean {
     const isHeldBy = ({ tried, countsAsStream }: RequestContext): boolean =>
@@ -258,9 +262,9 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /**
-   * Asks for a WebSocket on a link, if the instance takes links. A link reports no errors itself: if it cannot provide
-   * the socket, the request is forwarded like any other, and that shows whether the instance refuses it or is
-   * unreachable.
+   * Asks for a WebSocket on a link, if the instance accepts links. A link reports no errors itself: if it cannot
+   * provide the socket, the request is forwarded like any other, and that shows whether the instance refuses the socket
+   * or is unreachable.
    */
   #link(request: HttpRequestOptions, attempt: Attempt, engine: Upstream): OutgoingRequest | undefined {
     return this.links?.open(request, {
@@ -308,7 +312,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   /**
    * Closes the instance when its last request and stream have finished, after a call of `onUnused`. The caller must not
-   * send any more requests to it.
+   * send any more requests to the instance.
    */
   retire(onUnused: () => void): void {
     this.#onUnused = onUnused;

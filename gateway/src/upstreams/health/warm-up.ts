@@ -12,7 +12,7 @@ export class WarmUp {
     return this.#progress !== undefined;
   }
 
-  /** Call it when the instance is a new process beside others that have been serving. */
+  /** Call this method when the instance is a new process beside other instances that have been serving. */
   begin(): void {
     this.#progress = { calls: 0 };
   }
@@ -23,7 +23,7 @@ export class WarmUp {
 
   /**
    * Advances the warm-up, and returns the part of its full share that the instance gets. The first call starts the
-   * time, so call it only while the instance can get requests.
+   * time, so call this method only while the instance can get requests.
    */
   rampAt(slowStartMs: number, nowMs: number): number {
     if (slowStartMs === 0) this.#progress = undefined;

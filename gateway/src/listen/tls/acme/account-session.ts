@@ -38,7 +38,7 @@ export class AccountSession {
     this.#ports = ports;
   }
 
-  /** Registers the account. If it exists, only its address for notices can change. */
+  /** Registers the account. If the account exists, only its address for notices can change. */
   static async open(account: Account, ports: AuthorityPorts): Promise<AccountSession> {
     if (account.keyProblem !== undefined) throw new Error(account.keyProblem);
     const directory = await readDirectory(account.directory, ports);
@@ -48,7 +48,10 @@ export class AccountSession {
     return session;
   }
 
-  /** Without a payload, it reads the resource. Rejects with `Refusal`, or with the error of the connection. */
+  /**
+   * Sends a signed request. Without a payload, the request reads the resource. Rejects with `Refusal`, or with the
+   * error of the connection.
+   */
   async post(url: string, payload?: Record<string, unknown>): Promise<Reply> {
     const { random, signal } = this.#ports;
     for (let retry = 0; ; retry++) {

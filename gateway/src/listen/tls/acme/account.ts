@@ -29,7 +29,9 @@ export function accountKeyFileOf({ accountKeyFile, folder }: AcmeConfig): string
   return accountKeyFile ?? join(folder, 'account.key');
 }
 
-/** Reads the keys of the account. Creates a key if the configuration names none, and the directory has none. */
+/**
+ * Reads the keys of the account. Creates a key if the configuration names no key, and the directory has no key either.
+ */
 export async function openAccount(config: AcmeConfig): Promise<Account> {
   const { directory, email, accountKeyFile, externalAccount: external } = config;
   const path = accountKeyFileOf(config);

@@ -25,7 +25,7 @@ export interface AuthorityPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Once it has aborted, no more requests are sent. */
+  /** Once this signal is aborted, no more requests are sent. */
   readonly signal: AbortSignal;
 }
 
@@ -33,7 +33,7 @@ export interface AuthorityPorts {
 export interface Reply {
   readonly text: string;
   readonly location: string | undefined;
-  /** What its `Retry-After` asks for. */
+  /** The wait that the response's `Retry-After` asks for. */
   readonly waitMs: number | undefined;
 }
 
@@ -67,7 +67,10 @@ export function decode<Schema extends z.ZodType>(schema: Schema, { text }: Reply
   return parseInput(schema, JSON.parse(text), 'the response of the authority');
 }
 
-/** Sends a request, which ends with the signal or after a timeout. It names the program (RFC 8555 section 6.1). */
+/**
+ * Sends a request, which ends with the signal or after a timeout. The request names this program in `User-Agent` (RFC
+ * 8555 section 6.1).
+ */
 export function send(url: string, request: RequestInit, { signal }: AuthorityPorts): Promise<Response> {
   const headers = new Headers(request.headers);
   headers.set('user-agent', `Grapevine/${release().version} node`);

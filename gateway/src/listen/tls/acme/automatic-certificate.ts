@@ -12,21 +12,29 @@ import { dueMs, lifetimeMs, stateAt } from './renewal-time.ts';
 const hourMs = 3_600_000;
 /** A check only reads the file, which may have been corrupted or replaced. */
 const checkEveryMs = 60_000;
-/** By the way in which an attempt has ended. */
+/** The backoff before the next attempt, by the way in which an attempt has ended. */
 const retries = {
   /** The attempt placed no order, so it has used up no limit of the authority. */
   unplaced: { firstMs: 5_000, maxMs: hourMs },
-  /** Another gateway has got the certificate. Each such round serves one gateway. */
+  /**
+   * Another gateway has got the certificate. Each order that gateways share gives a certificate to only one of them.
+   */
   overtaken: { firstMs: 4_000, maxMs: hourMs },
-  /** Let's Encrypt allows five failed challenges an hour per name and account. This makes at most three. */
+  /**
+   * Let's Encrypt allows five failed challenges an hour per name and account. This backoff makes at most three attempts
+   * an hour.
+   */
   failed: { firstMs: 20 * 60_000, maxMs: 6 * hourMs },
 };
 /**
- * The pause after a new certificate. At its longest, it keeps the gateway below the five certificates per week that
+ * The pause after a new certificate. The longest pause keeps the gateway below the five certificates per week that
  * Let's Encrypt issues.
  */
 const afterSuccess = { firstMs: hourMs, maxMs: 48 * hourMs };
-/** No pause of our own is longer than this share of a lifetime, so that eight attempts fit into its last third. */
+/**
+ * No pause that the gateway chooses is longer than this share of a certificate's lifetime, so that eight attempts fit
+ * into the last third of that lifetime.
+ */
 const longestPauseShare = 1 / 24;
 /** The time between two requests for renewal information (RFC 9773 section 4.3). */
 const askEvery = { usualMs: 6 * hourMs, minMs: 60_000, maxMs: 24 * hourMs };
@@ -57,7 +65,10 @@ export class AutomaticCertificate implements Disposable {
   readonly #stop = new AbortController();
   /** Counts the attempts since a certificate became due. */
   #attempts = noAttempts();
-  /** Counts the certificates that were obtained in a row, without any of them being found not yet due. */
+  /**
+   * The number of certificates that were obtained in a row. The count is reset when a check finds a certificate that is
+   * not due yet.
+   */
   #obtainedInRow = 0;
   #renewal: Renewal | undefined;
   #isRead = false;
@@ -65,7 +76,7 @@ export class AutomaticCertificate implements Disposable {
   #orderAtMs: number;
   #timer: Timer | undefined;
 
-  /** Begins at once, but leaves the authority alone for `delayMs`. */
+  /** Begins at once, but sends no request to the authority for `delayMs`. */
   constructor(domain: string, account: Account, store: CertificateStore, ports: CertificatePorts, delayMs: number) {
     this.#domain = domain;
     this.#account = account;
@@ -150,7 +161,7 @@ export class AutomaticCertificate implements Disposable {
     try {
       // A certificate that cannot be stored would still count against the authority's weekly limit.
       await this.#store.writeTrialCopy(domain);
-      // Loaded on demand, with its library.
+      // The module is loaded only when an order is placed, because it imports the ACME library.
       const { Order } = await import('./order.ts');
       const order = await Order.place(this.#account, domain, this.#renewal?.certificate, this.#ports);
       isPlaced = true;

@@ -79,8 +79,8 @@ function bytesOf(stored: readonly StoredCertificate[]): number {
 }
 
 /**
- * Reads and writes the file of certificates for the process that orders them. The processes that serve certificates
- * watch the file, so it never grows beyond the `maxFileBytes` that they read.
+ * Reads and writes the file of certificates for the process that orders certificates. The processes that serve
+ * certificates watch the file, so the file never grows beyond the `maxFileBytes` that these processes read.
  */
 export class CertificateStore {
   /** The domains in use. Their certificates are never dropped for lack of space. */
@@ -105,8 +105,9 @@ export class CertificateStore {
   }
 
   /**
-   * Throws if a new certificate for `domain` could not be stored. To find out, it writes a copy of the file, with all
-   * private keys, and removes the copy. The new certificate is assumed to be as large as the newest stored one.
+   * Throws if a new certificate for `domain` could not be stored. To find out, this method writes a copy of the file,
+   * with all private keys, and removes the copy. The new certificate is assumed to be as large as the newest stored
+   * certificate.
    */
   async writeTrialCopy(domain: string): Promise<void> {
     const stored = await this.#read();
@@ -133,7 +134,7 @@ export class CertificateStore {
     return write;
   }
 
-  /** Writes the certificates of the domains in use, and as many of the newest others as fit. */
+  /** Writes the certificates of the domains in use, and as many of the newest other certificates as fit. */
   async #write(stored: readonly StoredCertificate[]): Promise<void> {
     const kept = new Set(byDomain(stored, this.domains).values());
     let freeBytes = this.#roomBeside([...kept]);

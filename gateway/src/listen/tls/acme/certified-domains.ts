@@ -17,7 +17,7 @@ export interface CertifiedDomains extends Disposable {
   /** Identifies the account in the responses to challenges. */
   readonly thumbprint: string;
   readonly certificates: ReadonlyMap<string, AutomaticCertificate>;
-  /** Keeps the certificates of these domains valid from now on, and no others. */
+  /** Keeps the certificates of these domains valid from now on, and of no other domains. */
   keep(domains: readonly string[]): void;
 }
 

@@ -119,7 +119,7 @@ export class Order {
     }
   }
 
-  /** Only the challenges say what the authority has found. */
+  /** Returns why an order is invalid. Only its challenges say what the authority has found. */
   async #whyInvalid({ authorizations, error }: OrderState): Promise<string> {
     for (const url of authorizations) {
       const { challenges } = decode(authorizationSchema, await this.#session.post(url));

@@ -37,7 +37,7 @@ export interface RenewalInfo {
   readonly waitMs: number | undefined;
 }
 
-/** Asks the authority when to renew a certificate. Undefined if it does not offer that. */
+/** Asks the authority when to renew a certificate. Undefined if the authority does not offer renewal information. */
 export async function readRenewalInfo(
   directory: string,
   certificate: X509Certificate,

@@ -10,7 +10,10 @@ export interface StoredFiles {
   readonly common: SecureContextOptions;
 }
 
-/** The automatic certificates in a process that handles requests. It follows their file and the list of domains. */
+/**
+ * The automatic certificates in a process that handles requests. This class follows the file of certificates and the
+ * list of domains.
+ */
 export class ShownAutomaticCertificates implements ShownCertificates {
   readonly #files: WatchedFiles<StoredFiles>;
   readonly #listeners: (() => void)[] = [];
@@ -41,7 +44,7 @@ export class ShownAutomaticCertificates implements ShownCertificates {
     return stored && this.#contexts.getOrInsertComputed(stored, () => createSecureContext(this.#optionsOf(stored)));
   }
 
-  /** Returns the domains without a valid certificate, and whether that is all of them. */
+  /** Returns the domains without a valid certificate, and whether these are all domains. */
   missingAt(nowMs: number): { readonly domains: readonly string[]; readonly isAll: boolean } {
     const domains = this.#domains.filter((one) => stateAt(this.#byDomain.get(one)?.certificate, nowMs) === 'missing');
     return { domains, isAll: domains.length === this.#domains.length };
@@ -49,7 +52,7 @@ export class ShownAutomaticCertificates implements ShownCertificates {
 
   showFor(domains: readonly string[]): void {
     this.#domains = domains;
-    // If the file has lost a certificate, the certificate in memory serves until it has been ordered again.
+    // If the file has lost a certificate, the certificate in memory serves until a new certificate has been ordered.
     this.#byDomain = byDomain([...this.#files.value.stored, ...this.#byDomain.values()], domains);
     this.#contexts.clear();
     for (const listener of this.#listeners) listener();

@@ -15,7 +15,10 @@ import type { LinkedSocket, SocketRequest } from './linked-socket.ts';
  * the address of a load balancer, only additional links reach the other BFFs behind it.
  */
 const socketsPerLink = 1_000;
-/** Longest time for the handshake of a link, in milliseconds. Requests that wait for it have their own timeouts. */
+/**
+ * Longest time for the handshake of a link, in milliseconds. Requests that wait for the handshake have their own
+ * timeouts.
+ */
 const handshakeMs = 30_000;
 /** The headers of a request that the BFF reads. */
 const passedHeaders = [identityHeader, requestIdHeader, 'sec-websocket-protocol'];
@@ -29,10 +32,10 @@ export interface LinkPorts {
   readonly signIdentity: () => string;
 }
 
-/** The links to one BFF. They are opened when clients need them, and all but one link close when they are empty. */
+/** The links to one BFF. Links are opened when clients need them, and all but one link close when they are empty. */
 export class InstanceLinks implements LinkOwner {
   readonly clock: Clock;
-  /** The largest message of a client. Undefined unless the BFF has said that it takes links. */
+  /** The largest message of a client. Undefined unless the BFF has said that it accepts links. */
   #maxMessageBytes: number | undefined;
   readonly #url: URL;
   readonly #ports: LinkPorts;
@@ -44,14 +47,14 @@ export class InstanceLinks implements LinkOwner {
     this.clock = ports.clock;
   }
 
-  /** Learns whether the BFF takes links, from its response to a health check or to a tunnelled WebSocket. */
+  /** Learns whether the BFF accepts links, from its response to a health check or to a tunnelled WebSocket. */
   learnFrom(headers: IncomingHttpHeaders): void {
     this.#maxMessageBytes = Number(headers[linkHeader]) || undefined;
   }
 
   /**
-   * Asks the BFF for a socket. Returns undefined if it takes no links, or if the request has a body: the rest of the
-   * body would be read as frames too.
+   * Asks the BFF for a socket. Returns undefined if the BFF accepts no links, or if the request has a body: the rest of
+   * the body would be read as frames too.
    */
   open(
     { path, headers: lines, body }: HttpRequestOptions,
@@ -90,7 +93,8 @@ export class InstanceLinks implements LinkOwner {
       headers: { [identityHeader]: signIdentity() },
       handshakeTimeout: handshakeMs,
       perMessageDeflate: false,
-      // A message on a link bundles the messages of many sockets. Their windows limit its size.
+      // A message on a link bundles the messages of many sockets. The flow-control windows of these sockets limit the
+      // size of the message.
       maxPayload: 0,
     });
     const link = new Link(webSocket, this);

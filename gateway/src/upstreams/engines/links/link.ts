@@ -30,7 +30,10 @@ export class Link implements SocketCarrier {
   readonly #owner: LinkOwner;
   readonly #batch: CommandBatch<GatewayCommand>;
   readonly #sockets = new Map<number, LinkedSocket>();
-  /** Batches from before the handshake had ended: only requests for sockets, which their instance limits. */
+  /**
+   * Batches that were made before the handshake ended. They contain only requests for sockets, whose number the
+   * instance limits.
+   */
   #early: string[] | undefined = [];
   #lastId = 0;
   /** The sockets with a higher id were requested after the BFF's latest message. */
@@ -50,7 +53,7 @@ export class Link implements SocketCarrier {
       this.heartbeat.add(webSocket);
     });
     webSocket.on('message', (data) => this.#receive(String(data)));
-    // `close` follows.
+    // The error needs no handling, because the event `close` follows.
     webSocket.on('error', () => {});
     webSocket.on('close', () => {
       this.heartbeat.stop();
@@ -122,7 +125,7 @@ export class Link implements SocketCarrier {
 
   /** All messages of a batch for one socket need only one write. */
   #send([, shared, suffix, ids, prefixes]: Extract<BffCommand, { 0: 'send' }>, corked: LinkedSocket[]): void {
-    // Most clients number their subscriptions, so a few prefixes are shared by many.
+    // Most clients number their subscriptions, so a few prefixes are shared by many sockets.
     const encoded = new Map<string, Buffer[]>();
     const rest = shared.length < fragmentCharacters ? undefined : Buffer.from(shared + suffix);
     const encode = (prefix: string): Buffer[] =>

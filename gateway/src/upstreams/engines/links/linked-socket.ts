@@ -25,7 +25,7 @@ export interface SocketRequest {
   /** The largest message that the BFF takes from a client. */
   readonly maxMessageBytes: number;
   readonly onAccepted: (socket: LinkedSocket) => void;
-  /** The BFF has refused it, or the link has closed before a response. */
+  /** The BFF has refused the socket, or the link has closed before a response. */
   readonly onDeclined: () => void;
 }
 
@@ -38,8 +38,8 @@ interface Client {
 /** Milliseconds for a client to confirm the gateway's own close frame. Shutdowns and revocations must be quick. */
 const endMs = 2_000;
 /**
- * A byte of a message is charged like this many bytes of a body, because it is parsed on the link, and by the BFF
- * before any quota.
+ * A byte of a message is charged like this many bytes of a body, because a message is parsed on the link, and again by
+ * the BFF before any quota applies.
  */
 const messageWeight = 4;
 const lastFragment = { binary: false, fin: true };
@@ -55,7 +55,7 @@ export class LinkedSocket implements OutgoingRequest {
   /** Undefined once the BFF has responded. */
   #request: SocketRequest | undefined;
   #client: Client | undefined;
-  /** The fragments of the messages that arrived before the client was attached: at most a window. */
+  /** The fragments of the messages that arrived before the client was attached: at most one flow-control window. */
   #early: (readonly Buffer[])[] | undefined;
   /** Set once the socket has ended: the function that tells the client, which may be attached only later. */
   #ending: ((client: Client) => void) | undefined;
@@ -91,7 +91,7 @@ export class LinkedSocket implements OutgoingRequest {
       return;
     }
     this.#link.heartbeat.add(webSocket);
-    // The BFF limits the client's messages, but never sees its pings and pongs.
+    // The BFF limits the client's messages, but never sees the client's pings and pongs.
     const budget = new MessageBudget(this.#link.clock);
     const countFrame = (): void => {
       if (!budget.take()) this.end(tryAgainLater, `Expected ${messagesPerSecond} messages a second.`);
@@ -103,7 +103,8 @@ export class LinkedSocket implements OutgoingRequest {
     });
     webSocket.on('ping', (data) => {
       countFrame();
-      // Responses to a client that reads nothing would pile up. The latest is enough (RFC 6455 section 5.5.3).
+      // Pongs for a client that reads nothing would pile up. A pong for the latest ping is enough (RFC 6455 section
+      // 5.5.3).
       if (connection.writableNeedDrain) unanswered = data;
       else webSocket.pong(data);
     });
@@ -123,7 +124,7 @@ export class LinkedSocket implements OutgoingRequest {
     this.#finish(ignore);
   }
 
-  /** The gateway sends the client away. What the client sends from now on does not reach the BFF. */
+  /** The gateway closes the client's WebSocket. What the client sends from now on does not reach the BFF. */
   end(code: number, reason = ''): void {
     this.#tellBff();
     this.close(code, reason);
@@ -137,10 +138,10 @@ export class LinkedSocket implements OutgoingRequest {
     request?.onAccepted(this);
   }
 
-  /** The BFF sends the client away. */
+  /** The BFF closes the client's WebSocket. */
   close(code: number, reason: string): void {
     this.#finish(({ webSocket }) => {
-      // The client's response has to be read.
+      // The client's close frame has to be read.
       webSocket.resume();
       webSocket.close(code, reason);
     });
@@ -155,7 +156,7 @@ export class LinkedSocket implements OutgoingRequest {
     request?.onDeclined();
   }
 
-  /** Holds back writes until `uncork`. Returns false if it does so already. */
+  /** Holds back writes until `uncork`. Returns false if writes are held back already. */
   cork(): boolean {
     if (this.#isCorked) return false;
     this.#isCorked = true;

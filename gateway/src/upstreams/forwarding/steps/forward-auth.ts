@@ -16,7 +16,8 @@ import type { Forwarder } from '../forwarder.ts';
 import { currentCookies, returnCookies } from '../refreshed-cookies.ts';
 
 /**
- * The service gets these headers whatever the route keeps, because the credential that it checks can be in any of them.
+ * The service gets these headers whatever the route keeps, because the credential that it checks can be in any of these
+ * headers.
  */
 const credentialHeaders = ['authorization', 'x-api-key', underscoreNames] as const;
 
@@ -29,11 +30,11 @@ interface Question {
   readonly service: ForwardAuthConfig;
   /** The request's own method, or the method of its override. */
   readonly method: string;
-  /** The only one of the `urlHeaders` that has the query. Default: all have it. */
+  /** The only one of the `urlHeaders` that has the query. Default: all these headers have the query. */
   readonly queryHeader?: string;
 }
 
-/** RFC 6585 section 5. Authelia sends it for a head of more than 4 KiB. */
+/** RFC 6585 section 5. Authelia sends this status for a head of more than 4 KiB. */
 const headersTooLarge = 431;
 
 /**
@@ -46,7 +47,10 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
   // A service may exchange the client's key for another key, which it returns in the same header.
   dropped.delete('x-api-key');
 
-  /** Returns the response of a service. Unless it refuses, its body is discarded, which may outlast the request. */
+  /**
+   * Returns the response of a service. Unless the service refuses the request, the body of its response is discarded,
+   * which may outlast the request.
+   */
   const ask = async (request: EdgeRequest, question: Question): Promise<UpstreamResponse> => {
     const { context } = request;
     const { exchange, response } = forwarder.ask(request, question.service, headersFor(request, question, dropped));
@@ -122,9 +126,9 @@ function canShorten({ queryHeader }: Question, { url }: EdgeRequest, { status }:
 }
 
 /**
- * Returns one question per header of `urlHeaders`, in which only that header has the query. All are asked, because the
- * gateway does not know which header the service reads. Otherwise a client could hide its query from the service by
- * making it long.
+ * Returns one question per header of `urlHeaders`, in which only that header has the query. All these questions are
+ * asked, because the gateway does not know which header the service reads. Otherwise a client could hide its query from
+ * the service by making the query long.
  */
 function shorterQuestions(question: Question): Question[] {
   return urlHeaders.map((queryHeader) => ({ ...question, queryHeader }));

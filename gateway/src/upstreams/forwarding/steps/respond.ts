@@ -2,7 +2,7 @@ import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { Step } from '../../../request/request-context.ts';
 import { deliverResponse } from '../deliver-response.ts';
 
-/** Sends the fixed responses of routes. Returns undefined if there are none. */
+/** Sends the fixed responses of routes. Returns undefined if no route has a fixed response. */
 export function respond({ routes }: RouteTable): Step | undefined {
   if (routes.every(({ config }) => config.respond === undefined)) return undefined;
   return (request, response, next) => {

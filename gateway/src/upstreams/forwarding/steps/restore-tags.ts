@@ -42,9 +42,10 @@ function mayContinueCompressed(request: EdgeRequest): boolean {
 /** Returns the encodings whose tags may match in the conditions of this request. */
 function matchingEncodings(request: EdgeRequest): readonly Encoding[] {
   const { method, headers, context } = request;
-  // A write is about the version of a resource, in whichever encoding and by whichever route the client has read it.
+  // A write is about the version of a resource, in whichever encoding and by whichever route the client has read the
+  // resource.
   if (method !== 'GET' && method !== 'HEAD') return encodings;
-  // A read is about the bytes that it would get. The bytes of a range are uncompressed, and must not continue
+  // A read is about the bytes that the client would get. The bytes of a range are uncompressed, and must not continue
   // compressed bytes.
   if (headers.range !== undefined || context.route?.config.compress !== true) return [];
   const encoding = wantedEncoding(request);
