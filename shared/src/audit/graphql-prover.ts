@@ -4,7 +4,7 @@ import { AgreementProver } from '../verifier/agreement/agreement-prover.ts';
 import type { AgreementSource } from '../verifier/agreement/agreement-source.ts';
 import { randomNonce } from './nonce.ts';
 
-/** Returns the `data` of a GraphQL document, and rejects if it has errors. */
+/** Returns the `data` of a GraphQL document, and rejects if the result has errors. */
 export type SendDocument = (document: string, variables: object) => Promise<Readonly<Record<string, unknown>>>;
 
 /** Each proof takes an alias, of which bff-web allows 30 by default. */

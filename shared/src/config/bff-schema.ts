@@ -40,7 +40,7 @@ const slowReaderMs = intBetween(1_000, 600_000)
     'Milliseconds that a subscriber may take to read one event; after that, its subscription ends with SLOW_READER. Higher: a slow subscriber occupies a few MiB of this service’s memory for longer.',
   );
 
-/** The most gateways whose metrics bff-web reads, because it reads all of them every few seconds. */
+/** The most gateways whose metrics bff-web reads, because it reads the metrics of all gateways every few seconds. */
 export const maxGateways = 32;
 
 const gatewaysInDns = z.strictObject({

@@ -20,7 +20,7 @@ const notListenable = 'expected an address of this machine, 0.0.0.0 or :: for al
 
 /** The address that a service listens on. */
 export const host = z.preprocess(toHost, z.string().min(1).max(255).refine(isListenable, notListenable));
-/** Like `host`, but short enough that a member record with two of them fits into the smallest datagram. */
+/** Like `host`, but short enough that a member record with two such hosts fits into the smallest datagram. */
 export const nodeHost = z.preprocess(
   toHost,
   z
@@ -50,8 +50,8 @@ export const passwordOptions = {
 export const cellName = z.string().regex(/^[a-z][a-z0-9-]{0,31}$/, 'expected a letter and up to 31 of a-z 0-9 -');
 
 /**
- * Fits a message with the largest body and all its headers, even if JSON escapes every byte of it (6 bytes each). Every
- * hop must accept a message that a node accepts.
+ * Fits a message with the largest body and all its headers, even if JSON escapes every byte of the message (6 bytes
+ * each). Every hop must accept a message that a node accepts.
  */
 export const largestRequestBytes = 2 * 1024 * 1024;
 

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { decodePem, requireKeyPair } from '../http/pem.ts';
 import { namedFiles } from './missing-files.ts';
 
-/** The paths of a certificate and its key, by what a report calls them together. */
+/** The paths of a certificate and its key, by the name that a report uses for the pair. */
 type KeyPairs = Map<string, readonly string[]>;
 
 interface InvalidKeyPair {

@@ -70,7 +70,7 @@ export interface CheckedConfig {
   /** Absent when there are problems. */
   readonly config?: Config;
   readonly problems: readonly ConfigProblem[];
-  /** The text of the file; empty without one. */
+  /** The text of the file; empty without a file. */
   readonly text: string;
   /** Options that the file and the environment set, without defaults; absent if they have syntax errors. */
   readonly options?: unknown;
@@ -158,8 +158,8 @@ function applyEnvironment(sections: unknown, environment: ConfigSources['environ
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
     const path = pathIn(tree, variable.slice(environmentPrefix.length).split('__').map(camelCase));
     const { value, problems: mistakes } = parseVariable(path.at(-1) ?? '', text);
-    // YAML reserves some first characters, such as @ and %, and reports them as mistakes. But it returns such a text
-    // unchanged, so the text is accepted.
+    // YAML reserves some first characters, such as @ and %, and reports them as mistakes. But the parser returns such a
+    // text unchanged, so the text is accepted.
     if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
     tree = withOption(tree, path, value);
     overrides.set(path.join('.'), variable);

@@ -27,7 +27,7 @@ export function missingFiles(options: unknown): NamedFile[] {
   return namedFiles(options).filter(({ path }) => !existsSync(path));
 }
 
-/** Says what to do if a missing file is beside the configuration file; undefined if it is not there either. */
+/** Says what to do if a missing file is beside the configuration file; undefined if the file is not there either. */
 export function describeMisplaced({ option, path }: NamedFile, configFile: string | undefined): string | undefined {
   if (configFile === undefined) return undefined;
   const directory = dirname(configFile);

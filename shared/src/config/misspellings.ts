@@ -38,7 +38,7 @@ function* inGrants(option: string, { everyone, grants }: ClaimsConfig): Generato
     ...Object.values(grants).flatMap((byValue) => Object.values(byValue).flat()),
   ])) {
     const meant = meantScope(scope, scopes);
-    // The advice keeps the scope's topics. Without them, it would grant all topics.
+    // The advice keeps the scope's topics. Without the topics, the suggested scope would grant all topics.
     const advice = [meant, ...scope.split(':').slice(2)].join(':');
     if (meant !== undefined)
       yield `${option} grants ${scope}, which counts as a scope of your own. Did you mean ${advice}?`;

@@ -17,7 +17,7 @@ export function parseWritten<Schema extends z.ZodType>(
 
 /**
  * Replaces texts such as "2" and "true" in `input` where `issues` report an expected number or boolean. Returns whether
- * there were any.
+ * any text was replaced.
  */
 function unquote(input: unknown, issues: readonly z.core.$ZodIssue[]): boolean {
   let found = false;

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { baseUrl, port } from './fields.ts';
 
-/** Enough for 200 hosts. bff-web asks all of them at once while a console is open. */
+/** Enough for 200 hosts. bff-web asks all processes at once while a console is open. */
 const maxProcesses = 1_024;
 
 /** The file `bffWeb.processesFile`: the processes that a cluster should have. */
@@ -12,7 +12,7 @@ export const plannedProcessesSchema = z
       host: z.string(),
       /** The name of a node. */
       name: z.string().optional(),
-      /** Where it serves `/healthz` and `/metrics`. Absent if other hosts cannot reach that. */
+      /** Where the process serves `/healthz` and `/metrics`. Absent if other hosts cannot reach that. */
       url: baseUrl.optional(),
       /** The port at which a gateway serves clients. Absent if other hosts cannot reach it. */
       publicPort: port.optional(),

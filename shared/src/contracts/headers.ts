@@ -32,36 +32,36 @@ export const identityHeader = 'grapevine-identity';
 export const timeLeftHeader = 'grapevine-time-left';
 
 /**
- * Cost of a request as a whole number. A BFF reports it in its response, and the gateway charges it to the caller's
- * rate limit.
+ * Cost of a request as a whole number. A BFF reports the cost in its response, and the gateway charges the cost to the
+ * caller's rate limit.
  */
 export const costHeader = 'grapevine-cost';
 
 /**
  * Marks a response whose status is below 500 although the server has failed, such as a GraphQL result with the error
- * `UNAVAILABLE`. The gateway counts it against the instance, and removes the header.
+ * `UNAVAILABLE`. The gateway counts such a response against the instance, and removes the header.
  */
 export const failureHeader = 'grapevine-failure';
 
 /**
  * Marks an error that affects only a part of an API and that every instance would return, such as an error of one work
- * queue. The gateway does not count it against the instance.
+ * queue. The gateway does not count such an error against the instance.
  */
 export const partialFailureHeader = 'grapevine-partial-failure';
 /**
  * The value of `partialFailureHeader` if nothing has failed, and only this caller has to slow down. The gateway does
- * not retry the request, and counts it like a 429.
+ * not retry the request, and counts the response like a 429.
  */
 export const backpressure = 'backpressure';
 /**
- * The value of `partialFailureHeader` if the instance, or a node behind it, has shed the request. The gateway counts it
- * neither for nor against the instance, and may try another instance.
+ * The value of `partialFailureHeader` if the instance, or a node behind it, has shed the request. The gateway counts
+ * the response neither for nor against the instance, and may try another instance.
  */
 export const shed = 'shed';
 
 /**
- * How the gateway may cache a response. It replaces `Cache-Control` and `Expires`, which then apply only to other
- * caches (RFC 9213). The gateway removes it from the response.
+ * How the gateway may cache a response. This header replaces `Cache-Control` and `Expires`, which then apply only to
+ * other caches (RFC 9213). The gateway removes this header from the response.
  */
 export const gatewayCacheHeader = 'grapevine-cache-control';
 
@@ -73,13 +73,13 @@ export const watermarksHeader = 'grapevine-watermarks';
 
 /**
  * The name of a node that a BFF cannot reach. If only that node can serve the request, as the owner of its group, the
- * receiver passes it on.
+ * receiver forwards the request to that node.
  */
 export const forwardHeader = 'grapevine-forward-to';
 
 /**
  * Marks a response of a node that has no spare CPU time. The BFF then attributes delays to load, and keeps publishing
- * at that node. Nodes of 0.7.0 do not send it.
+ * at that node. Nodes of 0.7.0 do not send this header.
  */
 export const busyHeader = 'grapevine-busy';
 

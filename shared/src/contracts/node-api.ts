@@ -71,8 +71,8 @@ export const messagesResponseSchema = z.object({
 export type MessagesResponse = z.infer<typeof messagesResponseSchema>;
 
 /**
- * One item per id, in the order of the request; null if the node does not have the message. `erased`: only their hashes
- * are left.
+ * One item per id, in the order of the request; null if the node does not have the message. `erased` lists the ids of
+ * messages of which only the hashes are left.
  */
 export const messagesByIdResponseSchema = z.object({
   items: z.array(messageSchema.nullable()),
@@ -219,14 +219,15 @@ const memberSchema = z.object({
   heartbeat: z.int().min(0),
   /** Versions of the node protocol that the member supports. */
   versions: z.object({ lowest: z.int(), highest: z.int() }),
-  /** The origin of another live process with the same name, if there is one. */
+  /** The origin of another live process with the same name, if there is such a process. */
   rival: originSchema.optional(),
   /** Total number of messages that this member last reported; 0 if it has not reported any. */
   messages: sizeSchema,
   /** Whether the member is far behind or a slow voter, so that clients should use other nodes. */
   catchingUp: z.boolean().optional(),
   /**
-   * Null if no catch-up is running. Like the following fields, it is present only in the responding node's own record.
+   * Null if no catch-up is running. Like the following fields, this field is present only in the responding node's own
+   * record.
    */
   catchUp: catchUpSchema.nullable().optional(),
   /** The steps of long work that are under way, such as the steps of a repair. */
@@ -243,7 +244,7 @@ const memberSchema = z.object({
   damage: corruptionHistorySchema.optional(),
   /** The names of the first few objects of the archive that the node has found broken and could not repair. */
   brokenObjects: z.array(z.string()).optional(),
-  /** Why the node rejects publishes, such as a full disk; null if it accepts them. */
+  /** Why the node rejects publishes, such as a full disk; null if the node accepts publishes. */
   trouble: z.string().nullable().optional(),
   /** Open forks between the node's logs and the logs of other nodes. */
   forks: z.int().min(0).optional(),
@@ -252,7 +253,7 @@ const memberSchema = z.object({
   /** Absent if the node does not prune. */
   pruning: pruningSchema.optional(),
   agreement: agreementSchema.optional(),
-  /** Its `node.queues.voters`. */
+  /** The node's `node.queues.voters`. */
   voters: z.array(z.string()).readonly().optional(),
   /** Absent if the node is eligible to own slots. */
   unfitness: ineligibilitySchema.optional(),
@@ -291,7 +292,7 @@ export const stateWaitMs = 5_000;
 export const syncResponseSchema = z.object({
   items: z.array(messageSchema),
   erased: z.array(erasedMessageSchema).optional(),
-  /** What retention may have removed after `since`. Absent if nothing. */
+  /** What retention may have removed after `since`. Absent if nothing was removed. */
   expired: z.array(z.enum(historyKinds)).optional(),
   token: tokenSchema,
   more: z.boolean(),
@@ -319,6 +320,6 @@ export type ChangesEvent = z.infer<typeof changesEventSchema>;
  * The operation `stream` returns `text/event-stream`: one event `message` per entry, with a `Message` as `data` and a
  * token as `id`. A comment line every 10 s keeps idle connections open. Without `since`, the stream starts with new
  * messages. If a client reads too slowly, its stream ends with the event `cut` and the data `{"reason":"slow-reader"}`.
- * It can resume with its last token.
+ * The client can resume with its last token.
  */
 export const streamKeepAliveMs = 10_000;

@@ -27,7 +27,7 @@ interface Resource {
   /** For each parameter of the path, a function that returns its value or throws a `GrapevineError`. */
   readonly params?: Readonly<Record<string, (segment: string) => string>>;
   readonly query?: z.ZodObject;
-  /** The JSON of a successful response. Streams have none. */
+  /** The JSON of a successful response. Streams have no such schema. */
   readonly response?: z.ZodType;
   readonly node: NodeChoice;
 }
@@ -42,7 +42,7 @@ export interface Command extends Resource {
   readonly body: z.ZodType;
   /** The code for an invalid body, if it is not always `INVALID_ARGUMENT`. */
   readonly invalidBody?: (issues: readonly z.core.$ZodIssue[]) => ErrorCode;
-  /** Largest body. `ofMessages`: it follows from the largest message that the node accepts. */
+  /** Largest body. `ofMessages`: the limit follows from the largest message that the node accepts. */
   readonly maxBytes: number | 'ofMessages';
   /**
    * Whether a call may be sent again if its outcome is unknown.
@@ -55,7 +55,9 @@ export interface Command extends Resource {
    * up.
    */
   readonly overwrites?: true;
-  /** Marks a read whose request does not fit into a URL. It counts against the quotas of an end user like a GET. */
+  /**
+   * Marks a read whose request does not fit into a URL. Such a read is charged to the quotas of an end user like a GET.
+   */
   readonly onlyReads?: true;
   /**
    * The node may delay its response: for the `acks` within `timeoutMs`, for jobs or other news within `waitMs`, or for

@@ -102,8 +102,8 @@ const messageOperations = {
     node: 'any',
   },
   /**
-   * Throws `KEY_CHANGED` unless `newest` is the newest message of the key. It also requires `messages:read` for the
-   * topic. Nodes whose work queues are off respond with `NOT_FOUND`.
+   * Throws `KEY_CHANGED` unless `newest` is the newest message of the key. The operation also requires `messages:read`
+   * for the topic. Nodes whose work queues are off respond with `NOT_FOUND`.
    */
   publishIf: {
     method: 'POST',
@@ -127,7 +127,7 @@ const messageOperations = {
     response: messageCountSchema,
     node: 'withData',
   },
-  /** Counts what others have written after the token `since`, without edits and deleted messages. */
+  /** Counts what other principals have written after the token `since`, without edits and deleted messages. */
   countUnread: {
     ...ofTopic,
     path: '/v1/topics/:topic/unread',
@@ -175,7 +175,8 @@ const messageOperations = {
   /** Proves that a message is in its origin's signed log. The proof of an erased message has no entry. */
   proveMessage: { ...ofMessage, path: '/v1/messages/:id/proof', response: messageProofSchema },
   /**
-   * Messages that `since` does not cover, in order for each origin. Without `since`, it starts with the first messages.
+   * Messages that `since` does not cover, in order for each origin. Without `since`, the result starts with the first
+   * messages.
    */
   sync: {
     method: 'GET',
@@ -193,7 +194,9 @@ const messageOperations = {
     response: api.syncResponseSchema,
     node: 'any',
   },
-  /** Events with messages as they are committed, or with erasures. Without `since`, it starts with new events. */
+  /**
+   * Events with messages as they are committed, or with erasures. Without `since`, the stream starts with new events.
+   */
   stream: {
     method: 'GET',
     path: '/v1/stream',
@@ -207,7 +210,8 @@ const messageOperations = {
     node: 'any',
   },
   /**
-   * Events that name the topics that change, for callers that cache responses. It requires the scope for all topics.
+   * Events that name the topics that change, for callers that cache responses. The operation requires the scope for all
+   * topics.
    */
   changes: { method: 'GET', path: '/v1/changes', scope: 'messages:read', node: 'any' },
   /**
@@ -238,9 +242,9 @@ const ofSchema = {
 
 const schemaOperations = {
   /**
-   * Sets the schema for the topics that `pattern` selects; without `schema`, removes it. Throws `SCHEMA_INVALID`,
-   * `SCHEMA_INCOMPATIBLE` unless `force` is set, or `NOT_FOUND` if there is none to remove. Setting the current schema
-   * changes nothing.
+   * Sets the schema for the topics that `pattern` selects; without `schema`, removes the schema. Throws
+   * `SCHEMA_INVALID`, `SCHEMA_INCOMPATIBLE` unless `force` is set, or `NOT_FOUND` if there is no schema to remove.
+   * Setting the current schema changes nothing.
    */
   setSchema: {
     method: 'POST',
@@ -306,13 +310,16 @@ const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.o
 
 /** A node whose work queues are off responds to these operations with `NOT_FOUND`. */
 export const queueOperations = {
-  /** Requests of several workers. Each is served like a `work` that leases one more job, without waiting for it. */
+  /**
+   * Requests of several workers. Each request is served like a `work` that leases one more job, without waiting for
+   * that job.
+   */
   workBatch: {
     method: 'POST',
     path: '/v1/works',
     scope: 'perItem',
     body: workBatchSchema,
-    // What BFFs send at most.
+    // The largest batch that BFFs send.
     maxBytes: 1024 * kib,
     response: publishBatchResponseSchema,
     repeatable: true,
@@ -330,7 +337,7 @@ export const queueOperations = {
     response: queues.workResponseSchema,
     waits: 'forJobs',
   },
-  /** Returns jobs as soon as there are any, and none after `waitMs`. */
+  /** Returns jobs as soon as there are any, and an empty list after `waitMs`. */
   lease: {
     ...groupCommand,
     path: '/v1/queues/:group/lease',
@@ -338,7 +345,7 @@ export const queueOperations = {
     response: queues.leaseResponseSchema,
     waits: 'forJobs',
   },
-  /** Reports what became of jobs. */
+  /** Reports the outcomes of jobs. */
   settle: {
     ...groupCommand,
     path: '/v1/queues/:group/settle',
@@ -367,7 +374,7 @@ export const queueOperations = {
     body: jobs.readJobsRequestSchema,
     response: jobs.readJobsResponseSchema,
   },
-  /** Returns as soon as jobs have changed since `readJobs` returned them, and after `waitMs`. */
+  /** Returns as soon as jobs have changed since `readJobs` returned them, or after `waitMs`. */
   jobChanges: {
     ...groupCommand,
     path: '/v1/queues/:group/job-changes',
@@ -375,14 +382,17 @@ export const queueOperations = {
     response: jobs.jobChangesResponseSchema,
     waits: 'forNews',
   },
-  /** Settles a job as cancelled. It changes nothing if the job is settled, or if `readJobs` would call it unknown. */
+  /**
+   * Settles a job as cancelled. The operation changes nothing if the job is settled, or if `readJobs` would report the
+   * job as unknown.
+   */
   cancelJob: {
     ...groupCommand,
     path: '/v1/queues/:group/cancel',
     scope: ['queues:work', 'messages:write', 'messages:post'],
     body: control.oneJobSchema,
   },
-  /** Returns cancellations of jobs that workers may have as soon as there are any, and none after `waitMs`. */
+  /** Returns cancellations of jobs that workers may have as soon as there are any, and an empty list after `waitMs`. */
   waitForCancellations: {
     ...groupCommand,
     path: '/v1/queues/:group/cancellations',
@@ -401,7 +411,10 @@ export const queueOperations = {
     response: control.deadLetterLeaseSchema,
     waits: 'forJobs',
   },
-  /** The responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
+  /**
+   * Reports that the responses to these requests have reached no worker. Their jobs return to the queue at once, and
+   * use no attempt.
+   */
   abandon: { ...groupCommand, path: '/v1/queues/:group/abandon', body: queues.abandonRequestSchema },
   /** Throws `GROUP_IN_USE` if the group exists with other topics or another order. */
   defineGroup: { ...groupCommand, path: '/v1/queues/:group', body: queues.groupSettingsSchema, overwrites: true },
@@ -424,7 +437,9 @@ export const queueOperations = {
     query: partQuery,
     response: queues.groupReportSchema,
   },
-  /** The failed attempts of a job that have a stack trace. Being its author is not enough to read them. */
+  /**
+   * The failed attempts of a job that have a stack trace. Being the job's author is not enough to read these attempts.
+   */
   readFailedAttempts: {
     ...diagnosisRead,
     path: '/v1/queues/:group/failed-attempts',
@@ -440,14 +455,17 @@ export const queueOperations = {
     query: partQuery,
     response: diagnosis.finishedJobsSchema,
   },
-  /** Counts dead letters by their reasons. The group is their topic. */
+  /** Counts dead letters by their reasons. The parameter `group` is the dead-letter topic. */
   summarizeDeadLetters: {
     ...diagnosisRead,
     path: '/v1/queues/:group/dead-letter-summary',
     body: nothing,
     response: diagnosis.letterSummarySchema,
   },
-  /** Finds the dead letters that a summary has counted, as far as they are left. The group is their topic. */
+  /**
+   * Finds the dead letters that a summary has counted, as far as they are left. The parameter `group` is the
+   * dead-letter topic.
+   */
   findDeadLetters: {
     ...diagnosisRead,
     path: '/v1/queues/:group/dead-letter-search',
@@ -464,8 +482,8 @@ export const queueOperations = {
     node: 'withQueues',
   },
   /**
-   * For nodes that claim groups. A vote only reports what is on the voter's disk, so it needs only the same scope as
-   * other reads of the voter's state.
+   * For nodes that claim groups. A vote only reports what is on the voter's disk, so the operation needs only the same
+   * scope as other reads of the voter's state.
    */
   vote: {
     method: 'POST',
@@ -488,9 +506,9 @@ const adminCommand = { method: 'POST', scope: 'cluster:admin', repeatable: true,
 const clusterOperations = {
   /** The members of the cluster, as a node sees them. That node comes first. */
   members: { ...ofNode, path: '/v1/members', response: api.membersResponseSchema, node: 'any' },
-  /** The root over all logs, and a token that covers them. */
+  /** The root over all logs, and a token that covers all logs. */
   root: { ...ofNode, path: '/v1/root', response: api.rootResponseSchema, node: 'any' },
-  /** The heads of all logs, which are enough to compare two nodes. The query selects a page of them. */
+  /** The heads of all logs, which are enough to compare two nodes. The query selects a page of the heads. */
   heads: {
     ...ofNode,
     path: '/v1/heads',
@@ -515,7 +533,7 @@ const clusterOperations = {
     query: z.strictObject({ size: sizeParameter.optional(), peaks: flagParameter }),
     response: api.originRootResponseSchema,
   },
-  /** Proves that the first `from` entries of a log are a prefix of the first `to` (RFC 6962 section 2.1.2). */
+  /** Proves that the first `from` entries of a log are a prefix of the first `to` entries (RFC 6962 section 2.1.2). */
   proveConsistency: {
     ...ofLog,
     path: '/v1/origins/:id/consistency',
@@ -526,7 +544,7 @@ const clusterOperations = {
   },
   /**
    * The hash of the complete subtree over leaves [index·2^level, (index+1)·2^level). With `depth`, the 2^depth hashes
-   * that are `depth` levels below it instead, from left to right.
+   * that are `depth` levels below that subtree's root instead, from left to right.
    */
   subtree: {
     ...ofLog,
@@ -536,9 +554,12 @@ const clusterOperations = {
       .refine(({ level, depth = 0 }) => depth <= level, 'expected depth to be at most level'),
     response: api.subtreeResponseSchema.or(api.belowResponseSchema),
   },
-  /** A node's rules, vector and members. Other nodes ask for them, and take its time from the header `Date`. */
+  /**
+   * A node's rules, vector and members. Other nodes ask for this state, and take the node's time from the header
+   * `Date`.
+   */
   pruningState: { ...ofNode, path: '/v1/pruning', response: pruningStateSchema },
-  /** Which entries of a log a node has not erased. Other nodes ask for it to compare their messages. */
+  /** Which entries of a log a node has not erased. Other nodes ask for this list to compare their messages. */
   holdings: {
     ...ofLog,
     path: '/v1/origins/:id/holdings',
@@ -546,8 +567,8 @@ const clusterOperations = {
     response: holdingsSchema,
   },
   /**
-   * A stream of the signed segments that `since` does not cover, for other nodes. It also requires `messages:read` for
-   * all topics.
+   * A stream of the signed segments that `since` does not cover, for other nodes. The operation also requires
+   * `messages:read` for all topics.
    */
   segments: {
     ...ofNode,
@@ -676,8 +697,8 @@ export type RequestOf<Name extends OperationName> = SentRequest<Operations[Name]
 export type ResponseOf<Name extends OperationName> = DecodedResponse<Operations[Name]>;
 
 /**
- * Returns the scopes of which the caller of an operation needs one; none if each item of the request has its own
- * caller.
+ * Returns the scopes of which the caller of an operation needs one; an empty list if each item of the request has its
+ * own caller.
  */
 export function scopesOf(name: OperationName): readonly Scope[] {
   const { scope }: Operation = operations[name];

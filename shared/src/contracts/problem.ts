@@ -53,8 +53,8 @@ export function errorHeaders({ code, retryAfterSeconds, extensions }: GrapevineE
 
 /**
  * Returns the error in a problem document that another process sent; `undefined` if `body` is not a problem document
- * with a known code. The refusals of other messages, `others`, become its cause, so that they do not reach clients
- * unasked.
+ * with a known code. The refusals of other messages, `others`, become the error's cause, so that these refusals do not
+ * reach clients unasked.
  */
 export function errorFromProblem(body: unknown, retryAfter?: string): GrapevineError | undefined {
   const parsed = problemSchema.safeParse(body);

@@ -37,8 +37,8 @@ export function isTopicScope(scope: Scope): scope is TopicScope {
 export type GrantedScope = Scope | `${TopicScope}:${string}`;
 
 /**
- * Longest list of scopes of one principal, in characters: enough for 100 patterns of usual length. It is sent in a
- * header with every request between services.
+ * Longest list of scopes of one principal, in characters: enough for 100 patterns of usual length. The list is sent in
+ * a header with every request between services.
  */
 export const maxScopesLength = 8_000;
 
@@ -81,8 +81,8 @@ export const grantedScopeSchema = z
 export function includesScope(granted: readonly GrantedScope[], wanted: GrantedScope): boolean {
   if (granted.includes(wanted)) return true;
   const { scope, pattern } = parseScope(wanted);
-  // A pattern that matches the text of another selects all topics of the other pattern: `a*` matches `ab*`, and `ab`
-  // does not.
+  // A pattern that matches the text of another pattern selects all topics of the other pattern: `a*` matches `ab*`, and
+  // `ab` does not.
   return granted.map((one) => parseScope(one)).some((one) => one.scope === scope && matchesTopic(one.pattern, pattern));
 }
 

@@ -1,4 +1,4 @@
-/** Reads and writes big-endian fields with bounds checks. All formats on disk and on the wire use it. */
+/** Reads and writes big-endian fields with bounds checks. All formats on disk and on the wire use this file. */
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { DecodeError } from './decode-error.ts';
 import { maxPooledBytes, pooledBytes } from './pooled-bytes.ts';
@@ -16,8 +16,8 @@ const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const utf8Encoder = new TextEncoder();
 
 /**
- * Lower-case hexadecimal digits, two per byte. Unlike the method `toHex`, it also works before Node 25, where the
- * verifier runs.
+ * Lower-case hexadecimal digits, two per byte. Unlike the method `toHex`, this function also works before Node 25,
+ * where the verifier runs.
  */
 export function toHex(bytes: Uint8Array): string {
   return bytesToHex(bytes);
@@ -57,8 +57,8 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Copies the bytes from `start` on into an array of their own. V8 keeps a short array on its heap, which is several
- * times cheaper than a buffer outside it, but only until `subarray` or a function of Node asks for its buffer.
+ * Copies the bytes from `start` on into a new array. V8 keeps a short array on its heap, which is several times cheaper
+ * than a buffer outside the heap, but only until `subarray` or a function of Node asks for its buffer.
  */
 export function copyOf(bytes: Uint8Array, start = 0): Uint8Array {
   const copy = new Uint8Array(bytes.length - start);
@@ -276,7 +276,7 @@ export class ByteWriter {
     return bytes;
   }
 
-  /** Returns the written bytes without copying them. They change if the writer is used afterwards. */
+  /** Returns the written bytes without copying them. The returned bytes change if the writer is used afterwards. */
   take(): Uint8Array {
     return this.#buffer.subarray(0, this.#length);
   }

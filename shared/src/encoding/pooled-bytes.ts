@@ -9,8 +9,8 @@ let free = 0;
 
 /**
  * Returns `length` zero bytes that begin at a multiple of eight. Short arrays share a buffer, because allocating a
- * buffer per array costs more than most of what is done with them. Use it for bytes that are dropped soon: an array
- * that is kept keeps the whole buffer in memory.
+ * buffer per array costs more than most of what is done with them. Use this function for bytes that are dropped soon:
+ * an array that is kept keeps the whole buffer in memory.
  */
 export function pooledBytes(length: number): Uint8Array {
   if (length > maxPooledBytes) return new Uint8Array(length);

@@ -11,8 +11,8 @@ interface Principal {
 const known = new WeakMap<object, boolean>();
 
 /**
- * Whether the quotas of end users apply to a principal: it can at most read, post and share keys. A principal that
- * reads all topics and can do nothing else is a service, such as an exporter.
+ * Whether the quotas of end users apply to a principal: such a principal can at most read, post and share keys. A
+ * principal that reads all topics and can do nothing else is a service, such as an exporter.
  */
 export function isEndUser(identity: Principal): boolean {
   return identity.isEndUser ?? known.getOrInsertComputed(identity, () => hasScopesOfEndUser(identity.scopes));

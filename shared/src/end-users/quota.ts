@@ -10,7 +10,7 @@ const maxShare = 0.9;
  */
 export class Quota {
   readonly #what: string;
-  /** Principals that hold more after a change keep it, but get no more. */
+  /** If this limit is lowered, principals that hold more keep what they hold, but get no more. */
   perPrincipal: number;
   readonly #inAll: number;
   readonly #held = new Map<string, number>();
@@ -27,13 +27,13 @@ export class Quota {
     return this.#size;
   }
 
-  /** Counts `amount` until the returned function is called, once. Throws like `add`. */
+  /** Counts `amount` until the returned function is called, which must happen only once. Throws like `add`. */
   take(principal: string, amount = 1): () => void {
     this.add(principal, amount);
     return () => this.remove(principal, amount);
   }
 
-  /** Throws `RATE_LIMITED` if the principal has too much, and `OVERLOADED` if all principals together have. */
+  /** Throws `RATE_LIMITED` if the principal has too much, and `OVERLOADED` if all principals together have too much. */
   add(principal: string, amount = 1): void {
     const held = this.#held.get(principal) ?? 0;
     if (held + amount > this.perPrincipal) {

@@ -1,6 +1,7 @@
 /**
- * The closed list of error codes. Every error that leaves a process carries one of them: REST in the problem document's
- * `code`, GraphQL in `extensions.code`, the CLI in brackets. `docs/reference/errors.md` is generated from this table.
+ * The closed list of error codes. Every error that leaves a process carries one of these codes: REST in the problem
+ * document's `code`, GraphQL in `extensions.code`, the CLI in brackets. `docs/reference/errors.md` is generated from
+ * this table.
  */
 export interface ErrorDefinition {
   /** HTTP status that carries the code. */

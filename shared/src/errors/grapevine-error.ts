@@ -3,7 +3,7 @@ import { catalogue, type ErrorCode } from './catalogue.ts';
 export interface ErrorOptions {
   /** Whole seconds after which a retry makes sense; sent as `Retry-After`. */
   readonly retryAfterSeconds?: number | undefined;
-  /** Additional members for the problem document. Never secrets: they go to the client. */
+  /** Additional members for the problem document. Never secrets: these members go to the client. */
   readonly extensions?: Readonly<Record<string, unknown>>;
   readonly cause?: unknown;
 }

@@ -26,7 +26,7 @@ class FileInventory {
   readonly watched = new Set<Watched>();
   /** When the certificates that this process shows expire, by the options that name them; infinite without TLS. */
   readonly certificateExpiries = new Map<string, number>();
-  /** `runService` replaces this. It must not reject. */
+  /** `runService` replaces this function, which must not reject. */
   readNextStart = async (): Promise<NextStart> => ({ rejected: [], files: [], settings: [] });
   /** The name under which this process has last started a node. The configuration may have had another name before. */
   startedNodeName: string | undefined;
@@ -52,7 +52,7 @@ class FileInventory {
     const next = await this.#sharedCheck();
     const texts = new Map(this.watched.values().flatMap((one) => one.texts));
     const report: FileReport = { processId: this.processId, rejected: [...this.#rejected], files: [], settings: [] };
-    // One at a time, because fingerprints use the threads that also write to the disk.
+    // The files are fingerprinted one at a time, because fingerprints use the threads that also write to the disk.
     for (const { option, path } of next.files) {
       const text = texts.get(path);
       if (text === undefined) continue;
@@ -83,7 +83,9 @@ class FileInventory {
   }
 }
 
-/** The files of this process. All of its services share it, so that none of them can forget to report a file. */
+/**
+ * The files of this process. All of its services share this inventory, so that no service can forget to report a file.
+ */
 export const fileInventory = new FileInventory();
 
 async function culpritsOf({ texts }: Watched): Promise<RejectedFile[]> {
@@ -95,6 +97,7 @@ async function culpritsOf({ texts }: Watched): Promise<RejectedFile[]> {
 /** Uses `ctime`, because rsync keeps the `mtime` of the original. A missing file is treated as very old. */
 async function ageOf(path: string): Promise<number> {
   const found = await stat(path).catch(() => undefined);
-  // A file from the future must not be treated as new until the clock has reached it.
+  // A file whose timestamp is in the future must not be treated as new for all the time until the clock reaches that
+  // timestamp.
   return Math.round(Math.abs(Date.now() - (found?.ctimeMs ?? 0)));
 }

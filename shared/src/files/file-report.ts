@@ -33,7 +33,7 @@ export const fileReportSchema = z.object({
   rejected: z.array(rejectedFileSchema),
   files: z.array(sharedOptionSchema),
   settings: z.array(sharedOptionSchema),
-  /** The certificates that it shows to others. Processes of 0.7.0 report none. */
+  /** The certificates that the process shows to its peers and clients. Processes of 0.7.0 report no certificates. */
   certificates: z.array(z.object({ option: z.string(), expiresAt: z.iso.datetime() })).optional(),
 });
 export type FileReport = z.infer<typeof fileReportSchema>;

@@ -4,8 +4,8 @@ import { promisify } from 'node:util';
 import { LRUCache } from 'lru-cache';
 
 /**
- * A fingerprint is too short to confirm a guess of a secret, because one in 65,536 wrong guesses has it too. In return,
- * one in 65,536 differences goes unnoticed.
+ * A fingerprint is too short to confirm a guess of a secret, because one in 65,536 wrong guesses has the same
+ * fingerprint. In return, one in 65,536 differences goes unnoticed.
  */
 const fingerprintBytes = 2;
 /** The iterations of PBKDF2 make it expensive even to narrow guesses down. */

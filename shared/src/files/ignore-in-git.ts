@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 /**
  * Keeps the secrets in `directory` out of git, by its `.gitignore`. The directory ignores itself completely, unless it
- * is the top of a repository or has rules of its own: then it has the user's files too, and only the patterns in
+ * is the top of a repository or already has rules: such a directory has the user's files too, and only the patterns in
  * `secrets` are added. Throws the error of the system.
  */
 export function ignoreInGit(directory: string, secrets: readonly string[]): void {

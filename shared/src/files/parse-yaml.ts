@@ -39,14 +39,14 @@ const messages: Readonly<Record<string, string>> = {
   TAG_RESOLVE_FAILED: 'tags are not supported; put a text that begins with ! in quotes',
 };
 
-/** White space that YAML takes for a letter. Text that was copied from a web page often has it. */
+/** White space that YAML treats as a letter. Text that was copied from a web page often has such spaces. */
 const unusualSpace = /[^\S \t\r\n]/;
 const unusualSpaceMessage = 'found a no-break space or a similar character; use ordinary spaces';
 
 /**
- * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error, it
- * reports valid YAML that silently gives another value than its author typed. Numbers under the keys in `textKeys` stay
- * texts. Never throws.
+ * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error,
+ * this function reports valid YAML that silently gives another value than its author typed. Numbers under the keys in
+ * `textKeys` stay texts. Never throws.
  */
 export function parseYaml(text: string, textKeys: readonly string[] = []): ParsedYaml {
   const lineCounter = new LineCounter();

@@ -14,8 +14,8 @@ export interface WatchedFilesOptions<Value> {
   readonly paths: readonly string[];
   /**
    * Returns the value for the texts of the files, which are in the order of `paths`. Throws an error with a reason if
-   * they are invalid. `before` is the current value, or undefined at startup; parsers use it to detect truncated files
-   * and lost protections.
+   * the texts are invalid. `before` is the current value, or undefined at startup; parsers use that value to detect
+   * truncated files and lost protections.
    */
   readonly parse: (texts: readonly string[], before: Value | undefined) => Value | Promise<Value>;
   /** Decodes the bytes of a file. Default: `decodeText`. */
@@ -31,8 +31,8 @@ export interface WatchedFilesOptions<Value> {
 
 /**
  * A check costs one `stat` per file, and runs no JavaScript unless the file has changed. Notifications of the system
- * would be faster, but they do not work on network file systems and miss renamed files and the symbolic links that
- * orchestrators replace to update secrets.
+ * would be faster, but notifications do not work on network file systems and miss renamed files and the symbolic links
+ * that orchestrators replace to update secrets.
  */
 const defaultPollMs = 1_000;
 /**
@@ -43,8 +43,8 @@ const settleMs = 200;
 /** Number of attempts to read files that keep changing, until the next check. */
 const maxReadings = 20;
 /**
- * Refused files are read again after this many checks, because the reason may lie outside them, such as in another
- * file. Parsing them at every check would take too much time from a process that is serving.
+ * Refused files are read again after this many checks, because the reason may lie outside these files, such as in
+ * another file. Parsing them at every check would take too much time from a process that is serving.
  */
 const checksPerReview = 5;
 /** Errors of the system that end without a change of the file, such as a lack of file descriptors. */
@@ -54,7 +54,7 @@ export const maxFileBytes = 1024 * 1024;
 
 /**
  * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the
- * previous value stays and the reason is logged. They are then read again until they can be used. Through the
+ * previous value stays and the reason is logged. The files are then read again until they can be used. Through the
  * `fileInventory`, `status` learns of refused files, and compares the other files between hosts.
  */
 export class WatchedFiles<Value> implements Stoppable {
@@ -92,7 +92,8 @@ export class WatchedFiles<Value> implements Stoppable {
   }
 
   /**
-   * Reads the files and starts to watch them. Throws `CONFIG_INVALID` with the name of the file if one cannot be used.
+   * Reads the files and starts to watch them. Throws `CONFIG_INVALID` with the name of the file if a file cannot be
+   * used.
    */
   static async open<Value>(options: WatchedFilesOptions<Value>): Promise<WatchedFiles<Value>> {
     const versions = await versionsOf(options.paths);
@@ -114,7 +115,7 @@ export class WatchedFiles<Value> implements Stoppable {
     return this.#refusal !== undefined;
   }
 
-  /** Calls `listener` after every change. The returned function removes it. */
+  /** Calls `listener` after every change. The returned function removes the listener. */
   onChange(listener: (value: Value) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -161,7 +162,7 @@ export class WatchedFiles<Value> implements Stoppable {
     // If files change during a reload, they are read again.
     while (this.#mustRead && !this.#stopped) {
       this.#mustRead = false;
-      // Each refusal sets the timer. If that fired during every slow reading, this loop would never end.
+      // Each refusal sets the timer. If the timer fired during every slow reading, this loop would never end.
       if (this.isRefused) clearTimeout(this.#timer);
       const before = this.#versions;
       this.#versions = await versionsOf(this.#options.paths);
@@ -208,7 +209,7 @@ async function firstValue<Value>(
   try {
     return await parse(texts, undefined);
   } catch (error) {
-    // A parser's `GrapevineError` names the file already. Other errors get its name here.
+    // A parser's `GrapevineError` names the file already. Other errors get the file's name here.
     if (error instanceof GrapevineError || !(error instanceof Error)) throw error;
     const detail = `Cannot use the ${what} in ${paths.join(', ')}: ${error.message}`;
     throw new GrapevineError('CONFIG_INVALID', detail, { cause: error });

@@ -41,8 +41,8 @@ export interface ClusterFacts extends ReadGroups {
 }
 
 /**
- * Only `proven` is a positive verdict. `differing`: the nodes report differences that their logs do not show.
- * `single`: there is only one node. The others are kinds of `Finding`, or verdicts of the server.
+ * Only `proven` is a positive verdict. `differing`: the nodes report differences that their logs do not show. `single`:
+ * there is only one node. The other states are kinds of `Finding`, or verdicts of the server.
  */
 export type ReplicaState = Finding['kind'] | 'unreachable' | 'differing' | 'single';
 
@@ -111,7 +111,8 @@ export function headlineOf({ replicas, problems }: Pick<Health, 'replicas' | 'pr
 
 /** Corrects the facts about a node that a proof of agreement has refuted. */
 function afterProof(node: ClusterFacts['nodes'][number]): ClusterFacts['nodes'][number] {
-  // On a busy machine, a sound node can miss the deadline of a report. It still gossips, and has signed a moment ago.
+  // On a busy machine, a sound node can miss the deadline of a report. The node still gossips, and has signed a moment
+  // ago.
   if (!node.reachable && node.state === 'alive') return { ...node, reachable: true, trouble: null };
   if (node.pruning === null) return node;
   // A node keeps reporting what held up its pruning until it tries again, up to a minute later. So outdated reasons are

@@ -59,8 +59,8 @@ export function gatewayProblems(
   // Several gateways usually see the same fault.
   const byInstance = new Map(unused.map((one) => [`${one.upstream} ${one.url}`, one]));
   const unexplained = services.filter(({ available, name, url }) => !available && !byInstance.has(`${name} ${url}`));
-  // `services` and `gateways` list the responding gateways in the same order. They are matched by position, because
-  // names need not be unique.
+  // `services` and `gateways` list the responding gateways in the same order. The entries are matched by position,
+  // because names need not be unique.
   const responding = services.filter(({ kind, available }) => kind === 'gateway' && available);
   const located = gateways.map((one, i) => ({
     ...one,
@@ -104,7 +104,7 @@ function instanceProblem({ upstream, url, state, reason }: InstanceFacts): Probl
 
 /**
  * If only a minority of an upstream's gateways complains of an instance, those gateways are the suspects: the other
- * gateways can use the instance, or no longer have it in their configuration.
+ * gateways can use the instance, or no longer have the instance in their configuration.
  */
 function blameFor(
   { upstream, url }: InstanceFacts,

@@ -4,9 +4,9 @@ import type { Problem } from './problem.ts';
 export interface GossipFacts {
   readonly name: string;
   readonly reachable: boolean;
-  /** `host:port` of its gossip socket. */
+  /** `host:port` of the node's gossip socket. */
   readonly udp: string;
-  /** The members that it considers dead; null if that is unknown. */
+  /** The members that the node considers dead; null if that is unknown. */
   readonly deadPeers: readonly string[] | null;
 }
 

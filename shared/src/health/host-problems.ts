@@ -1,4 +1,7 @@
-/** Puts what the hosts say about themselves and about each other before the problems that it explains. */
+/**
+ * Orders problems so that what the hosts report about themselves and about each other comes before the problems that
+ * these reports explain.
+ */
 import { named } from '../contracts/cluster/agreement-words.ts';
 import { differenceNotes, differenceProblems, rejectedFileProblems, splitsCluster } from './file-problems.ts';
 import type { HostFacts } from './host-facts.ts';
@@ -9,7 +12,7 @@ import { compareSeverities, type Severity, severityOf } from './severity.ts';
 
 export interface HostProblem extends Problem {
   readonly severity: Severity;
-  /** The hosts that it blames; empty if it blames none, or the cluster has no plan. */
+  /** The hosts that the problem blames; empty if it blames no host, or the cluster has no plan. */
   readonly hosts: readonly string[];
   /** The hosts that have seen a failure of another host. */
   readonly observers: readonly string[];
@@ -22,7 +25,9 @@ export interface HostFindings {
   readonly notes: readonly string[];
 }
 
-/** `hosts` is undefined if bff-web has not compared them. `found` are the problems of nodes, gateways and queues. */
+/**
+ * `hosts` is undefined if bff-web has not compared the hosts. `found` are the problems of nodes, gateways and queues.
+ */
 export function judgeHosts(
   processes: readonly ProcessFacts[],
   hosts: HostFacts | undefined,

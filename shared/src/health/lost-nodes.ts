@@ -4,7 +4,7 @@ import type { Problem } from './problem.ts';
 
 export interface VoterFacts {
   readonly name: string;
-  /** The node's list of voters; null if it does not respond or does not report it. */
+  /** The node's list of voters; null if the node does not respond or does not report the list. */
   readonly voters: readonly string[] | null;
 }
 

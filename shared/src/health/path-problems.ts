@@ -62,13 +62,13 @@ function affectsWholeHost(
   return failed.length === checked.filter((one) => one.host === host).length;
 }
 
-/** No network lies between a host and its own processes, so only its load can make them late. */
+/** No network lies between a host and its own processes, so only its load can make these processes late. */
 function isBusy(name: string, all: readonly Path[]): boolean {
   const own = all.filter(({ observer, host }) => observer === name && host === name);
   return own.some(({ kind }) => kind === 'stalled' || kind === 'large-packets');
 }
 
-/** Returns the only observer, if it misses all of several other hosts: one fault is likelier than several. */
+/** Returns the only observer, if it misses all of several other hosts: one fault is likelier than several faults. */
 function isolatedObserver(paths: readonly Path[], checked: readonly { host: string }[]): string | undefined {
   const [observer, second] = new Set(paths.flatMap((path) => [path.observer, ...path.reachedBy]));
   if (observer === undefined || second !== undefined) return undefined;
@@ -80,7 +80,7 @@ function isolatedObserver(paths: readonly Path[], checked: readonly { host: stri
   return missed.length === others.length && new Set(others.map(({ host }) => host)).size > 1 ? observer : undefined;
 }
 
-/** Returns the hosts that are an end of all `paths`. If there is none, all ends are suspects. */
+/** Returns the hosts that are an end of all `paths`. If there is no such host, all ends are suspects. */
 function suspectsOf(paths: readonly Path[]): string[] {
   const ends = [...new Set(paths.flatMap(({ observer, host }) => [observer, host]))];
   const shared = ends.filter((end) => paths.every(({ observer, host }) => end === observer || end === host));

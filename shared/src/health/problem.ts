@@ -18,17 +18,23 @@ export interface Problem {
   /** Additional lines, such as what to do. */
   readonly details?: readonly string[];
   readonly place: ConsolePage;
-  /** The name of the node, or the URL of the process, whose outage would explain it. */
+  /** The name of the node, or the URL of the process, whose outage would explain the problem. */
   readonly about?: string;
-  /** The hosts, nodes or URLs of processes that are to blame. Default: what it is `about`, or the node of its page. */
+  /**
+   * The hosts, nodes or URLs of processes that are to blame. Default: what the problem is `about`, or the node of its
+   * page.
+   */
   readonly suspects?: readonly string[];
-  /** The hosts, nodes or URLs of processes that have seen it. Absent if a process reports it about itself. */
+  /**
+   * The hosts, nodes or URLs of processes that have seen the problem. Absent if a process reports the problem about
+   * itself.
+   */
   readonly observers?: readonly string[];
-  /** Whether the node that it is `about` may be gone for good. */
+  /** Whether the node that the problem is `about` may be gone for good. */
   readonly mayBeLost?: boolean;
   /** Decides where the problem is listed among the other problems. Default: `fault`. */
   readonly rank?: (typeof ranks)[number];
-  /** For a `warning`: the milliseconds until it does harm, if that is known. */
+  /** For a `warning`: the milliseconds until the problem does harm, if that is known. */
   readonly dueInMs?: number;
   /** The manual's page and anchor. */
   readonly runbook: `docs/reference/runbooks.md#${string}`;

@@ -24,7 +24,9 @@ const maxPages = 5;
 
 export interface ReadGroups {
   readonly groups: readonly GroupFacts[];
-  /** A sentence that says which queues were not checked; undefined if all that the caller may see were. */
+  /**
+   * A sentence that says which queues were not checked; undefined if all queues that the caller may see were checked.
+   */
   readonly unchecked: string | undefined;
 }
 

@@ -2,8 +2,8 @@
 import type { Problem } from './problem.ts';
 
 /**
- * From the worst. `blocking` needs someone now, and makes a restart unsafe. `urgent` needs someone now, but a restart
- * does not make it worse. `minor` can wait.
+ * The severities, the worst first. `blocking` needs someone now, and makes a restart unsafe. `urgent` needs someone
+ * now, but a restart does not make it worse. `minor` can wait.
  */
 export const severities = ['blocking', 'urgent', 'minor'] as const;
 export type Severity = (typeof severities)[number];

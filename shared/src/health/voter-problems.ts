@@ -5,7 +5,7 @@ import type { VoterFacts } from './lost-nodes.ts';
 import type { Problem } from './problem.ts';
 
 export interface OwnerFacts extends VoterFacts {
-  /** Null if the node is eligible, or does not report it. */
+  /** Null if the node is eligible, or does not report its eligibility. */
   readonly unfitness: Ineligibility | null;
 }
 

@@ -7,8 +7,8 @@ export interface ConnectionHandler extends Dispatcher.DispatchHandler {
 }
 
 /**
- * One connection of undici's pool, which carries one request at a time. For third-party servers, it adds two things to
- * undici: it reports the socket's error, and hides `100 Continue`.
+ * One connection of undici's pool, which carries one request at a time. For third-party servers, this class adds two
+ * things to undici: it reports the socket's error, and hides `100 Continue`.
  */
 export class Connection extends Client {
   #socket: Socket | undefined;
@@ -26,7 +26,7 @@ export class Connection extends Client {
     });
   }
 
-  /** Why the socket has failed, if it has. undici takes a reset for the regular end of a body without a length. */
+  /** Why the socket has failed, if it has. undici mistakes a reset for the regular end of a body without a length. */
   get error(): Error | undefined {
     return this.#socket?.errored ?? undefined;
   }

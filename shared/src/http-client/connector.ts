@@ -8,7 +8,7 @@ type WriteCallback = (error?: Error | null) => void;
 export interface ConnectorOptions {
   /** Longest time to open a connection. */
   readonly timeoutMs: number;
-  /** With `tls`: longest time for the handshake, which then does not count for `timeoutMs`. */
+  /** With `tls`: longest time for the handshake, which then is not included in `timeoutMs`. */
   readonly handshakeMs?: number;
   /** With `handshakeMs`: lets the caller give up handshakes earlier. */
   readonly handshakes?: Handshakes;

@@ -11,8 +11,8 @@ export interface HttpRequestOptions {
    */
   readonly headers: readonly string[];
   /**
-   * The whole body, or a stream. A stream stays unread until there is a connection; from then on, it is destroyed if
-   * the request ends before it. Text is sent as UTF-8.
+   * The whole body, or a stream. A stream stays unread until there is a connection; from then on, the stream is
+   * destroyed if the request ends first. Text is sent as UTF-8.
    */
   readonly body: string | Buffer | Readable | undefined;
   /** Whether the request asks for a WebSocket. */
@@ -55,8 +55,8 @@ export interface ResponseSink {
 
 /** A request that was passed to a client. */
 export interface OutgoingRequest {
-  /** Whether any part of it may have reached the server. */
+  /** Whether any part of the request may have reached the server. */
   readonly sent: boolean;
-  /** Closes its connection. The sink is not called afterwards. Does nothing once the request has ended. */
+  /** Closes the request's connection. The sink is not called afterwards. Does nothing once the request has ended. */
   cancel(): void;
 }

@@ -1,6 +1,9 @@
 import type { Socket } from 'node:net';
 
-/** The connections of a connector that wait for their TLS handshake. undici cannot end them before their timeout. */
+/**
+ * The connections of a connector that wait for their TLS handshake. undici cannot end these connections before their
+ * timeout.
+ */
 export class Handshakes {
   readonly #sockets = new Set<Socket>();
   #closed = false;

@@ -32,8 +32,8 @@ const defaultIdleMs = 4_000;
 export const maxResponseHeaderBytes = 48 * 1024;
 
 /**
- * Sends requests by HTTP/1.1 to one server, with undici's `dispatch`. It does not retry, follows no redirects and
- * ignores the proxy settings of the environment. Callers limit how many requests are open.
+ * Sends requests by HTTP/1.1 to one server, with undici's `dispatch`. The client does not retry, follows no redirects
+ * and ignores the proxy settings of the environment. Callers limit how many requests are open.
  */
 export class HttpClient {
   readonly #pool: Pool;
@@ -109,12 +109,12 @@ export class HttpClient {
 }
 
 /**
- * The pool gives a request to its first idle member, even if that must connect again while a later member is open. The
- * pool removes only members that report a connection error.
+ * The pool gives a request to its first idle member, even if that member must connect again while a later member is
+ * open. The pool removes only members that report a connection error.
  */
 function leavePoolWhenClosed(connection: Connection): void {
   connection.on('disconnect', (origin, targets, error) =>
-    // By then, the pool may have given it a request that was waiting.
+    // By then, the pool may have given the connection a request that was waiting.
     queueMicrotask(() => {
       if (connection.stats.size === 0) connection.emit('connectionError', origin, targets, error);
     }),
@@ -129,7 +129,7 @@ const cancelled = new Error('the request was cancelled');
 class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   sent = false;
   connection: Connection | undefined = undefined;
-  /** Removes it from the requests that are held back. */
+  /** Removes this request from the requests that are held back. */
   withdraw: (() => void) | undefined = undefined;
   readonly #body: HttpRequestOptions['body'];
   /** Undefined once the request has ended. */
@@ -165,8 +165,8 @@ class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
   }
 
   onRequestStart(controller: Controller): void {
-    // undici cannot cancel a request that waits for a connection. Throwing drops it and keeps the connection; `abort`
-    // would close the connection.
+    // undici cannot cancel a request that waits for a connection. Throwing drops the request and keeps the connection;
+    // `abort` would close the connection.
     if (this.#sink === undefined) throw cancelled;
     this.#controller = controller;
     this.sent = true;

@@ -18,8 +18,8 @@ const maxNames = 4_096;
 const names = new LRUCache<string, Name>({ max: maxNames, memoMethod: () => ({}) });
 
 /**
- * Asks the system's resolver. If that is slow or fails, returns the addresses that the name last had, so that a name
- * server cannot separate processes that know each other. A name that no longer exists is forgotten.
+ * Asks the system's resolver. If the resolver is slow or fails, returns the addresses that the name last had, so that a
+ * name server cannot separate processes that know each other. A name that no longer exists is forgotten.
  */
 export function lastingAddresses(host: string, { family = 0, hints = 0 }: LookupOptions): Promise<Addresses> {
   const name = names.memo(`${host} ${family} ${hints}`);

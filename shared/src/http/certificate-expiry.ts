@@ -9,13 +9,13 @@ import { exposeGauge } from '../telemetry/scraped-metrics.ts';
 
 const certificatePattern = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** Certificates that this process shows to others, and that can change while it runs. `MutualTls` is one. */
+/** Certificates that this process shows to others, and that can change while it runs. `MutualTls` is an example. */
 export interface ShownCertificates {
   readonly credentials: SecureContextOptions;
   onChange(listener: () => void): void;
 }
 
-/** When the first of the certificates in `pem` expires, in milliseconds since 1970; infinite without any. */
+/** When the first of the certificates in `pem` expires, in milliseconds since 1970; infinite without certificates. */
 export function expiryOf(pem: string): number {
   const all = [...pem.matchAll(certificatePattern)].map(([text]) => Date.parse(new X509Certificate(text).validTo));
   return Math.min(Number.POSITIVE_INFINITY, ...all);

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 const closeSignals = new WeakMap<Socket, AbortSignal>();
 
 /**
- * Returns a signal that is aborted when a connection closes. All its requests share it, because creating a signal costs
- * more than a short request.
+ * Returns a signal that is aborted when a connection closes. All requests of the connection share the signal, because
+ * creating a signal costs more than a short request.
  */
 export function closeSignal(socket: Socket): AbortSignal {
   return closeSignals.getOrInsertComputed(socket, watchClose);

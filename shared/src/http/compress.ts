@@ -48,7 +48,10 @@ const compressors = {
   },
 };
 
-/** Returns the encoding that the client prefers, or the best of equals; undefined if it wants no compression. */
+/**
+ * Returns the encoding that the client prefers, or the best of several that it likes equally; undefined if the client
+ * wants no compression.
+ */
 export function encodingFor(request: Pick<IncomingMessage, 'headers'>): Encoding | undefined {
   // The published types do not have the options.
   const negotiator: { encoding(available: string[], options: object): string | undefined } = new Negotiator(request);

@@ -1,4 +1,4 @@
-/** Whose an item is. Groups take turns, and so do the callers of each group. */
+/** The owner of an item. Groups take turns, and so do the callers of each group. */
 export interface Share {
   readonly group: string;
   readonly caller: string;
@@ -6,13 +6,13 @@ export interface Share {
 
 interface Line<Item> {
   readonly waiting: { readonly item: Item; readonly sinceMs: number }[];
-  /** Whether one of its items has expired. A line ends when it is empty. */
+  /** Whether one of the line's items has expired. A line ends when it is empty. */
   isLate: boolean;
 }
 
 /**
  * The items of a caller who sends more than its share may wait only this part of the longest wait. A standing queue
- * would delay that caller's responses without serving any more of them (as in CoDel, RFC 8289).
+ * would delay that caller's responses without serving any more of its items (as in CoDel, RFC 8289).
  */
 const lateShare = 1 / 5;
 

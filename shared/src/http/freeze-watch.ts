@@ -4,7 +4,7 @@ import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promis
 const beatMs = 1_000;
 /** A longer time without such a sign is a freeze. Few callers give up sooner. */
 const frozenMs = 2_000;
-/** Time after a freeze in which the process reads what has waited in its sockets, even if that is much. */
+/** Time after a freeze in which the process reads what has waited in its sockets, even if the backlog is large. */
 const backlogMs = 5_000;
 /** Time for a close to pass through the layers of TLS and HTTP/2, once it was read. */
 const closeMs = 20;
@@ -12,9 +12,9 @@ const closeMs = 20;
 const readingMethods = new Set(['GET', 'HEAD', 'OPTIONS']);
 
 /**
- * Notices that this process was frozen. Its sockets can then have complete requests whose callers gave up long ago,
- * and a server reads such a request before the close that follows it. Waiting for a possible close would slow down
- * every write, so servers do that only after a freeze.
+ * Notices that this process was frozen. After a freeze, its sockets can then have complete requests whose callers gave
+ * up long ago, and a server reads such a request before the close that follows it. Waiting for a possible close would
+ * slow down every write, so servers do that only after a freeze.
  */
 export class FreezeWatch {
   #timer: NodeJS.Timeout | undefined;

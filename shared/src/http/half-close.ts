@@ -25,7 +25,7 @@ const lateProbeMs = 2;
  */
 const longestProbeMs = 2_000;
 
-/** Options of Node's servers that are missing in its types. */
+/** Options of Node's servers that are missing in Node's types. */
 interface HalfOpenOptions {
   allowHalfOpen: boolean;
   httpAllowHalfOpen: boolean;
@@ -39,7 +39,7 @@ export function supportHalfClose(server: Server): void {
   const options: HalfOpenOptions = { allowHalfOpen: true, httpAllowHalfOpen: true };
   Object.assign(server, options);
   if (server instanceof TlsServer) {
-    // Without this, the connection of a client that disconnects during the handshake would stay open until the
+    // Without this listener, the connection of a client that disconnects during the handshake would stay open until the
     // handshake times out.
     server.prependListener('connection', (socket: Socket) => {
       socket.allowHalfOpen = false;

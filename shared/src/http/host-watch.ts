@@ -8,13 +8,16 @@ const retryMs = 500;
 /** Longest time for which a test connection that the server's process has not taken yet delays the next test. */
 const untakenMs = 5_000;
 
-/** Result of a test connection: a server accepted it, the host refused it, or there was no reaction. */
+/**
+ * Result of a test connection: a server accepted the connection, the host refused the connection, or there was no
+ * reaction.
+ */
 type ConnectResult = 'accepted' | 'refused' | 'no-reaction';
 
 export interface HostWatchOptions {
   /** Resolves names; must be the same as for the connections of requests. */
   readonly lookup?: LookupFunction;
-  /** Called when a test finds that the server accepts no connections, and when it accepts them again. */
+  /** Called when a test finds that the server accepts no connections, and when it accepts connections again. */
   readonly onAway?: () => void;
   readonly onBack?: () => void;
 }
@@ -22,8 +25,8 @@ export interface HostWatchOptions {
 /**
  * Detects within two seconds that a server's host has vanished, for example after a power failure. Connections to such
  * a host stay open for many minutes, and Node does not report whether sent data was received. So while a request gets
- * no data, this class opens a test connection. A running host accepts or refuses it immediately, even if its processes
- * are busy. If the server was busy just before, detection can take `untakenMs` longer.
+ * no data, this class opens a test connection. A running host accepts or refuses the test connection immediately, even
+ * if its processes are busy. If the server was busy just before, detection can take `untakenMs` longer.
  */
 export class HostWatch {
   readonly #url: URL;
@@ -69,8 +72,8 @@ export class HostWatch {
   }
 
   /**
-   * Calls `listener` once when the host vanishes. The returned function cancels this. For streams, which may send no
-   * data for a long time.
+   * Calls `listener` once when the host vanishes. The returned function removes the listener. This method is for
+   * streams, which may send no data for a long time.
    */
   whenVanished(listener: () => void): () => void {
     this.#waiting.add(listener);
@@ -86,8 +89,8 @@ export class HostWatch {
   }
 
   /**
-   * Reports a reason for a test, such as a response after which the server closes the connection: it may be stopping,
-   * and requests on other idle connections would be lost.
+   * Reports a reason for a test, such as a response after which the server closes the connection: the server may be
+   * stopping, and requests on other idle connections would be lost.
    */
   suspect(): void {
     this.#isSuspect = true;

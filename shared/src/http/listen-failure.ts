@@ -6,7 +6,7 @@ export interface ListenAddress {
   readonly host: string;
   /** 0 picks a free port. */
   readonly port: number;
-  /** The option or flag that changes the port; the error for a port in use names it. */
+  /** The option or flag that changes the port; the error for a port in use names this option or flag. */
   readonly portFlag: string;
 }
 
@@ -21,7 +21,7 @@ const wrongHost = new Map([
 
 /**
  * Converts the error of a socket that could not listen into `PORT_TAKEN` or `CONFIG_INVALID`, with a message that says
- * how to solve it. Returns other errors unchanged. `what` is `Port` or `UDP port`.
+ * how to solve the problem. Returns other errors unchanged. `what` is `Port` or `UDP port`.
  */
 export function listenFailure(error: unknown, what: string, { name, host, port, portFlag }: ListenAddress): unknown {
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

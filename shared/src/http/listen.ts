@@ -34,15 +34,15 @@ export interface ListeningServer extends Stoppable {
 
 /**
  * Connections that the system keeps until they are accepted; the most that Linux allows by default. A process accepts
- * this many in about a second. A client that finds the queue full, such as a health check during a burst, waits longer,
- * because its system only tries again each second.
+ * this many connections in about a second. A client that finds the queue full, such as a health check during a burst,
+ * waits longer, because its system only tries again each second.
  */
 const backlog = 4_096;
 
 /**
  * Starts listening. Throws `PORT_TAKEN` with the port and the flag that changes it, or `CONFIG_INVALID` if this machine
  * cannot listen on the host. `stop` accepts no new connections, closes idle and silent connections after `idleGraceMs`,
- * and closes all others after `drainMs`.
+ * and closes all other connections after `drainMs`.
  */
 export async function listen(server: Server, options: ListenOptions): Promise<ListeningServer> {
   supportHalfClose(server);
@@ -74,7 +74,7 @@ async function acceptWaiting(server: Server): Promise<void> {
   let accepted = 0;
   const count = (): void => void accepted++;
   server.on('connection', count).on('drop', count);
-  // This turn may be past the point at which it accepts.
+  // This turn may be past the point at which the event loop accepts connections.
   await eventLoopRound();
   for (let before = -1; accepted > before && accepted <= backlog; await eventLoopRound()) before = accepted;
   server.off('connection', count).off('drop', count);

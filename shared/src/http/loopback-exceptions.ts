@@ -12,7 +12,7 @@ export function loopbackExceptions(env: Readonly<Record<string, string | undefin
   const names = present.length === 0 ? ['NO_PROXY'] : present;
   return Object.fromEntries(
     names.map((name) => {
-      // `fetch` takes `*` for all hosts only if it is the whole value.
+      // `fetch` reads `*` as all hosts only if `*` is the whole value.
       if (env[name] === '*') return [name, '*'];
       const exceptions = (env[name] ?? '').split(/[\s,]+/).filter((entry) => entry !== '');
       return [name, [...new Set([...exceptions, ...loopbackHosts])].join(',')];

@@ -28,7 +28,7 @@ export interface MutualTlsOptions {
 const minVersion = 'TLSv1.3';
 
 /**
- * Mutual TLS for one process, as server and client: it presents its certificate and accepts only peers whose
+ * Mutual TLS for one process, as server and client: the process presents its certificate and accepts only peers whose
  * certificates are signed by a trusted authority. Changed files are reloaded for new connections; invalid files are
  * ignored.
  */
@@ -54,15 +54,15 @@ export class MutualTls implements Stoppable {
     return this.#files.value;
   }
 
-  /** Calls `listener` with the new credentials after every change. The returned function removes it. */
+  /** Calls `listener` with the new credentials after every change. The returned function removes the listener. */
   onChange(listener: (credentials: SecureContextOptions) => void): () => void {
     return this.#files.onChange(listener);
   }
 
   /**
-   * Returns a function that opens connections for undici with the current credentials. It rejects `http` URLs, so a
-   * member cannot disable TLS by advertising such a URL. `timeoutMs` limits the time to connect. Default: 10 s.
-   * `lookup` resolves names.
+   * Returns a function that opens connections for undici with the current credentials. That function rejects `http`
+   * URLs, so a member cannot disable TLS by advertising such a URL. `timeoutMs` limits the time to connect. Default: 10
+   * s. `lookup` resolves names.
    */
   connector(timeoutMs?: number, lookup: LookupFunction = lastingLookup): buildConnector.connector {
     let credentials: SecureContextOptions | undefined;

@@ -7,7 +7,7 @@ export const offeredProtocols = ['h2', 'http/1.1'];
 
 /**
  * For the option `ALPNCallback` of a server with TLS. Returns the first protocol of the client's list that the server
- * speaks. Node's `fetch` lists HTTP/1.1 first: by HTTP/2, it fails while more than 10 MB are being uploaded on a
+ * speaks. Node's `fetch` lists HTTP/1.1 first: with HTTP/2, `fetch` fails while more than 10 MB are being uploaded on a
  * connection.
  */
 export function preferredProtocol({ protocols }: { readonly protocols: readonly string[] }): string | undefined {
@@ -22,9 +22,9 @@ type ServeConnection = (socket: Socket) => void;
 
 /**
  * Passes the connections of clients that speak HTTP/2 to `serveHttp2`. With TLS, clients choose the version in the
- * handshake; without, it is recognized by their first bytes. All other connections stay with `server`, as if it were
- * alone. Call it before anything else listens to the server's events. `serveHttp2` must also close its connections when
- * the server stops.
+ * handshake; without TLS, the version is recognized by a client's first bytes. All other connections stay with
+ * `server`, as if it were alone. Call this function before anything else listens to the server's events. `serveHttp2`
+ * must also close its connections when the server stops.
  */
 export function offerHttp2(server: Server, serveHttp2: ServeConnection): void {
   const isTls = server instanceof TlsServer;
@@ -42,7 +42,7 @@ export function offerHttp2(server: Server, serveHttp2: ServeConnection): void {
 }
 
 function recognizeVersions(server: Server, serveHttp1: ServeConnection, serveHttp2: ServeConnection): void {
-  /** Connections whose clients have not sent enough. */
+  /** Connections whose clients have not sent enough bytes to show their version of HTTP. */
   const undecided = new Set<Socket>();
   server.on('connection', (socket: Socket) => {
     let received: Buffer = noBytes;

@@ -54,8 +54,8 @@ function hintFor(text: string): string {
 }
 
 /**
- * Throws unless `pem` contains at least one certificate and all of them are complete. With an empty text, Node would
- * trust every public certificate authority.
+ * Throws unless `pem` contains at least one certificate and all its certificates are complete. With an empty text, Node
+ * would trust every public certificate authority.
  */
 export function requireCertificates(pem: string): void {
   const certificates = pem.match(whole) ?? [];

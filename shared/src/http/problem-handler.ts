@@ -11,7 +11,7 @@ export function requestIdOf(request: Pick<IncomingMessage, 'headers'>): string |
   return typeof value === 'string' && /^[\w.:-]{1,128}$/.test(value) ? value : undefined;
 }
 
-/** The members of `ServerResponse` that a problem document needs. Responses by HTTP/2 have them too. */
+/** The members of `ServerResponse` that a problem document needs. Responses by HTTP/2 have these members too. */
 export interface ProblemResponse<Headers = Record<string, string>> {
   readonly headersSent: boolean;
   writeHead(status: number, headers: Headers): unknown;
@@ -23,7 +23,7 @@ type ProblemRequest = Pick<IncomingMessage, 'headers' | 'method'>;
 
 /**
  * Sends the problem document of `thrown`. If the response has already begun, closes the connection instead. `headers`
- * are sent as well; they alternate between lower-case names and values.
+ * are sent as well; the list alternates between lower-case names and values.
  */
 export function sendProblem(request: ProblemRequest, response: ProblemResponse, thrown: unknown): void;
 export function sendProblem(

@@ -7,7 +7,7 @@ import { FairQueue, type Share } from './fair-queue.ts';
 const budgetMs = 10;
 /**
  * Requests that may begin in one turn. The time limit alone is not enough: the requests of one HTTP/2 connection do
- * their work only after all of them have begun.
+ * their work only after all these requests have begun.
  */
 const maxPerTurn = 128;
 /**
@@ -52,7 +52,7 @@ export class RequestPacer {
   #acceptedInARow = 0;
   /** Since when each turn has accepted a connection, and no request has begun. */
   #acceptingSinceMs: number | undefined;
-  /** The sum of the pauses that do not count as waits. */
+  /** The sum of the pauses that are not included in the waiting time of requests. */
   #pausedMs = 0;
   #checkedMs = 0;
   #delayMs = 0;
@@ -62,7 +62,7 @@ export class RequestPacer {
     this.#clock = clock;
   }
 
-  /** How long the last request that began has waited, in milliseconds; 0 if none waits now. */
+  /** How long the last request that began has waited, in milliseconds; 0 if no request waits now. */
   get delayMs(): number {
     return this.#waiting.size === 0 ? 0 : this.#delayMs;
   }
@@ -72,7 +72,7 @@ export class RequestPacer {
     return this.#clock.monotonicMs() - this.#refusedMs < overloadedMs;
   }
 
-  /** Whether a request may begin now, which is the usual case. If not, pass it to `defer`. */
+  /** Whether a request may begin now, which is the usual case. If not, pass the request to `defer`. */
   mayBegin(): boolean {
     this.#openTurn();
     return this.#waiting.size === 0 && this.#acceptingSinceMs === undefined && this.#takeTime();
@@ -86,8 +86,8 @@ export class RequestPacer {
   }
 
   /**
-   * Call it for each connection of the server. If more connections may be queued, requests then wait until a turn finds
-   * no new connection. A single connection at an idle server delays nothing.
+   * Call this method for each connection of the server. If more connections may be queued, requests then wait until a
+   * turn finds no new connection. A single connection at an idle server delays nothing.
    */
   connectionAccepted(): void {
     this.#hasAccepted = true;
@@ -115,7 +115,7 @@ export class RequestPacer {
     this.#begun = 0;
     if (hasServed && this.#waiting.size > 0) this.#refuseOverdue();
     if (!this.#keepsAccepting()) {
-      // After a single connection, one more turn shows whether another follows.
+      // After a single connection, one more turn shows whether another connection follows.
       if (this.#waiting.size === 0 && this.#acceptedInARow === 0) return;
       // Each request gets a separate callback. The promises of one request then run, and use up the turn's time, before
       // the next request begins.

@@ -44,8 +44,8 @@ export class TargetRules {
   }
 
   /**
-   * Returns why webhooks may not be sent to `host`, an address or a name as in a URL; undefined if they may. The
-   * addresses of a name need a check as well.
+   * Returns why webhooks may not be sent to `host`, an address or a name as in a URL; undefined if webhooks may be sent
+   * there. The addresses of a name need a check as well.
    */
   reasonAgainst(host: string): string | undefined {
     const address = host.replace(/^\[|\]$/g, '');

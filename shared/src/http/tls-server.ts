@@ -5,8 +5,8 @@ import type { MutualTls } from './mutual-tls.ts';
 
 /**
  * Creates the server of an internal API: with TLS if there are certificates, which are reloaded for new connections.
- * Accepts connections without a certificate, because health checks and monitoring have none. The API must call
- * `certificateProblem`. `protocols` are offered to clients with TLS (RFC 7301).
+ * Accepts connections without a certificate, because health checks and monitoring have no certificate. The API must
+ * call `certificateProblem`. `protocols` are offered to clients with TLS (RFC 7301).
  */
 export function createInternalServer(
   limits: ServerOptions,
@@ -23,7 +23,7 @@ export function createInternalServer(
 
 /**
  * Returns why the caller's certificate is not accepted, such as `CERT_HAS_EXPIRED`. Returns undefined if an authority
- * of this process issued it, or without TLS.
+ * of this process issued the certificate, or without TLS.
  */
 export function certificateProblem(socket: unknown): string | undefined {
   if (!(socket instanceof TLSSocket) || socket.authorized) return undefined;

@@ -13,7 +13,7 @@ export const apiKeyPrefix = 'gvk_';
 /** `gvk_<id>_<secret>` */
 const pattern = /^gvk_([0-9a-f]{16})_[A-Za-z0-9_-]{43}$/;
 
-/** Maximum number of a key's `ownScopes`, because they are sent to upstreams in a header. */
+/** Maximum number of a key's `ownScopes`, because these scopes are sent to upstreams in a header. */
 export const maxOwnScopes = 100;
 
 /** An RFC 3339 time. A space instead of the T and an offset without a colon are accepted too. */
@@ -45,9 +45,14 @@ const apiKeyEntrySchema = z.strictObject({
     ),
   /** Scopes for the operator's own services. */
   ownScopes: z.array(ownScopeSchema).max(maxOwnScopes).optional(),
-  /** The cell in which the key is valid, or a value that stands for a cell. Gateways without cells ignore it. */
+  /**
+   * The cell in which the key is valid, or a value that stands for a cell. Gateways without cells ignore this field.
+   */
   cell: z.string().min(1).max(256).optional(),
-  /** Rate limit for this key alone. Without it, requests with the key count towards the limit of its principal. */
+  /**
+   * Rate limit for this key alone. Without such a limit, requests with the key are charged to the limit of its
+   * principal.
+   */
   rate: rateSchema.optional(),
   expires: expiry.optional(),
 });
@@ -64,8 +69,8 @@ export function makeApiKey(random: Random): { readonly key: string; readonly id:
 }
 
 /**
- * Returns the SHA-256 of a key, 32 bytes. A slow, salted hash is not needed: it protects passwords that can be guessed,
- * but a key has 256 random bits. A fast hash matters, because every request computes it.
+ * Returns the SHA-256 of a key, 32 bytes. A slow, salted hash is not needed: such a hash protects passwords that can be
+ * guessed, but a key has 256 random bits. A fast hash matters, because every request computes the hash.
  */
 export function apiKeyHash(key: string): Buffer {
   return createHash('sha256').update(key).digest();

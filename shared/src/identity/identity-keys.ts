@@ -2,8 +2,8 @@ import { hkdfSync } from 'node:crypto';
 
 /**
  * The purpose of a key that is derived from a passphrase. One passphrase can serve several purposes, because its keys
- * are independent of each other. The gateway signs identities for BFFs with `edge-identity`, and BFFs sign them for
- * nodes with `node-identity`. `sign-in` seals the gateway's cookies.
+ * are independent of each other. The gateway signs identities for BFFs with `edge-identity`, and BFFs sign identities
+ * for nodes with `node-identity`. `sign-in` seals the gateway's cookies.
  */
 export type KeyPurpose = 'edge-identity' | 'node-identity' | 'sign-in';
 

@@ -3,7 +3,8 @@ import { exposeCounter, samplesBy } from '../telemetry/scraped-metrics.ts';
 import type { IdentityVerifier } from './identity.ts';
 
 /**
- * Exposes how many requests `verifier` rejected because this server and the calling one have different clocks or keys.
+ * Exposes how many requests `verifier` rejected because this server and the calling server have different clocks or
+ * keys.
  */
 export function exposeIdentityRefusals(registry: Registry, { refusals }: IdentityVerifier): void {
   exposeCounter(registry, {

@@ -8,7 +8,9 @@ import type { IdentityKeys } from './identity-keys.ts';
 import { decodePayload } from './identity-payload.ts';
 import { topicAccess } from './topic-access.ts';
 
-/** The receivers of identity headers. A header that was signed for one kind of receiver is rejected by the other. */
+/**
+ * The receivers of identity headers. A header that was signed for one kind of receiver is rejected by the other kind.
+ */
 export type Audience = 'bff' | 'node';
 
 /** The caller, as authenticated by the gateway. */
@@ -35,7 +37,7 @@ const lifetimeMs = 30_000;
 const reuseMs = 10_000;
 /**
  * Largest accepted difference between the clocks of two servers, in both directions. Without time synchronization,
- * clocks drift by a few seconds per week. Higher: a leaked header can be used for longer.
+ * clocks drift by a few seconds per week. With a higher value, a leaked header could be used for longer.
  */
 const skewMs = 30_000;
 /**
@@ -103,7 +105,7 @@ const macBytes = 32;
 export class IdentityVerifier {
   /** Headers rejected so far because of differences between servers. */
   readonly refusals: Record<Distrust, number> = { clock: 0, key: 0 };
-  /** Called for each authentic header that is rejected for its time. */
+  /** Called for each authentic header that is rejected because of its timestamp. */
   onOtherTime: (() => void) | undefined;
   readonly #keys: IdentityKeys;
   readonly #audience: Audience;

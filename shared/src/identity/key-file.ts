@@ -9,12 +9,15 @@ import { parsePassphrases } from './passphrases.ts';
 
 export interface KeyFileOptions extends Pick<WatchedFilesOptions<unknown>, 'logger' | 'pollMs'> {
   readonly path: string;
-  /** Milliseconds for which a new passphrase only opens before it also seals; see `KeyRotation`. */
+  /**
+   * Milliseconds for which a new passphrase is only accepted for incoming data, before it is also used to encrypt and
+   * sign; see `KeyRotation`.
+   */
   readonly rotateAfterMs: number;
   readonly clock: Clock;
 }
 
-/** Gets the keys of a file that has changed, and throws to refuse them. */
+/** Gets the keys of a file that has changed, and throws to refuse these keys. */
 export type KeyCheck = (keys: readonly Uint8Array[]) => void;
 
 /** Longest delay that Node's timers support. For later changes, the timer is simply set again. */
@@ -93,14 +96,17 @@ export class KeyFile implements Stoppable {
     };
   }
 
-  /** Lets `check` refuse changes of the file, by their keys for `purpose`. The returned function removes it. */
+  /**
+   * Lets `check` refuse changes of the file, by the keys for `purpose` that the changed file gives. The returned
+   * function removes the check.
+   */
   guard(purpose: KeyPurpose, check: KeyCheck): () => void {
     const ofPassphrases = (all: readonly string[]): void => check(all.map((one) => identityKeyOf(one, purpose)));
     this.#checks.add(ofPassphrases);
     return () => this.#checks.delete(ofPassphrases);
   }
 
-  /** Calls `listener` when the active keys change. The returned function removes it. */
+  /** Calls `listener` when the active keys change. The returned function removes the listener. */
   onChange(listener: (keys: ActiveKeys) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

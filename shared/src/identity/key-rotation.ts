@@ -2,13 +2,16 @@ import { maxPassphrases } from './passphrases.ts';
 
 /** The passphrases that a process uses at the moment. */
 export interface ActiveKeys {
-  /** Encrypts datagrams and signs headers. It is also one of `opening`. */
+  /** The passphrase that encrypts datagrams and signs headers. `opening` contains this passphrase too. */
   readonly sealing: string;
-  /** Accepted for datagrams and headers from others. */
+  /** The passphrases that are accepted for datagrams and headers from other processes. */
   readonly opening: readonly string[];
 }
 
-/** Removed passphrases that still open. No normal rotation removes more of them within twice the rotation time. */
+/**
+ * The most removed passphrases that are still accepted. No normal rotation removes more passphrases within twice the
+ * rotation time.
+ */
 const maxRetiring = maxPassphrases;
 
 interface Listed {
@@ -25,9 +28,9 @@ interface Retiring {
 
 /**
  * Decides which passphrases of a changing list are active, so that processes that see a change at different times can
- * always open each other's messages. The first passphrase of the list seals, and all of them open. A new passphrase
- * opens immediately but seals only after `rotateAfterMs`, when every process opens with it. A removed passphrase opens
- * for twice this time, until no process seals with it.
+ * always open each other's messages. The first passphrase of the list *seals* (encrypts and signs), and all passphrases
+ * of the list *open* (decrypt and verify). A new passphrase opens immediately but seals only after `rotateAfterMs`,
+ * when every process opens with it. A removed passphrase opens for twice this time, until no process seals with it.
  *
  * Every process must see every version of the list within half of `rotateAfterMs`. A process that misses a version
  * would not notice that a passphrase was removed and added again.
@@ -39,7 +42,7 @@ export class KeyRotation {
   #sealing: string;
   #advancedToMs = Number.NEGATIVE_INFINITY;
 
-  /** The passphrases in `list` are active immediately. Throws `RangeError` if it is empty. */
+  /** The passphrases in `list` are active immediately. Throws `RangeError` if the list is empty. */
   constructor(list: readonly string[], rotateAfterMs: number) {
     const [first] = list;
     if (first === undefined) throw new RangeError('Expected at least one passphrase.');
@@ -56,8 +59,8 @@ export class KeyRotation {
     this.#listed = list.map(
       (passphrase) => before.find((one) => one.passphrase === passphrase) ?? { passphrase, sealsFromMs },
     );
-    // The time also restarts for passphrases that were removed earlier: one of them still seals until a listed
-    // passphrase may seal.
+    // The time also restarts for passphrases that were removed earlier: one of these passphrases still seals until a
+    // listed passphrase may seal.
     this.#retiring = [...this.#retiring, ...before]
       .filter(({ passphrase }) => !list.includes(passphrase))
       .map(({ passphrase }) => ({ passphrase, opensUntilMs: nowMs + 2 * this.#rotateAfterMs }))
@@ -71,7 +74,9 @@ export class KeyRotation {
     return { sealing: this.#sealing, opening: [...new Set([this.#sealing, ...others])] };
   }
 
-  /** The time at which the active passphrases change without a change of the list; infinite if they do not. */
+  /**
+   * The time at which the active passphrases change without a change of the list; infinite if no such change is due.
+   */
   get nextChangeMs(): number {
     const times = [
       ...this.#listed.map(({ sealsFromMs }) => sealsFromMs),

@@ -9,7 +9,8 @@ export const maxPassphrases = 8;
 
 /**
  * Returns the passphrases of a key file, which has one per line; blank lines are ignored. Error messages begin with
- * `source`. Throws `CONFIG_INVALID` if there are none or too many, or if one is too short, too long or a duplicate.
+ * `source`. Throws `CONFIG_INVALID` if there are no passphrases or too many, or if a passphrase is too short, too long
+ * or a duplicate.
  */
 export function parsePassphrases(text: string, source: string): readonly string[] {
   const lines = text

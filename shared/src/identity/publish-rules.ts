@@ -42,8 +42,8 @@ export function requirePublisher(identity: Identity, topic: string): void {
 const knownUsable = new WeakMap<Identity, TopicAccess>();
 
 /**
- * Returns the topics that the caller may read or publish to. If the caller reuses an idempotency key, it gets the first
- * message with that key only if that message is in one of these topics.
+ * Returns the topics that the caller may read or publish to. If the caller reuses an idempotency key, the caller gets
+ * the first message with that key only if that message is in one of these topics.
  */
 export function usableTopics(identity: Identity): TopicAccess {
   return knownUsable.getOrInsertComputed(identity, () => {
@@ -75,7 +75,7 @@ export function isSharedKey(identity: Identity, topic: string, key: string): boo
   return shares && !isUserKey(key) && !topicAccess(identity, 'messages:write').allows(topic);
 }
 
-/** Whether the caller's name is put before `key` when it publishes to `topic`. */
+/** Whether the caller's name is put before `key` when the caller publishes to `topic`. */
 export function getsAuthor(identity: Identity, topic: string, key: string): boolean {
   return (
     !isUserKey(key) && !mayWrite(identity, topic) && mayPost(identity, topic) && !isSharedKey(identity, topic, key)
@@ -98,8 +98,8 @@ function storedKey(identity: Identity, topic: string, key: string, place: AboutM
 
 /**
  * Returns the idempotency key that is stored for an end user. If two nodes accept one key at the same moment, readers
- * can get both messages while a group gets only one. The stored key also covers the content, so the message that the
- * group misses is an exact duplicate.
+ * can get both messages while a group gets only one of them. The stored key also covers the content, so the message
+ * that the group misses is an exact duplicate.
  */
 function digestOf({ idempotencyKey, topic, key, contentType, headers, body }: Draft): string {
   const sortedHeaders = Object.entries(headers).sort(([a], [b]) => (a < b ? -1 : 1));

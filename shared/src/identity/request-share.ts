@@ -3,7 +3,9 @@ import { fromBase64Url } from '../encoding/base64url.ts';
 import type { Share } from '../http/fair-queue.ts';
 import { decodePayload } from './identity-payload.ts';
 
-/** The group of waiting requests that gets its turns however many others wait. No route has a space in its name. */
+/**
+ * The group of waiting requests that gets its turns however many other requests wait. No route has a space in its name.
+ */
 export const priorityGroup = 'high priority';
 
 const anonymous: Share = { group: '', caller: '' };
@@ -21,8 +23,8 @@ export function isOperator(scopes: readonly string[]): boolean {
 }
 
 /**
- * Returns the group and the caller in whose turn a request with this identity header is served. It verifies nothing: a
- * turn grants no access.
+ * Returns the group and the caller in whose turn a request with this identity header is served. This function verifies
+ * nothing, because a turn grants no access.
  */
 export function shareOf(header: string | string[] | undefined): Share {
   return typeof header === 'string' && header !== '' ? shares.memo(header) : anonymous;

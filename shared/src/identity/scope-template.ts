@@ -3,8 +3,8 @@ import { longestTopicName } from '../log/topic-syntax.ts';
 import { hasTopicSegment, topicSegment } from './topic-segment.ts';
 
 /**
- * A name in braces. What follows it cannot occur in an encoded value, so that the value has a clear end: with
- * `users/{sub}*`, `ada` could read the topics of `adam`.
+ * A name in braces. The character that follows the name cannot occur in an encoded value, so that the value has a clear
+ * end: with `users/{sub}*`, `ada` could read the topics of `adam`.
  */
 const placeholder = /\{([^{}]+)\}(?=[/.]|$)/;
 

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 
 /**
- * Returns the id under which a whole token is revoked, whether or not it has a `jti`. It leaves out the signature,
+ * Returns the id under which a whole token is revoked, whether or not it has a `jti`. The id leaves out the signature,
  * because the holder of a token can derive other valid spellings of the signature.
  */
 export function tokenDigest(token: string): string {

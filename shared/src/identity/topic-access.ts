@@ -10,7 +10,7 @@ export interface TopicRange {
 export class TopicAccess {
   /** Sorted and without overlaps, so that one binary search finds the only range that can contain a topic. */
   readonly ranges: readonly TopicRange[];
-  /** Equal for equal permissions, such as for cache keys; empty without limits. */
+  /** A text that is equal for equal permissions, for use in cache keys; empty if all topics are allowed. */
   readonly key: string;
 
   /** `patterns` are topic names, or prefixes followed by `*`. */
@@ -99,7 +99,7 @@ function patternOf({ start, isPrefix }: TopicRange): string {
   return isPrefix ? `${start}*` : start;
 }
 
-/** A prefix sorts before the topic of the same name, which it contains. */
+/** A prefix sorts before the topic of the same name, which the prefix contains. */
 function compare(a: TopicRange, b: TopicRange): number {
   if (a.start !== b.start) return a.start < b.start ? -1 : 1;
   return Number(b.isPrefix) - Number(a.isPrefix);

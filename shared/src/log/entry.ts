@@ -96,7 +96,7 @@ export function encodeEntry(entry: Entry): Uint8Array {
   return writer.finish();
 }
 
-/** Appends what `encodeEntry` returns to `writer`, and throws like it. */
+/** Appends what `encodeEntry` returns to `writer`, and throws the same errors. */
 export function writeEntry(writer: ByteWriter, entry: Entry): void {
   const label = labelBytes(entry);
   const headers = headersOf(entry);
@@ -195,8 +195,8 @@ interface DecodedText {
 /** Longer than any field, so it equals no field. */
 const nothing: DecodedText = { bytes: new Uint8Array(2 ** 10), text: '' };
 /**
- * The last value of fields that neighbouring entries mostly share: comparing them takes a tenth of the time of decoding
- * them.
+ * The last value of fields that neighbouring entries mostly share: comparing the bytes takes a tenth of the time of
+ * decoding them.
  */
 const lastDecoded: Record<RepeatedField, DecodedText> = {
   origin: nothing,
@@ -274,7 +274,9 @@ function requireText(field: string, text: string, min: number, max: number): voi
   if (problem !== undefined) throw invalid(`${field}: ${problem}.`);
 }
 
-/** Returns why `text` cannot be stored in a field of `min` to `max` bytes of UTF-8; undefined if it can. */
+/**
+ * Returns why `text` cannot be stored in a field of `min` to `max` bytes of UTF-8; undefined if the text can be stored.
+ */
 export function textProblem(text: string, min: number, max: number): string | undefined {
   // A lone surrogate would be encoded as U+FFFD, so the text would change.
   if (!text.isWellFormed()) return 'expected well-formed Unicode, found a lone surrogate';

@@ -9,8 +9,8 @@ const counterBits = 16n;
 
 /**
  * Milliseconds by which a value from another node may be ahead of the wall clock. Values further ahead do not advance
- * this clock. The limit is much greater than the clock error of any machine with a time server. Without it, one node
- * with a wrong clock would permanently move the whole cluster into the future.
+ * this clock. The limit is much greater than the clock error of any machine with a time server. Without the limit, one
+ * node with a wrong clock would permanently move the whole cluster into the future.
  */
 export const maxForwardMs = 60_000;
 
@@ -53,7 +53,7 @@ export function hlcHexMs(text: string): number {
 const hexBytes = new Uint8Array(8);
 const hexView = new DataView(hexBytes.buffer);
 
-/** 16 hexadecimal digits. They sort as text in the order of the values. */
+/** 16 hexadecimal digits. These texts sort as text in the order of the values. */
 export function hlcToHex(hlc: bigint): string {
   // Several times faster than `toString`.
   hexView.setBigUint64(0, hlc);
@@ -83,8 +83,9 @@ export class HybridClock {
   }
 
   /**
-   * Reserves `count` consecutive values and returns the first. All are greater than any value returned or observed
-   * before. If the counter overflows, the values continue in the next millisecond, so they stay unique and ordered.
+   * Reserves `count` consecutive values and returns the first value. All these values are greater than any value
+   * returned or observed before. If the counter overflows, the values continue in the next millisecond, so they stay
+   * unique and ordered.
    */
   tick(wallMs: number, count = 1): bigint {
     const now = packHlc(wallMs, 0);
@@ -94,16 +95,16 @@ export class HybridClock {
   }
 
   /**
-   * Advances past a value that this clock returned before a restart, however far ahead it is, so that it is not
-   * returned again. Use `isFarAhead` to check whether it is too far ahead.
+   * Advances past a value that this clock returned before a restart, however far ahead that value is, so that the value
+   * is not returned again. Use `isFarAhead` to check whether the value is too far ahead.
    */
   recall(hlc: bigint): void {
     if (hlc > this.#last) this.#last = hlc;
   }
 
   /**
-   * Advances past a value from another node. Ignores it and returns false if it is more than `maxForwardMs` ahead of
-   * `wallMs`.
+   * Advances past a value from another node. Ignores the value and returns false if it is more than `maxForwardMs`
+   * ahead of `wallMs`.
    */
   observe(hlc: bigint, wallMs: number): boolean {
     if (hlcMs(hlc) > wallMs + maxForwardMs) return false;

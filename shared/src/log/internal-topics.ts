@@ -1,7 +1,7 @@
 /**
- * Topics in which nodes keep records for each other. Clients cannot read or write them. The bodies of these records
- * start with a byte that no text contains, so a message that a client published there through an older release is never
- * mistaken for a record.
+ * Topics in which nodes keep records for each other. Clients cannot read or write these topics. The bodies of these
+ * records start with a byte that no text contains, so a message that a client published there through an older release
+ * is never mistaken for a record.
  */
 const prefix = '.grapevine/';
 export const erasuresTopic = `${prefix}erasures`;
@@ -17,5 +17,5 @@ export function isInternalTopic(topic: string): boolean {
   return topic.startsWith(prefix);
 }
 
-/** First byte of every record. It never occurs in UTF-8. */
+/** First byte of every record. This byte never occurs in UTF-8. */
 export const recordMark = 0xff;

@@ -9,8 +9,8 @@ import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 export type NodeSink = (level: number, first: number, hashes: Uint8Array) => void;
 
 /**
- * The right edge of an RFC 6962 tree. It stores only the roots of the complete subtrees, at most 48 hashes, which is
- * enough to append leaves and to compute the root. Appending takes one node hash per leaf on average.
+ * The right edge of an RFC 6962 tree. The frontier stores only the roots of the complete subtrees, at most 48 hashes,
+ * which is enough to append leaves and to compute the root. Appending takes one node hash per leaf on average.
  */
 export class Frontier {
   readonly #hash: TreeHash;
@@ -61,7 +61,7 @@ export class Frontier {
   /**
    * Appends one or more leaf hashes, concatenated. Appending many at once is faster. Calls `onComplete` for all nodes
    * that become complete, including the leaves, from the lowest level up and from left to right. The callback may keep
-   * the arrays. They are new, except for the leaves, which are `leafHashes` itself.
+   * the arrays. The arrays are new, except for the leaves, which are `leafHashes` itself.
    */
   append(leafHashes: Uint8Array, onComplete?: NodeSink): void {
     if (leafHashes.length % hashLength !== 0) {
@@ -98,8 +98,8 @@ export class Frontier {
 }
 
 /**
- * The root over complete subtrees, largest first. Each is combined with everything to its right (RFC 6962, section
- * 2.1).
+ * The root over complete subtrees, largest first. Each subtree is combined with everything to its right (RFC 6962,
+ * section 2.1).
  */
 export function foldPeaks(hash: TreeHash, hashes: readonly Uint8Array[]): Uint8Array {
   const last = hashes.at(-1);

@@ -1,8 +1,8 @@
 /**
  * Positions of nodes in an RFC 6962 tree, without their hashes. Node `(level, index)` covers the leaves from
- * `index·2^level` up to but excluding `(index+1)·2^level`. It is complete if the tree has all of them; at the right
- * edge it may cover fewer. Sizes go up to 2^48, which is too large for JavaScript's 32-bit operators, so this code uses
- * division and remainder instead.
+ * `index·2^level` up to but excluding `(index+1)·2^level`. A node is complete if the tree has all these leaves; at the
+ * right edge, a node may cover fewer leaves. Sizes go up to 2^48, which is too large for JavaScript's 32-bit operators,
+ * so this code uses division and remainder instead.
  */
 
 export interface NodeId {
@@ -49,7 +49,7 @@ export function isComplete({ level, index }: NodeId, size: number): boolean {
 
 /**
  * The nodes whose hashes prove that leaf `index` is in a tree of `size` leaves, in the order of RFC 6962, section
- * 2.1.1. Some may be incomplete.
+ * 2.1.1. Some of these nodes may be incomplete.
  */
 export function inclusionPath(index: number, size: number): NodeId[] {
   requireSize(size);

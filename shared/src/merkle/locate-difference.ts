@@ -8,7 +8,7 @@ import type { NodeReader } from './tree-reader.ts';
 /** The tree of another node. Everything that it returns is checked against its root. */
 export interface DistantTree {
   readonly root: Uint8Array;
-  /** The roots of the complete subtrees that make up its first `size` leaves, largest first. */
+  /** The roots of the complete subtrees that make up the tree's first `size` leaves, largest first. */
   peaks(size: number): Promise<readonly Uint8Array[]>;
   /** The hashes `depth` levels below the root of a complete subtree, concatenated from left to right. */
   below(id: NodeId, depth: number): Promise<Uint8Array>;
@@ -34,8 +34,8 @@ export const maxDepth = 8;
 /**
  * Finds the first leaf in which two trees of `size` leaves differ, by following the hashes that differ from the root
  * down. This takes 8 requests and 1,760 bytes of hashes for a million leaves. Throws `WrongTree` if the other tree
- * contradicts itself, and `RangeError` if the trees are equal. If either has pruned that leaf, returns the first leaf
- * of the smallest subtree around it that both still have, with the hashes of that subtree.
+ * contradicts itself, and `RangeError` if the trees are equal. If either tree has pruned that leaf, returns the first
+ * leaf of the smallest subtree around that leaf that both trees still have, with the hashes of that subtree.
  */
 export async function locateDifference(
   tree: NodeReader,

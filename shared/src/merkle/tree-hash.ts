@@ -67,7 +67,7 @@ const rootOfNothing = sha256(new Uint8Array(0));
 
 /**
  * The root of a tree without leaves: SHA-256 of nothing. Returns a new array each time, so that callers cannot change
- * it for others.
+ * the root for other callers.
  */
 export function emptyRoot(): Uint8Array {
   return rootOfNothing.slice();

@@ -35,8 +35,8 @@ export function consistencyProof(reader: NodeReader, hash: TreeHash, from: numbe
 }
 
 /**
- * The hash of the subtree `id` in a tree of `size` leaves, where it may be incomplete. Throws `RangeError` if it has no
- * leaves there.
+ * The hash of the subtree `id` in a tree of `size` leaves, where the subtree may be incomplete. Throws `RangeError` if
+ * the subtree has no leaves there.
  */
 export function subtree(reader: NodeReader, hash: TreeHash, id: NodeId, size: number): Uint8Array {
   const start = id.index * 2 ** id.level;

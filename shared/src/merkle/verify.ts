@@ -1,6 +1,6 @@
 /**
  * Verifies proofs with the algorithms of RFC 9162, sections 2.1.3.2 and 2.1.4.2 (its trees are those of RFC 6962). The
- * functions accept untrusted input. They return false for anything that is not a valid proof, and never throw.
+ * functions accept untrusted input. The functions return false for anything that is not a valid proof, and never throw.
  */
 import { equalBytes } from '../encoding/bytes.ts';
 import { half, isComplete, maxTreeSize, type NodeId } from './geometry.ts';
@@ -82,7 +82,7 @@ export function verifyConsistency({ hash, from, to, path, fromRoot, toRoot }: Co
   let last = to - 1;
   while (node % 2 === 1) [node, last] = [half(node), half(last)];
   // If the old tree is one complete subtree of the new tree, its root is not part of the path, because the verifier
-  // knows it.
+  // knows that root.
   const [first, ...rest] = node === 0 ? [fromRoot, ...path] : path;
   if (first === undefined) return false;
   let older = first;

@@ -44,7 +44,7 @@ export interface ChannelRequest {
 export interface ChannelResponse {
   readonly status: number;
   readonly headers: ReceivedHeaders;
-  /** Parsed JSON, not validated yet; `undefined` if there was none. */
+  /** Parsed JSON, not validated yet; `undefined` if the response had no JSON. */
   readonly body: unknown;
   /** Milliseconds from the node's report that the request only waits until this response. Absent without a report. */
   readonly waitedMs?: number | undefined;

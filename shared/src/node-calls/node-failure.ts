@@ -20,7 +20,7 @@ export class NodeFailure extends Error {
 
 /**
  * A node does not accept this service, because their clocks or keys differ. The node did not execute the request;
- * another node may accept it.
+ * another node may accept the request.
  */
 export class NotAccepted extends NodeFailure {
   constructor(reason: string) {

@@ -50,7 +50,7 @@ export function timeoutSignal(clock: Clock, ms: number): AbortSignal {
 
 /**
  * Options with which the entries of an `LRUCache` age by this clock. The cache treats a time of 0 as no time, so 1 is
- * added.
+ * added to the clock's time.
  */
 export function agingBy(clock: Clock) {
   return { perf: { now: () => clock.monotonicMs() + 1 }, ttlResolution: 0 };

@@ -1,9 +1,9 @@
 import { performance } from 'node:perf_hooks';
 import type { Clock } from './clock.ts';
 
-/** Shortest period over which the load is averaged, in milliseconds. It is longer than a garbage collection. */
+/** Shortest period over which the load is averaged, in milliseconds. The period is longer than a garbage collection. */
 const periodMs = 250;
-/** The part of a period in which the event loop of a busy process has work. Above it, queues build up. */
+/** The part of a period in which the event loop of a busy process has work. Above this share, queues build up. */
 const busyShare = 0.9;
 /** Milliseconds for which a process is still treated as busy after such a period, because load comes in waves. */
 const lastingMs = 2_000;
@@ -39,5 +39,5 @@ export class BusyMeter {
   }
 }
 
-/** The port through which other parts ask. */
+/** The port through which other parts ask whether the process is busy. */
 export type Cpu = Pick<BusyMeter, 'isBusy'>;

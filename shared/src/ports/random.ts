@@ -16,8 +16,8 @@ export const systemRandom: Random = {
 };
 
 /**
- * A small, fast, reproducible generator (sfc32 by Chris Doty-Humphrey). Never use it for keys: its output can be
- * predicted.
+ * A small, fast, reproducible generator (sfc32 by Chris Doty-Humphrey). Never use this generator for keys: its output
+ * can be predicted.
  */
 export class SeededRandom implements Random {
   #a = 0x9e3779b9;

@@ -5,7 +5,7 @@ const priorities: Readonly<Record<string, number>> = { fatal: 2, error: 3, warn:
 
 /**
  * Returns whether systemd's journal reads this file descriptor. Children with another output inherit the variable
- * JOURNAL_STREAM too, so it has to name this very stream (systemd.exec(5)).
+ * JOURNAL_STREAM too, so the variable has to name this very stream (systemd.exec(5)).
  */
 export function isJournal(fd: number, journalStream: string | undefined): boolean {
   if (journalStream === undefined) return false;
@@ -13,7 +13,10 @@ export function isJournal(fd: number, journalStream: string | undefined): boolea
   return journalStream === `${dev}:${ino}`;
 }
 
-/** Puts its priority before each log line. The journal removes it again, so readers still get JSON (sd-daemon(3)). */
+/**
+ * Puts the priority of each log line before that line. The journal removes the priority again, so readers still get
+ * JSON (sd-daemon(3)).
+ */
 export function withPriorities(lines: string): string {
   return lines.replace(/^\{"level":"(\w+)"/gm, (start, level: string) => `<${priorities[level]}>${start}`);
 }

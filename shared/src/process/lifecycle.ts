@@ -14,7 +14,7 @@ export interface ProcessPort extends ParentPort {
   exit(code: number): never;
   readonly execPath: string;
   execve?(file: string, args: readonly string[], env: Readonly<Record<string, string>>): never;
-  /** Whether the channel to the supervisor is open; undefined if the process was started without one. */
+  /** Whether the channel to the supervisor is open; undefined if the process was started without such a channel. */
   readonly connected?: boolean;
 }
 
@@ -33,7 +33,7 @@ export function stopDeadlineOf(drainMs = 0): number {
 
 /**
  * Exit code of a process that asks for a restart, such as a node that changes to a new origin (EX_TEMPFAIL of
- * sysexits(3)). Supervisors must not treat it as a failed start.
+ * sysexits(3)). Supervisors must not treat this code as a failed start.
  */
 export const restartCode = 75;
 
@@ -87,8 +87,8 @@ export function runUntilSignalled(
 }
 
 /**
- * Ends the process when its log is written, or cannot be. `exit` waits for a thread that hangs in a write, as to a
- * paused terminal. Replacing the program ends that thread, and keeps the exit code.
+ * Ends the process when its log is written, or cannot be written. `exit` waits for a thread that hangs in a write, as
+ * to a paused terminal. Replacing the program ends that thread, and keeps the exit code.
  */
 export async function exitAfterLog(logger: Logger | undefined, port: ProcessPort, code: number): Promise<void> {
   const isWritten = logger === undefined || (await flushLog(logger));
@@ -96,7 +96,7 @@ export async function exitAfterLog(logger: Logger | undefined, port: ProcessPort
   port.exit(code);
 }
 
-/** Stops all parts in reverse order, even if some of them fail. Returns whether all stopped without errors. */
+/** Stops all parts in reverse order, even if some parts fail. Returns whether all stopped without errors. */
 export async function stopAll(parts: readonly Stoppable[], logger: Logger): Promise<boolean> {
   let clean = true;
   for (const part of [...parts].reverse()) {

@@ -26,7 +26,7 @@ const endMs = 500;
 /** Time between two checks while an ending process waits. */
 const endCheckMs = 2;
 
-/** Errors of a pipe without a reader. Its lines are dropped instead of kept. */
+/** Errors of a pipe without a reader. The lines for such a pipe are dropped instead of kept. */
 const noReaderCodes = new Set(['EPIPE', 'EBADF']);
 
 /**

@@ -37,7 +37,9 @@ export function createLogger(options: LogOptions): Logger {
   return pino(settings, options.destination ?? new LogOutput(standardOutput, options.journalStream));
 }
 
-/** Returns a logger for another service in this process. They share an output, so that their lines do not mix. */
+/**
+ * Returns a logger for another service in this process. Both loggers share an output, so that their lines do not mix.
+ */
 export function renamedLogger(logger: Logger, name: string): Logger {
   return createLogger({ name, level: logger.level as LogLevel, destination: destinationOf(logger) });
 }
@@ -54,8 +56,8 @@ function timeMember(): string {
 }
 
 /**
- * Waits half a second at most for the buffered lines of `logger`, and returns whether all are written. Call it before
- * the process ends, and after lines that a reader expects at once.
+ * Waits half a second at most for the buffered lines of `logger`, and returns whether all are written. Call this
+ * function before the process ends, and after lines that a reader expects at once.
  */
 export async function flushLog(logger: Logger): Promise<boolean> {
   const output = destinationOf(logger);

@@ -9,7 +9,7 @@ export interface Release {
   readonly commit: string;
 }
 
-/** The build of the package replaces this name by the commit. In a checkout, it does not exist. */
+/** The build of the package replaces this name by the commit. In a checkout, the name does not exist. */
 declare const GRAPEVINE_COMMIT: string | undefined;
 
 const commitPattern = /^[0-9a-f]{12}$/;

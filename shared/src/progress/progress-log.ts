@@ -17,11 +17,11 @@ interface RunningStep {
   readonly isLogged: boolean;
 }
 
-/** Logs the progress of long work, and keeps it for `status`. */
+/** Logs the progress of long work, and keeps that progress for `status`. */
 export class ProgressLog {
   readonly #logger: Logger;
   readonly #clock: Clock;
-  /** By their names, of which the code has a handful. */
+  /** The running steps by their names. The code has only a handful of names. */
   readonly #steps = new Map<string, RunningStep>();
 
   constructor(logger: Logger, clock: Clock) {

@@ -16,12 +16,12 @@ export type OnProgress = (progress: Progress) => void;
 export const ignoreProgress: OnProgress = () => {};
 
 export const estimateSchema = progressSchema.omit({ hasEnded: true }).extend({
-  /** Until the end of this step, at its speed so far. Null if it is unknown. */
+  /** The seconds until the end of this step, at its speed so far. Null if that time is unknown. */
   secondsLeft: z.int().min(0).nullable(),
 });
 export type Estimate = z.infer<typeof estimateSchema>;
 
-/** The step of a node that catches up. `status` has more to say about it than about other steps. */
+/** The step of a node that catches up. `status` has more to say about this step than about other steps. */
 export const catchUpStep = 'copying messages';
 
 /** Selects an `Estimate` in GraphQL. */

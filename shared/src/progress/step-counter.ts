@@ -3,7 +3,7 @@ import type { OnProgress } from './progress.ts';
 /** Items between two reports. This many items take a fraction of a second, and shorter work is not reported at all. */
 const itemsPerReport = 4_096;
 
-/** Counts the items of one step of long work, and reports its progress. Dispose of it when the step ends. */
+/** Counts the items of one step of long work, and reports its progress. Dispose of the counter when the step ends. */
 export class StepCounter implements Disposable {
   readonly #onProgress: OnProgress;
   readonly #step: string;

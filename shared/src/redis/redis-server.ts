@@ -4,7 +4,7 @@ import type { ClientTlsConfig } from '../config/schema.ts';
 import { decodeText } from '../files/decode-text.ts';
 import { type ClientCertificates, readClientCertificates } from '../run-service/client-certificates.ts';
 
-/** Where a Redis server is, and as whom to sign in, as configurations say it. */
+/** Where a Redis server is, and as whom to sign in, in the form of the configuration. */
 export interface RedisServerConfig {
   /** `redis://` or `rediss://`, with the name of the user but no password. */
   readonly url: string;

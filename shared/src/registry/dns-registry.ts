@@ -7,13 +7,13 @@ import { type Environment, isInHostsFile, type SearchRules, searchOrder, systemS
 export interface DnsRegistryOptions {
   readonly name: string;
   /**
-   * Port of the peers at all addresses of `name`. Without it, the SRV records of `name` contain hosts and ports (RFC
-   * 2782).
+   * Port of the peers at all addresses of `name`. Without a port, the SRV records of `name` contain hosts and ports
+   * (RFC 2782).
    */
   readonly port?: number | undefined;
   /** The address family to which this process can send: A records for 4, AAAA records for 6. */
   readonly family: 4 | 6 | 'both';
-  /** Most milliseconds between a response and the next query. A shorter TTL of A or AAAA records comes first. */
+  /** Most milliseconds between a response and the next query. A shorter TTL of A or AAAA records takes precedence. */
   readonly intervalMs: number;
   /** Name servers as `address:port`; by default the servers of the system. */
   readonly servers?: readonly string[] | undefined;
@@ -114,8 +114,8 @@ export class DnsRegistry implements PeerRegistry {
   }
 
   /**
-   * Returns the peers in a stable order, because servers change the order of their records. Throws if there are none,
-   * or if one is invalid.
+   * Returns the peers in a stable order, because servers change the order of their records. Throws if there are no
+   * peers, or if a peer is invalid.
    */
   async #resolve(): Promise<readonly PeerAddress[]> {
     const found = await this.#search();
@@ -124,8 +124,8 @@ export class DnsRegistry implements PeerRegistry {
   }
 
   /**
-   * Returns the peers of the first name that has records. If none has, it throws the error of the name as written, or
-   * the first error if that name was not tried.
+   * Returns the peers of the first name that has records. If no name has records, this method throws the error of the
+   * name as written, or the first error if that name was not tried.
    */
   async #search(): Promise<PeerAddress[]> {
     const { name, port, servers, environment = {}, searchRules = () => systemSearchRules(environment) } = this.#options;
@@ -183,7 +183,7 @@ export class DnsRegistry implements PeerRegistry {
     const found = await Promise.allSettled(queries);
     // Many hosts only have addresses of one family.
     const hosts = found.flatMap((response) => (response.status === 'fulfilled' ? response.value : []));
-    // If there are none, fail with the error of the first query.
+    // If there are no addresses, fail with the error of the first query.
     if (hosts.length === 0) await queries[0];
     this.#ttlMs = 1_000 * Math.min(...hosts.map(({ ttl }) => ttl));
     return hosts.map(({ address }) => ({ host: address, port }));

@@ -20,7 +20,10 @@ const wildcards = new BlockList();
 wildcards.addAddress('0.0.0.0', 'ipv4');
 wildcards.addAddress('::', 'ipv6');
 
-/** Whether `host` means all addresses of a machine. A process can listen on it, but others cannot connect to it. */
+/**
+ * Whether `host` means all addresses of a machine. A process can listen on such an address, but other processes cannot
+ * connect to it.
+ */
 export function isWildcard(host: string): boolean {
   const family = isIP(host);
   return family !== 0 && wildcards.check(host, family === 6 ? 'ipv6' : 'ipv4');

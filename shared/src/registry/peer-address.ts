@@ -7,14 +7,18 @@ import { isOneMachine } from './one-machine.ts';
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
-  /** From an SRV record (RFC 2782): use the lowest priority that works, and share the load by weight within it. */
+  /**
+   * From an SRV record (RFC 2782): use the lowest priority that works, and share the load by weight within that
+   * priority.
+   */
   readonly priority?: number;
   /** From an SRV record or a file. */
   readonly weight?: number;
 }
 
 /**
- * Maximum number of peers in one registry, like the limit for seeds. One reachable peer is enough to find all others.
+ * Maximum number of peers in one registry, like the limit for seeds. One reachable peer is enough to find all other
+ * peers.
  */
 export const maxPeers = 1_024;
 
@@ -60,7 +64,7 @@ export function samePeers(a: readonly PeerAddress[], b: readonly PeerAddress[]):
   return a.length === b.length && a.every((peer, i) => isDeepStrictEqual(peer, b[i]));
 }
 
-/** URLs read a host that ends in a number as an IPv4 address, also in octal or as one number, or reject it. */
+/** URLs read a host that ends in a number as an IPv4 address, also in octal or as one number, or reject such a host. */
 function isName(host: string): boolean {
   return URL.parse(`http://${host}`)?.hostname === host.toLowerCase();
 }

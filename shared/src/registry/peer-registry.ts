@@ -13,6 +13,9 @@ export interface PeerRegistry extends Stoppable {
   peers(): readonly PeerAddress[];
   /** Calls `listener` with the new list after every change. Returns a function that removes the listener. */
   onChange(listener: PeersListener): () => void;
-  /** Asks a source that does not report its changes again. Returns the query in progress, if any; it never rejects. */
+  /**
+   * Queries the source again, if it is a source that does not report its changes. Returns the query in progress, if
+   * any; that promise never rejects.
+   */
   refresh?(): Promise<void> | undefined;
 }

@@ -47,7 +47,7 @@ export function parseSearchRules(text: string, host: string, environment: Enviro
   };
 }
 
-/** Returns the domains of the last line that names any. `domain` takes only one. */
+/** Returns the domains of the last line that names domains. The keyword `domain` takes only one domain. */
 function listedDomains(lines: readonly (readonly string[])[]): readonly string[] | undefined {
   const last = lines.findLast(([keyword]) => keyword === 'search' || keyword === 'domain');
   return last?.[0] === 'domain' ? last.slice(1, 2) : last?.slice(1);
@@ -69,7 +69,7 @@ function wordsOf(line: string): string[] {
   return line.trim().split(/\s+/);
 }
 
-/** Resolvers take a file that they cannot read as empty. */
+/** Resolvers treat a file that they cannot read as empty. */
 function textOf(path: string): Promise<string> {
   return readFile(path, 'utf8').catch(() => '');
 }

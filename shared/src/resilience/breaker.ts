@@ -4,12 +4,16 @@ import CircuitBreaker from 'opossum';
 export interface BreakerOptions {
   /**
    * Failures in a row open the breaker, however much time lies between them. With a window, the breaker counts the
-   * recent calls, and opens when more than `failureRatio` of them have failed; without a ratio, only `open` opens it.
+   * recent calls, and opens when more than `failureRatio` of them have failed; without a ratio, only `open` opens the
+   * breaker.
    */
   readonly threshold:
     | { readonly failuresInARow: number }
     | { readonly windowMs: number; readonly failureRatio?: number };
-  /** Returns how long the breaker stays open. `failedTrials`: how many trials have failed since it was closed. */
+  /**
+   * Returns how long the breaker stays open. `failedTrials`: how many trials have failed since the breaker was last
+   * closed.
+   */
   readonly resetMs: (failedTrials: number) => number;
   /** After this time, a call of `run` fails with `ETIMEDOUT`. Default: never. */
   readonly timeoutMs?: number;
@@ -25,9 +29,10 @@ const fail = (): never => {
 };
 
 /**
- * A circuit breaker. It opens when too many calls fail, so that a failing peer gets no more of them. After a pause it
- * is half open, and the next outcome closes or reopens it. opossum has the states, the counts and the timers; this
- * class adds pauses that grow, and calls that have already ended. Its timers hold it in memory until it is disposed.
+ * A circuit breaker. The breaker opens when too many calls fail, so that a failing peer gets no more calls. After a
+ * pause, the breaker is half open, and the next outcome closes or reopens it. opossum has the states, the counts and
+ * the timers; this class adds pauses that grow, and calls that have already ended. The timers keep a breaker in memory
+ * until it is disposed.
  */
 export class Breaker implements Disposable {
   readonly #circuit: CircuitBreaker<[() => unknown], unknown>;
@@ -54,7 +59,7 @@ export class Breaker implements Disposable {
           }),
     };
     this.#circuit = new CircuitBreaker((action) => action() as Promise<unknown>, options);
-    // opossum keeps `options`, and its own listener reads the pause from them.
+    // opossum keeps `options`, and its own listener reads the pause from that object.
     this.#circuit.prependListener('open', () => {
       options.resetTimeout = resetMs(this.#failedTrials++);
     });

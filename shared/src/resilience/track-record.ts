@@ -25,7 +25,7 @@ const proofCalls = 8;
 const factors = { tiny: 1.75, large: 0.5 };
 /** Weight of the newest call in the expected wait. */
 const waitWeight = 0.2;
-/** Added to every wait, in milliseconds: between 1 and 3 ms lies more noise than difference. */
+/** Added to every wait, in milliseconds: the difference between 1 ms and 3 ms is mostly noise. */
 const waitFloorMs = 10;
 
 const isSmall = (size = 1): boolean => size * sizeGaps.small < 1;
@@ -37,9 +37,9 @@ const fullEvidence = evidenceOf(flawlessShare);
 const credit = -Math.log(1 - badShare) / fullEvidence;
 
 /**
- * How one of several equal peers has recently served calls, compared with the others. A caller can make calls fail, but
- * cannot choose their peer. So failures that follow a peer are that peer's, and failures that appear at all of them are
- * the caller's.
+ * How one of several equal peers has recently served calls, compared with the other peers. A caller can make calls
+ * fail, but cannot choose their peer. So failures that occur only at one peer are blamed on that peer, and failures
+ * that occur at all peers are blamed on the caller.
  *
  * `suspicion` is a cumulative sum (CUSUM: Page, 1954) in units of failures. While another peer is flawless, a failure
  * adds 1. If even the best other peer fails 10 % of its calls, a failure adds 0.26, and successes soon take that back.
@@ -65,25 +65,28 @@ export class TrackRecord {
   #servedMs = -Infinity;
   #failedMs = -Infinity;
 
-  /** A long memory adds up failures however rare the calls are. It suits peers that get calls while under suspicion. */
+  /**
+   * A long memory adds up failures however rare the calls are. A long memory suits peers that get calls while under
+   * suspicion.
+   */
   constructor(memory: 'short' | 'long' = 'short') {
     this.#hasLongMemory = memory === 'long';
   }
 
   /**
-   * The expected wait; undefined before the first measurement. It is a geometric mean, so one slow call moves it
+   * The expected wait; undefined before the first measurement. The value is a geometric mean, so one slow call moves it
    * little.
    */
   get waitMs(): number | undefined {
     return this.#logWait === undefined ? undefined : Math.exp(this.#logWait) - waitFloorMs;
   }
 
-  /** How many times as long a call waits here as at `other`; 1 if one of them has not been measured. */
+  /** How many times as long a call waits here as at `other`; 1 if one of the two peers has not been measured. */
   slownessAgainst(other: TrackRecord): number {
     return this.#logWait === undefined || other.#logWait === undefined ? 1 : Math.exp(this.#logWait - other.#logWait);
   }
 
-  /** Returns 0 if the last failure is old, even if the next failure would add to it. */
+  /** Returns 0 if the last failure is old, even if the next failure would add to the suspicion. */
   suspicionAt(nowMs: number): number {
     return nowMs - this.#failedMs > forgetMs ? 0 : this.#suspicion;
   }
@@ -115,7 +118,7 @@ export class TrackRecord {
     this.#failedMs = nowMs;
     this.#successesInARow = 0;
     for (const other of others) other.#forget(nowMs);
-    // Until its calls show otherwise, a small peer is taken to fail as often as this peer usually does.
+    // Until its calls show otherwise, a small peer is assumed to fail as often as this peer usually does.
     const shareOf = (other: TrackRecord, index: number): number => {
       const unknown = isSmall(sizes[index]) ? 1 - other.#calls / shareMemory.calls : 0;
       return other.#share + unknown * Math.max(0, this.#usualShare - other.#share);
@@ -124,12 +127,13 @@ export class TrackRecord {
     const factor = isSingle && sizes.some(isSmall) ? factors.large : 1;
     this.#suspicion += Math.min(1, evidence * (sizes.some((size) => size > sizeGaps.tiny) ? factors.tiny : factor));
     if (others.length === 0) return;
-    // Suspicion that all peers have is taken from all: their shares take a while to show failures that are everywhere.
+    // Suspicion that all peers have is subtracted from all peers, because their shares of failures take a while to show
+    // failures that occur everywhere.
     const common = Math.min(this.#suspicion, ...others.map((other) => other.#suspicion));
     this.#suspicion -= common;
     for (const [index, other] of others.entries()) {
       // The many failures of a large peer must not clear the suspicion of a small peer, and one failure of a small peer
-      // stands for many.
+      // stands for many failures.
       const size = sizes[index] ?? 1;
       other.#suspicion -= isSmall(size) ? common * size : common;
       if (isSmall(1 / size)) other.#suspicion /= 2;
@@ -139,7 +143,7 @@ export class TrackRecord {
   /**
    * Whether the suspicion has reached `limit`, and another peer has served a call since the suspicion began. A small
    * peer must have served several calls in a row. A peer that gets no calls at all, such as a standby, counts too: only
-   * calls can show what it does.
+   * calls can show how well that peer works.
    */
   isMuchWorse(others: readonly TrackRecord[], limit: number, nowMs: number, sizes: readonly number[] = []): boolean {
     const isBetter = (other: TrackRecord, index: number): boolean => {

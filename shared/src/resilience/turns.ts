@@ -1,4 +1,4 @@
-/** Runs a few tasks with each key at a time, in order. Callers limit how many wait. */
+/** Runs a few tasks with each key at a time, in order. Callers must limit how many tasks wait. */
 export class Turns {
   readonly #maxRunning: number;
   readonly #lines = new Map<string, { running: number; readonly waiting: (() => void)[] }>();

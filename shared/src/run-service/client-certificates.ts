@@ -10,9 +10,7 @@ export interface ClientCertificates {
   readonly key?: string;
 }
 
-/**
- * Reads the files for connections to another system. Throws an error that says which of them cannot be used, and why.
- */
+/** Reads the files for connections to another system. Throws an error that says which file cannot be used, and why. */
 export async function readClientCertificates({
   caFile,
   certFile,

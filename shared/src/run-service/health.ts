@@ -19,7 +19,7 @@ export function serveHealth(request: IncomingMessage, response: ServerResponse):
   serveHealthWith(() => fileInventory.report(), request, response);
 }
 
-/** Serves `/healthz` for a process whose files are read by others, such as its workers. */
+/** Serves `/healthz` for a process whose files are read by other processes, such as its workers. */
 export function serveHealthWith(
   files: () => Promise<FileReport>,
   { headers, socket }: IncomingMessage,
@@ -58,9 +58,9 @@ export interface ProbeSources {
 type Probe = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
 
 /**
- * Returns the handlers of a BFF's `/healthz`, `/readyz` (a node is reachable) and `/metrics`, by path. They need no
- * authentication; no built-in route of the gateway leads to them. The gateway sends an identity to `/readyz` to check
- * whether the BFF accepts its signatures.
+ * Returns the handlers of a BFF's `/healthz`, `/readyz` (a node is reachable) and `/metrics`, by path. These paths need
+ * no authentication; no built-in route of the gateway leads to them. The gateway sends an identity to `/readyz` to
+ * check whether the BFF accepts its signatures.
  */
 export function bffProbes({ cluster, verifier, registry }: ProbeSources): ReadonlyMap<string, Probe> {
   const serveReadiness: Probe = async (request, response) => {

@@ -10,7 +10,7 @@ export interface Listening {
 /**
  * Returns an id that is unique among all monitored processes, such as `edge-1/10.0.0.5:8080`. An address alone is not
  * unique, because many processes listen on 0.0.0.0 or loopback, and containers on different hosts can have the same
- * address. A host name alone is not unique either, because network namespaces share it.
+ * address. A host name alone is not unique either, because network namespaces share the host name.
  */
 export function instanceId({ host, port }: Listening): string {
   const isShared = isWildcard(host) || host === 'localhost' || host === '::1' || host.startsWith('127.');

@@ -23,7 +23,7 @@ export async function nextStartReader(
 ): Promise<() => Promise<NextStart>> {
   const { file } = sources;
   const flawedIn = (options: object) => flawedFiles([file ?? [], namedFiles(options).map(({ path }) => path)].flat());
-  // The process has started without these files, so they are unused defaults, or belong to other services.
+  // The process has started without these files, so these files are unused defaults, or belong to other services.
   const unneeded = new Set((await flawedIn(running)).map(({ path }) => path));
   let last: { readonly text: string; readonly config: Config; readonly needed: object } | undefined;
 
@@ -52,7 +52,7 @@ export async function nextStartReader(
     if (isOfOtherHost(config, running)) rejected.push({ path, flaw: 'meant for another host' });
     rejected.push(...(await invalidOtherKeyPairs(needed, rejected)));
     const settings = Object.entries(sharedSettings(config)).map(([option, value]) => ({ option, path, value }));
-    // A process can use the file that an option named at its start, or the file that it names now.
+    // A process can use the file that an option named at its start, or the file that the option names now.
     const files = new Map([running, config].flatMap(sharedFiles).map((one) => [`${one.option} ${one.path}`, one]));
     return { rejected, files: [...files.values()], settings };
   };

@@ -16,7 +16,10 @@ const overloaded = new GrapevineError('OVERLOADED', 'A server behind the gateway
 
 type Refuse = (request: IncomingMessage, response: ServerResponse, error: GrapevineError) => void;
 
-/** Paces the requests of a BFF or a node by their principals, and refuses the requests for which it has no time. */
+/**
+ * Paces the requests of a BFF or a node by their principals, and refuses the requests for which the process has no
+ * time.
+ */
 export class PacedRequests {
   readonly #pacer = new RequestPacer();
   readonly #checks: ReadonlySet<string | undefined>;
@@ -35,7 +38,7 @@ export class PacedRequests {
     };
   }
 
-  /** Lets waiting requests yield to the new connections of `server`, and returns it. */
+  /** Lets waiting requests yield to the new connections of `server`, and returns `server`. */
   watch(server: Server): Server {
     return server.on('connection', () => this.#pacer.connectionAccepted());
   }

@@ -42,7 +42,7 @@ export interface Service {
   readonly loadConfig?: () => Promise<Config>;
   /** Sections of the configuration whose services run only if the file has them. */
   readonly optionalSections?: readonly string[];
-  /** `sources` are the sources of `config`, for services that reload it. */
+  /** `sources` are the sources of `config`, for services that reload the configuration. */
   start(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService>;
 }
 

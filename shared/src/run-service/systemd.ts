@@ -9,16 +9,16 @@ export type ServiceState = 'READY=1' | 'RELOADING=1' | 'STOPPING=1';
 const timeoutMs = 7_000;
 /**
  * The number of signs of life to send within the watchdog's limit. Each sign costs a process, and a busy host may fail
- * to send some.
+ * to send some signs.
  */
 const signsPerLimit = 4;
 
 /**
  * Reports the state of this process to systemd, in the order of the calls. Does nothing unless systemd started the
- * process with `Type=notify`. If the unit has a watchdog, it also reports that the event loop still runs. That does not
- * depend on disks or peers, because a restart would not repair them.
+ * process with `Type=notify`. If the unit has a watchdog, this class also reports that the event loop still runs. That
+ * does not depend on disks or peers, because a restart would not repair a disk or a peer.
  *
- * systemd listens on a Unix datagram socket, which Node cannot open. Therefore its own program `systemd-notify` sends
+ * systemd listens on a Unix datagram socket, which Node cannot open. Therefore systemd's program `systemd-notify` sends
  * the messages, and the unit needs `NotifyAccess=all`.
  */
 export class SystemdNotifier {

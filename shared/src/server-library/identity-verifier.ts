@@ -91,7 +91,10 @@ export function identityVerifier({
   };
 }
 
-/** Returns the identity header, without verifying it. Throws an `IdentityError` if there is none for a service. */
+/**
+ * Returns the identity header, without verifying it. Throws an `IdentityError` if the request has no identity for a
+ * service.
+ */
 export function identityIn({ headers }: RequestWithHeaders): string {
   const header = hasGet(headers) ? headers.get(identityHeader) : headers[identityHeader];
   if (typeof header !== 'string')

@@ -35,7 +35,7 @@ const longestTimerMs = 2 ** 31 - 1;
 
 /**
  * Options for `collectDefaultMetrics`. Its two measurements of the event loop would wake up an idle process 110 times
- * per second, so these options put their timers to sleep.
+ * per second, so these options set the longest possible interval for the timers of these measurements.
  */
 export const withoutLoopTimers = {
   eventLoopMonitoringPrecision: longestTimerMs,

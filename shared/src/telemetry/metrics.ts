@@ -5,7 +5,10 @@ import { release } from '../process/release.ts';
 import { exposeEventLoopLag, withoutLoopTimers } from './event-loop-lag.ts';
 import { exposeGauge } from './scraped-metrics.ts';
 
-/** Their observers cannot be stopped, so a service that starts again in this process reuses them. */
+/**
+ * The observers of Node's default metrics cannot be stopped, so a service that starts again in this process reuses
+ * these metrics.
+ */
 const processMetrics = new Map<string, Registry>();
 
 function processMetricsOf(owner: string): Registry {
@@ -18,8 +21,8 @@ function processMetricsOf(owner: string): Registry {
 }
 
 /**
- * Creates the metrics registry of a process. It includes Node's default metrics; every series has the labels `service`
- * and `instance`.
+ * Creates the metrics registry of a process. The registry includes Node's default metrics; every series has the labels
+ * `service` and `instance`.
  */
 export function createMetrics(service: string, instance: string): Registry {
   const registry = Registry.merge([processMetricsOf(`${service} ${instance}`)]);

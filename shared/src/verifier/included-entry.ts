@@ -6,7 +6,10 @@ import { verifyInclusion } from '../merkle/verify.ts';
 import { decoded, Refusal } from './refusal.ts';
 import { requireSigned, signedHeadOf } from './signed-head.ts';
 
-/** Throws a `Refusal` unless the id is in the log that its origin signed. Returns the entry, if the proof has it. */
+/**
+ * Throws a `Refusal` unless the id is in the log that its origin signed. Returns the entry, if the proof contains the
+ * entry.
+ */
 export function includedEntry(proof: MessageProof): Entry | undefined {
   const { origin, seq } = proof;
   const entry = entryOf(proof);

@@ -53,7 +53,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const format = encoder.encode('grapevine-pipeline-v1');
 
-/** The producer's side. It keeps only hashes and ids. */
+/** The producer's side. This class keeps only hashes and ids. */
 export class SentMessages {
   #leaves: Uint8Array[] = [];
   #number = 0;

@@ -8,7 +8,10 @@ import { nodeLeaf } from '../log/node-root.ts';
 import { Frontier } from '../merkle/frontier.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 
-/** Checks that the key in the statement has signed it for this request. The caller must check whose key that is. */
+/**
+ * Checks that the key in the statement has signed the statement for this request. The caller must check whose key that
+ * is.
+ */
 export function flawOfStatement(statement: Statement, { node, nonce }: StatementRequest): string | undefined {
   const { origin } = statement;
   if (statement.node !== node) return `Expected a statement of ${node}, found one of ${statement.node}.`;
@@ -26,7 +29,7 @@ export function flawOfHeads({ node, heads, root }: ComparedNode & Pick<Statement
   return toHex(tree.root()) === root ? undefined : `The heads are not those that ${node} has signed for.`;
 }
 
-/** Checks that each signer has a key of its own, and that all statements list it as a member with that key. */
+/** Checks that each signer has a key of its own, and that all statements list each signer as a member with that key. */
 export function flawOfMembers(statements: readonly Statement[]): string | undefined {
   if (new Set(statements.map(({ origin }) => origin)).size < statements.length) return 'Two nodes have the same key.';
   for (const { node, members } of statements) {

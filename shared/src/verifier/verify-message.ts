@@ -34,13 +34,13 @@ export interface ProvenMessage {
   /** Its sequence number in that log. */
   readonly seq: number;
   /**
-   * The content that the origin signed. Show this, and not data received beside the proof. Undefined unless
+   * The content that the origin signed. Show this content, and not data received beside the proof. Undefined unless
    * `content` is `shown`.
    */
   readonly entry: Entry | undefined;
   /**
    * `erased`: a signed record requests the erasure of this id. `not-shown`: only the position of the id is proven. The
-   * message may have expired, or the server withholds it.
+   * message may have expired, or the server withholds the content.
    */
   readonly content: 'shown' | 'erased' | 'not-shown';
   /** The record, if `content` is `erased`. Its author asked for the erasure. */
@@ -49,7 +49,7 @@ export interface ProvenMessage {
   readonly checked: readonly Step[];
   /**
    * What was not checked. `id`: that this is the message you mean. `origin`: that the keys which signed belong to your
-   * cluster. `history`: that the log is the one that an audit saw.
+   * cluster. `history`: that the log is the same log that an audit saw.
    */
   readonly takenOnTrust: readonly ('id' | 'origin' | 'history')[];
 }

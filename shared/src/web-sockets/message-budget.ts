@@ -7,7 +7,7 @@ import type { Clock } from '../ports/clock.ts';
 const messageBurst = 200;
 export const messagesPerSecond = 20;
 
-/** The close code for a client that sends more. Clients reconnect after it. */
+/** The close code for a client that sends more. Clients reconnect after this code. */
 export const tryAgainLater = 1013;
 
 /** A token bucket for the messages of one client. */

@@ -18,7 +18,7 @@ export class ReadProgress {
     this.#webSocket = webSocket;
   }
 
-  /** Call it after each complete message. */
+  /** Call this method after each complete message. */
   sent(characters: number): void {
     this.#charactersSincePing += characters;
     if (this.#charactersSincePing < stepCharacters) return;
@@ -26,7 +26,9 @@ export class ReadProgress {
     this.#webSocket.ping(String(++this.#lastPing));
   }
 
-  /** Call it for each pong. A client may skip pings, and send pongs without one (RFC 6455 section 5.5.3). */
+  /**
+   * Call this method for each pong. A client may skip pings, and send pongs without a ping (RFC 6455 section 5.5.3).
+   */
   isShownBy(pong: Buffer): boolean {
     const number = Number(String(pong));
     if (!Number.isInteger(number) || number <= this.#lastPong || number > this.#lastPing) return false;

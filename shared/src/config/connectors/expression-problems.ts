@@ -36,7 +36,10 @@ async function problemIn(expression: string): Promise<Omit<ExpressionProblem, 'p
   }
 }
 
-/** JSONata throws plain objects. The built-in functions of JavaScript that it calls throw errors without a position. */
+/**
+ * JSONata throws plain objects. The built-in functions of JavaScript that JSONata calls throw errors without a
+ * position.
+ */
 export function describeExpressionError(error: unknown): string {
   const { message = 'unknown error', position, code } = error as { message?: string; position?: number; code?: string };
   const place = position === undefined ? '' : ` at character ${position}`;

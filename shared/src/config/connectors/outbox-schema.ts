@@ -56,8 +56,8 @@ export const outbox = z
 export type OutboxConfig = z.output<typeof outbox>;
 
 /**
- * Whether one of these routes would delete rows that another route has not published yet. It cannot tell that two
- * different host names mean the same server.
+ * Whether one of these routes would delete rows that another route has not published yet. This function cannot tell
+ * that two different host names mean the same server.
  */
 export function deletesRowsOfOthers(outboxes: readonly OutboxConfig[]): boolean {
   const tableOf = ({ url, schema, table }: OutboxConfig): string => {

@@ -28,7 +28,7 @@ export async function unknownFunctionIn(expression: string, compile: typeof json
 }
 
 function nodesOf(root: object): Node[] {
-  // The loop also visits what it adds.
+  // The loop also visits the nodes that it adds.
   const nodes = new Set([root]);
   for (const node of nodes) {
     for (const child of Object.values(node)) if (typeof child === 'object' && child !== null) nodes.add(child);

@@ -9,7 +9,7 @@ import { expressions } from './expressions-schema.ts';
 const maxEndpoints = 256;
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
-/** As Standard Webhooks recommends. Together they last three days. */
+/** The delays that Standard Webhooks recommends. Together they last three days. */
 const usualRetryDelaysMs = [
   5_000,
   5 * minuteMs,

@@ -12,7 +12,7 @@ export interface RouteLists {
 
 /**
  * Returns the routes in the order in which they are matched. Extra routes come last, so that a catch-all hides no API.
- * Only the redirect from `/` to the console gives way to them.
+ * Only the redirect from `/` to the console comes after the extra routes.
  */
 export function allRoutes({ routes, extraRoutes }: RouteLists): readonly GatewayRouteConfig[] {
   if (extraRoutes.length === 0) return routes;
@@ -47,7 +47,10 @@ export function isConfidential({ scopes, ipAccess, forwardAuth }: GatewayRouteCo
   return scopes !== 'public' || ipAccess !== undefined || forwardAuth !== undefined;
 }
 
-/** Whether a route responds with an error, such as 403 or 503. The requests that it guards get that response too. */
+/**
+ * Whether a route responds with an error, such as 403 or 503. The requests that this route guards get that response
+ * too.
+ */
 export function refuses({ respond }: GatewayRouteConfig): boolean {
   return respond !== undefined && respond.status >= 400;
 }

@@ -20,7 +20,7 @@ export interface NamedUpstream {
    */
   readonly name: string;
   readonly nameInRoutes: string;
-  /** Undefined if it serves all callers. */
+  /** Undefined if the upstream serves all callers. */
   readonly cell: string | undefined;
   readonly isBff: boolean;
   readonly config: UpstreamConfig;

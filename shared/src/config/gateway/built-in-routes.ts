@@ -49,7 +49,10 @@ const calls = (name: string, path: string, needed: RouteInput['scopes']): RouteI
   scopes: needed,
 });
 
-/** Schemas of messages: who may read or write a topic may read its schema and check messages with it. */
+/**
+ * Schemas of messages: a caller who may read or write a topic may read its schema and check messages against that
+ * schema.
+ */
 const schemasApi: RouteInput = {
   ...mobileCalls,
   name: 'mobile-schemas',
@@ -66,9 +69,9 @@ const queuesApi: RouteInput = {
 };
 
 /**
- * The default of `gateway.routes`; the first match applies. Their scopes depend only on path and method. Scopes that
- * depend on a request's content, such as the scopes for GraphQL mutations, are enforced by the BFF, which reads them
- * from the identity header.
+ * The default of `gateway.routes`; the first match applies. The scopes of these routes depend only on path and method.
+ * Scopes that depend on a request's content, such as the scopes for GraphQL mutations, are enforced by the BFF, which
+ * reads the caller's scopes from the identity header.
  */
 export const builtInRoutes: RouteInput[] = [
   { ...startPage, name: startRouteName, path: '/' },
@@ -85,7 +88,7 @@ export const builtInRoutes: RouteInput[] = [
     priority: 'high',
   },
   // A browser that opens the GraphQL URL gets the GraphiQL page, which asks for a token. The request reaches the BFF
-  // without an identity, so it can return nothing but the page.
+  // without an identity, so the BFF can return nothing but the page.
   {
     name: 'graphiql',
     path: '/web/graphql',
@@ -114,7 +117,7 @@ export const builtInRoutes: RouteInput[] = [
       scopes: 'public',
     }),
   ),
-  // Its field `sync` waits for news if it has the argument `wait`. Each field requires its own scope.
+  // The GraphQL field `sync` waits for news if it has the argument `wait`. Each field requires its own scope.
   {
     name: 'mobile-graphql',
     path: '/mobile/graphql',

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { cellName, file, hostPattern, intBetween } from '../fields.ts';
 import { upstream } from './upstream-schema.ts';
 
-/** Every worker of a gateway checks the health of each cell's BFFs, and has a long poll for its revocations. */
+/** Every worker of a gateway checks the health of each cell's BFFs, and has a long poll for each cell's revocations. */
 const maxCells = 32;
 /** Values of the claim that one cell can list, such as the ids of its tenants. */
 const maxClaimValues = 10_000;

@@ -24,7 +24,7 @@ const requiredValue = z.union([z.string().min(1).max(256).normalize('NFC'), z.bo
 export const requiredClaims = z.record(claim, z.union([requiredValue, z.array(requiredValue).min(1).max(maxValues)]));
 export type RequiredClaims = z.output<typeof requiredClaims>;
 
-/** `scopeClaims`: the claims that contain scopes, unless the configuration names others. */
+/** `scopeClaims`: the claims that contain scopes, unless the configuration names other claims. */
 export const claimsWithScopesIn = (scopeClaims: string[]) =>
   z
     .strictObject({

@@ -7,7 +7,7 @@ export const headerName = z
   .regex(/^[A-Za-z0-9!#$%&'*+.^`|~-]{1,64}$/, 'expected a header name such as x-user, without underscores')
   .toLowerCase();
 
-/** Returns the schema of an object whose keys are names of headers. It refuses two spellings of one name. */
+/** Returns the schema of an object whose keys are names of headers. The schema refuses two spellings of one name. */
 export function byHeaderName<Value extends z.ZodType>(name: z.ZodString, value: Value) {
   const record = z.record(name, value);
   return z.preprocess((written: z.input<typeof record>, context) => {

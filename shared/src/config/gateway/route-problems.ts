@@ -60,7 +60,7 @@ function forwardingOptions(route: GatewayRouteConfig): readonly string[] {
   return Object.entries(isSet).flatMap(([option, value]) => (value ? [option] : []));
 }
 
-/** Returns the problems of a composed route, with their paths within it. */
+/** Returns the problems of a composed route, with their paths within that route. */
 function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Generator<OptionProblem> {
   if (route.compose === undefined) return;
   for (const option of forwardingOptions(route)) {

@@ -57,8 +57,8 @@ const headerCondition = z.union([
 ]);
 
 /**
- * Scopes by method: `read` applies to GET, HEAD and OPTIONS, `write` to all others. A method's own entry overrides
- * both. One scope of a list is enough.
+ * Scopes by method: `read` applies to GET, HEAD and OPTIONS, `write` to all other methods. A method's own entry
+ * overrides both. One scope of a list is enough.
  */
 const scopeRules = z.strictObject({
   read: scope.describe('For GET, HEAD and OPTIONS.'),

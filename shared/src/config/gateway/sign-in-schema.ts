@@ -7,7 +7,7 @@ import { isProtectedUrl } from './issuers-schema.ts';
 /** Codes, secrets and cookies must not cross a network in clear text. */
 const secureUrl = baseUrl.refine(isProtectedUrl, 'expected https, unless the URL is on this machine');
 
-/** The gateway sets these parameters itself, or they would replace what it sets. */
+/** The gateway sets these parameters itself, or these parameters would replace values that the gateway sets. */
 const ownParameters =
   /^(client_id|redirect_uri|response_type|scope|state|nonce|code_challenge(_method)?|request(_uri)?)$/;
 const parameterName = z

@@ -17,7 +17,7 @@ interface Disagreement {
   /** The finding, without its consequences and remedies. */
   readonly headline: string;
   readonly sentence: string;
-  /** In what the nodes are known to differ. Absent while that is only possible. */
+  /** What the nodes are known to differ in. Absent while a difference is only possible. */
   readonly difference?: 'clocks' | 'rules' | 'readable messages' | undefined;
   /** Whether this problem is the cause of what holds up pruning at the node `at`. */
   readonly causes?: (holdUp: HoldUp, at: string) => boolean;
@@ -175,7 +175,7 @@ function isDisputed(name: string, { keptAt }: HashOnlyReport, nodes: readonly No
   });
 }
 
-/** The members with other rules are not named, because the waiting node may be the one whose rules are wrong. */
+/** The members with other rules are not named, because the waiting node may be the node whose rules are wrong. */
 function outlook(waitsFor: readonly string[], { otherRules }: Agreement): string {
   if (waitsFor.length === 0) return 'it is comparing its messages with the other nodes';
   const members = waitsFor.filter((name) => !otherRules.includes(name));

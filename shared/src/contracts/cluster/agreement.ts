@@ -17,7 +17,7 @@ export type MemberDifferences = z.infer<typeof memberDifferencesSchema>;
 
 /** The node may show erased messages, because it has missed entries that are gone everywhere. */
 const staleMessagesSchema = z.object({
-  /** The messages that it has found to be erased at some members, but not at a majority. */
+  /** The messages that the node has found to be erased at some members, but not at a majority. */
   messages: countSchema,
   /** The members at which these messages are erased. */
   erasedAt: namesSchema,
@@ -29,14 +29,15 @@ const staleMessagesSchema = z.object({
 export type StaleMessagesReport = z.infer<typeof staleMessagesSchema>;
 
 /**
- * The node may be missing messages of which it has only the hashes, because it or its source has erased them too early.
+ * The node may be missing messages of which it has only the hashes, because this node or its source has erased these
+ * messages too early.
  */
 const hashOnlySchema = z.object({
-  /** The messages that it has found at other members, and cannot fetch yet. */
+  /** The messages that the node has found at other members, and cannot fetch yet. */
   messages: countSchema,
-  /** How many of these messages it can never fetch, because it has pruned them. */
+  /** How many of these messages the node can never fetch, because it has pruned their entries. */
   pruned: countSchema,
-  /** The members that keep them. */
+  /** The members that keep these messages. */
   keptAt: namesSchema,
   /** The members that do not respond, have other rules, or have to compare their own messages first. */
   waitsFor: namesSchema,

@@ -1,4 +1,4 @@
-/** What auditors read: heads of logs, and proofs between them. It contains no topics and no texts. */
+/** What auditors read: heads of logs, and proofs between them. This data contains no topics and no texts. */
 import { z } from 'zod';
 import { maxTreeSize } from '../../merkle/geometry.ts';
 import { expected } from '../input/expected.ts';
@@ -74,7 +74,7 @@ export const statementSchema = z.object({
 });
 export type Statement = z.infer<typeof statementSchema>;
 
-/** The heads come without pages, because they must all be of the same moment. */
+/** The heads come without pages, because all heads must be from the same moment. */
 export const fullStatementSchema = statementSchema.extend({ heads: z.array(signedHeadSchema).max(maxAuditedLogs) });
 export type FullStatement = z.infer<typeof fullStatementSchema>;
 

@@ -20,15 +20,15 @@ export interface ComparedNode {
 export type RootAt = (side: 'a' | 'b', origin: string, size: number) => Promise<string | undefined>;
 
 /**
- * Limit for simultaneous requests for roots. Each may be a network call, so a higher limit could delay a node's other
- * callers.
+ * Limit for simultaneous requests for roots. Each request may be a network call, so a higher limit could delay a node's
+ * other callers.
  */
 const maxConcurrentRequests = 8;
 
 /**
- * Compares the logs of two nodes at the smaller of their sizes. If the roots are equal there, the logs are `equal` or,
- * if their sizes differ, `a` is `behind` or `ahead`. Different roots mean `forked`. Logs may grow during the
- * comparison: a log's root at a given size never changes, so lag is never mistaken for corruption. Throws
+ * Compares the logs of two nodes at the smaller of their sizes. If the roots are equal at that size, the logs are
+ * `equal` or, if their sizes differ, `a` is `behind` or `ahead`. Different roots mean `forked`. Logs may grow during
+ * the comparison: a log's root at a given size never changes, so lag is never mistaken for corruption. Throws
  * `UPSTREAM_FAILED` if a node does not return the root of a log at a size that its own head covers.
  */
 export async function compareHeads(a: ComparedNode, b: ComparedNode, rootAt: RootAt): Promise<Comparison> {

@@ -6,7 +6,7 @@ import type { ErasedMessage } from '../node-api.ts';
 /** The second byte of a record that erases messages. Other records of its topic have other values. */
 export const erasureVersion = 1;
 
-/** Returns the messages that a record erases; none if the entry is not such a record. Throws `DecodeError`. */
+/** Returns the messages that a record erases; an empty list if the entry is not such a record. Throws `DecodeError`. */
 export function erasedIn(topic: string, body: Uint8Array): ErasedMessage[] {
   if (topic !== erasuresTopic || body[0] !== recordMark || body[1] !== erasureVersion) return [];
   const reader = new ByteReader(body.subarray(2));

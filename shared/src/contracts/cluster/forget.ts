@@ -20,7 +20,7 @@ export type MissingLog = z.infer<typeof missingLogSchema>;
 export const forgetResponseSchema = z.object({
   /** Name of the responding node. */
   node: z.string(),
-  /** What it knew of the member until now. */
+  /** What the responding node knew of the member until now. */
   member: z.object({ name: z.string(), origin: originSchema, state: memberStateSchema }),
   missing: z.array(missingLogSchema),
 });

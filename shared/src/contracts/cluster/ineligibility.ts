@@ -16,13 +16,16 @@ export type IneligibilityReason =
   | 'slow';
 
 export const ineligibilitySchema = z.object({
-  /** An `IneligibilityReason`. Later releases can add others. */
+  /** An `IneligibilityReason`. Later releases can add other reasons. */
   reason: z.string(),
   /** A sentence about "this node". */
   found: z.string(),
-  /** What an operator should do, as a clause. Null if the state passes in a moment, or the node's `trouble` has it. */
+  /**
+   * What an operator should do, as a clause. Null if the state passes in a moment, or the node's `trouble` has the
+   * remedy.
+   */
   remedy: z.string().nullable(),
-  /** Whether the node still owns slots while no voter is eligible. It then serves what it can. */
+  /** Whether the node still owns slots while no voter is eligible. The node then serves what it can. */
   isLastResort: z.boolean(),
 });
 export type Ineligibility = z.infer<typeof ineligibilitySchema>;

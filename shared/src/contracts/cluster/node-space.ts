@@ -11,7 +11,7 @@ export const diskUsageSchema = z.object({
   messagesBytes: bytesSchema,
   /** The Merkle trees and heads of the logs. */
   proofsBytes: bytesSchema,
-  /** What finds messages by topic, id and idempotency key. */
+  /** The indexes that find messages by topic, id and idempotency key. */
   indexesBytes: bytesSchema,
   /** The current state of keys, and the node's own records. */
   otherBytes: bytesSchema,
@@ -22,7 +22,8 @@ export const diskUsageSchema = z.object({
   /** Negative if the data shrinks; null until the node has measured for long enough. */
   growthBytesPerDay: z.number().nullable(),
   /**
-   * Until the node refuses new messages; null if the data does not grow, or if the free space or the growth is unknown.
+   * The days until the node refuses new messages; null if the data does not grow, or if the free space or the growth is
+   * unknown.
    */
   daysUntilFull: z.number().min(0).nullable(),
 });
@@ -31,7 +32,7 @@ export type DiskUsage = z.infer<typeof diskUsageSchema>;
 export const pruningSchema = z.object({
   /** The value of `node.pruneAfterSeconds`. */
   afterSeconds: z.number().min(0),
-  /** Since the node started. */
+  /** The entries that were pruned since the node started. */
   prunedEntries: z.int().min(0),
   /** The members for which pruning waits. */
   heldUpBy: z.array(

@@ -29,7 +29,7 @@ export const messageProofSchema = entryProofSchema.extend({
 });
 export type MessageProof = z.infer<typeof messageProofSchema>;
 
-/** Two heads of one origin, and the proof that the older log is a prefix of the newer one (RFC 6962 section 2.1.2). */
+/** Two heads of one origin, and the proof that the older log is a prefix of the newer log (RFC 6962 section 2.1.2). */
 export const consistencyProofSchema = z.object({
   older: signedHeadSchema,
   newer: signedHeadSchema,

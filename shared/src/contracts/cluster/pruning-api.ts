@@ -10,40 +10,40 @@ const range = z.object({ firstSeq: seq, endSeq: seq });
 
 /**
  * Forms of records that not every release can read. Nodes write a new form only while every member can read it. An
- * entry stays in this list while nodes of the previous release look for it.
+ * entry stays in this list while nodes of the previous release look for that entry.
  */
 export const newForms: Readonly<Record<string, string>> = {};
 
 export const pruningStateSchema = z.object({
   /** A consistency token for everything that the node has. */
   token: z.string(),
-  /** A digest of its retention rules and of `pruneAfterSeconds`. */
+  /** A digest of the node's retention rules and of `pruneAfterSeconds`. */
   rules: z.string(),
-  /** A digest of each setting that decides what it erases, by name. */
+  /** A digest of each setting that decides what the node erases, by name. */
   settings: z.record(z.string(), z.string()).readonly(),
-  /** False while it may have messages whose erasure it has missed. */
+  /** False while the node may have messages whose erasure it has missed. */
   isReconciled: z.boolean(),
-  /** Whether it has compared all its messages, and waits only for votes on some. */
+  /** Whether the node has compared all its messages, and waits only for votes on some messages. */
   hasCompared: z.boolean(),
   /** The node still has every erasure and every end of a key that was written after this time. */
   keptSinceMs: z.int().min(0),
-  /** The other members that it has not forgotten. */
+  /** The other members that the node has not forgotten. */
   members: z.array(z.string()),
-  /** Its `node.queues.voters`. */
+  /** The node's `node.queues.voters`. */
   voters: z.array(z.string()).readonly(),
-  /** The `newForms` that it reads. */
+  /** The `newForms` that the node can read. */
   reads: z.array(z.string()),
 });
 export type PruningState = z.infer<typeof pruningStateSchema>;
 
 /** What a node learns when it asks a member for its state. */
 export interface StatusPollResponse {
-  /** The time of the member's wall clock; undefined if it has not told it. */
+  /** The time of the member's wall clock; undefined if the member has not reported its time. */
   readonly wallMs: number | undefined;
   /**
-   * `refused`: the member's clock is so far from this node's clock that it refuses the request. `earlier-release`: the
-   * member runs a release before 0.4.0, which has no such state. That release is not supported and could not copy
-   * pruned logs, but gossip admits it.
+   * `refused`: the member's clock is so far from this node's clock that the member refuses the request.
+   * `earlier-release`: the member runs a release before 0.4.0, which has no such state. That release is not supported
+   * and could not copy pruned logs, but gossip admits such a member.
    */
   readonly state: PruningState | 'earlier-release' | 'refused';
 }
@@ -53,7 +53,8 @@ export const holdingsSchema = z.object({
   /** The start of the pruned range that contains the requested entry. That entry itself if it is not pruned. */
   prunedFrom: seq,
   /**
-   * The first entry that this response does not describe. It is the requested entry if the node's log does not have it.
+   * The first entry that this response does not describe. This is the requested entry itself if the node's log does not
+   * have that entry.
    */
   endSeq: seq,
   held: z.array(seq),
@@ -61,11 +62,13 @@ export const holdingsSchema = z.object({
   unchecked: range.optional(),
   /** The unconfirmed entries that are also unverified lie in this range; null if there are none. */
   doubted: range.nullable(),
-  /** Where it has an open fork, if it has one. */
+  /** Whether the node has an open fork in this log or in another log; absent without a fork. */
   fork: z.enum(['this-log', 'other-log']).optional(),
-  /** The node's roots at `endSeq` and at the end of its log. After a fork, they show which history the node has. */
+  /**
+   * The node's roots at `endSeq` and at the end of its log. After a fork, these roots show which history the node has.
+   */
   roots: z.array(z.object({ size: seq, root: z.string() })),
-  /** Entries that it has pruned, or erased on request. */
+  /** Entries that the node has pruned, or erased on request. */
   final: z.array(range),
 });
 export type Holdings = z.infer<typeof holdingsSchema>;

@@ -4,5 +4,7 @@ export function rebuildAdvice(directory?: string): string {
   return `Stop the node, and run \`${command}\`. If that fails, move its directory away: it then copies everything from the other nodes.`;
 }
 
-/** LMDB trusts the structure of its file, so corruption of that can end the process with one of these signals. */
+/**
+ * LMDB trusts the structure of its file, so corruption of that structure can end the process with one of these signals.
+ */
 export const corruptionSignals: readonly string[] = ['SIGSEGV', 'SIGBUS', 'SIGABRT'];

@@ -23,8 +23,8 @@ const claimSchema = memberSchema.extend({ state: z.string().nullable(), madeMs: 
 export type Claim = z.output<typeof claimSchema>;
 
 /**
- * An entry of a BFF's list. Without a claim, it says that the BFF watches the topic. Entries never change, and keys are
- * not reused.
+ * An entry of a BFF's list. Without a claim, the entry says that the BFF watches the topic. Entries never change, and
+ * keys are not reused.
  */
 const entrySchema = z.object({ key: z.int(), topic: topicNameSchema, claim: claimSchema.optional() });
 export type ListEntry = z.output<typeof entrySchema>;
@@ -41,7 +41,7 @@ export const relayUpdateSchema = z.object({
   source: sourceSchema,
   /** Identifies the copy among the copies of the same source. */
   copy: z.int(),
-  /** Counts the updates of the copy. Update 0 creates it. */
+  /** Counts the updates of the copy. Update 0 creates the copy. */
   seq: z.int().min(0),
   added: z.array(entrySchema),
   removed: z.array(z.int()),

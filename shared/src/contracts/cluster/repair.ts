@@ -30,7 +30,7 @@ export type RepairRequestInput = z.input<typeof repairRequestSchema>;
 
 /** Longest response time in milliseconds: shorter than the timeouts of the gateway and the BFFs. */
 export const repairResponseMs = 8_000;
-/** Corrupted ranges that the response lists for each origin. The counts include all of them. */
+/** Corrupted ranges that the response lists for each origin. The counts include all corrupted ranges. */
 export const maxRangesListed = 16;
 
 /**
@@ -38,9 +38,9 @@ export const maxRangesListed = 16;
  * - `mended`: all corruption was repaired.
  * - `damaged`: some corruption remains.
  * - `unfinished`: no corruption remains so far, but not everything has been checked.
- * - `forked`: another signed history of this log exists. Nothing was changed, because an operator must decide which one
- *   stays.
- * - `adopted`: an operator decided, and the other history has replaced this node's.
+ * - `forked`: another signed history of this log exists. Nothing was changed, because an operator must decide which
+ *   history stays.
+ * - `adopted`: an operator decided, and the other history has replaced this node's history.
  */
 const repairStateSchema = z.enum(['sound', 'mended', 'damaged', 'forked', 'adopted', 'unfinished']);
 
@@ -58,16 +58,16 @@ const corruptedRangeSchema = z.object({
 const repairForkSchema = z.object({
   /** The first entry that differs. */
   seq: sizeSchema,
-  /** Its id here, and at `peer`. */
+  /** The id of that entry at this node, and at `peer`. */
   own: hashSchema,
   other: hashSchema,
   peer: z.string(),
 });
 
-/** Messages that the response lists from a replaced history; the directory contains all of them. */
+/** Messages that the response lists from a replaced history; the directory contains all its messages. */
 export const maxMessagesListed = 16;
 
-/** What a node has written again in its own log, because only the replaced history had it. */
+/** What a node has written again in its own log, because only the replaced history had these records. */
 const rewrittenSchema = z.object({
   revocations: sizeSchema,
   /** The number of erased messages. */
@@ -77,7 +77,7 @@ export type RewrittenRecords = z.infer<typeof rewrittenSchema>;
 
 /** A replaced history of this node, and the directory that it was saved to. */
 const setAsideSchema = z.object({
-  /** Name of the member whose history replaced it. */
+  /** Name of the member whose history replaced this node's history. */
   peer: z.string(),
   /** Path within the node's data directory. */
   folder: z.string(),

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 
-/** In a request: the cell that the client expects. In a response: the cell that has served it. */
+/** In a request: the cell that the client expects. In a response: the cell that has served the request. */
 export const cellHeader = 'grapevine-cell';
 
-/** Where a gateway with cells lists them for operators. */
+/** Where a gateway with cells lists its cells for operators. */
 export const cellsPath = '/.well-known/grapevine-cells';
 
 export const cellListSchema = z.object({
@@ -13,7 +13,7 @@ export const cellListSchema = z.object({
     z.object({
       name: z.string(),
       hosts: z.array(z.string()).readonly(),
-      /** `ready`, or why the gateway cannot serve it: `starting`, `distrusted` or `unreachable`. */
+      /** `ready`, or why the gateway cannot serve the cell: `starting`, `distrusted` or `unreachable`. */
       status: z.string(),
     }),
   ),

@@ -4,13 +4,13 @@ import { limitParameter, textParameter } from '../input/query-parameters.ts';
 
 export const revocationLimits = {
   /**
-   * Unexpired revocations of tokens and principals. Every node and every worker of a gateway has them in memory, about
-   * 250 bytes each.
+   * Unexpired revocations of tokens and principals. Every node and every worker of a gateway has these revocations in
+   * memory, about 250 bytes each.
    */
   ofOperators: 100_000,
   /** Revocations of sessions are counted separately, so that users who sign out cannot prevent a ban. */
   ofSessions: 100_000,
-  /** So that one user cannot use up `ofSessions`. */
+  /** The most revoked sessions of one principal, so that one user cannot use up `ofSessions`. */
   sessionsPerPrincipal: 1_000,
   /**
    * Longest wait of a gateway for new revocations. A node that hangs or is cut off from the other nodes delays
@@ -22,8 +22,8 @@ export const revocationLimits = {
 } as const;
 
 /**
- * Whether a revocation can be dropped. It outlives its tokens by 10 minutes: gateways accept a token for up to 5
- * minutes after its `exp`, and their clocks differ from the nodes' clocks.
+ * Whether a revocation can be dropped. A revocation outlives its tokens by 10 minutes: gateways accept a token for up
+ * to 5 minutes after its `exp`, and their clocks differ from the nodes' clocks.
  */
 export function isObsolete({ expiresMs }: Pick<Revocation, 'expiresMs'>, nowMs: number): boolean {
   return nowMs >= expiresMs + 10 * 60_000;
@@ -45,7 +45,7 @@ export const revocationSchema = z.object({
   id: revokedIdSchema,
   /** Only for a principal: its credentials are valid if they were issued later. */
   issuedUntilMs: timeSchema.optional(),
-  /** When the last credential that it covers expires. */
+  /** When the last credential that the revocation covers expires. */
   expiresMs: timeSchema,
 });
 export type Revocation = z.output<typeof revocationSchema>;
@@ -83,7 +83,9 @@ export type RevocationsQuery = z.output<typeof revocationsQuerySchema>;
 export const revocationsResponseSchema = z.object({ items: z.array(recordedSchema), total: z.int().min(0) });
 export type RevocationsResponse = z.output<typeof revocationsResponseSchema>;
 
-/** For each origin, the clock value of the last revocation that a follower has. It means the same at every node. */
+/**
+ * For each origin, the clock value of the last revocation that a follower has. A position means the same at every node.
+ */
 const positionSchema = z.record(z.string().max(64), z.string().regex(/^[0-9a-f]{16}$/));
 export type RevocationPosition = z.output<typeof positionSchema>;
 

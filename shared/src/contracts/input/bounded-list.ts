@@ -1,8 +1,8 @@
 import { z } from 'zod';
 
 /**
- * A list of `min` to `max` items in a request. Unlike `z.array().max()`, it checks the length first: zod reports every
- * invalid item, and a request can contain a million.
+ * A list of `min` to `max` items in a request. Unlike `z.array().max()`, this schema checks the length first: zod
+ * reports every invalid item, and a request can contain a million items.
  */
 export function boundedList<Item extends z.ZodType>(item: Item, min: number, max: number) {
   const checkLength = (input: z.input<Item>[], context: z.RefinementCtx): unknown => {

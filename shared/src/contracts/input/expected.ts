@@ -6,8 +6,8 @@ interface RejectedInput {
 }
 
 /**
- * Error message of a schema: what it expected and what it found. Do not use it for secrets, because it repeats the
- * input.
+ * Error message of a schema: what was expected and what was found. Do not use this function for secrets, because the
+ * message repeats the input.
  */
 export function expected(what: string): { readonly error: (issue: RejectedInput) => string } {
   return { error: ({ input }) => `expected ${what}, found ${shown(input)}` };

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { utf8Length } from '../../encoding/bytes.ts';
 
-/** Returns why a text is not JSON of at most `maxBytes`; undefined if it is. */
+/** Returns why a text is not JSON of at most `maxBytes`; undefined if the text is valid. */
 export function jsonTextProblem(text: string, maxBytes: number): string | undefined {
   const bytes = utf8Length(text);
   if (bytes > maxBytes) return `found ${bytes} bytes, expected at most ${maxBytes}`;

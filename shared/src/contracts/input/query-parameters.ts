@@ -1,4 +1,4 @@
-/** Query parameters that several operations share. Each is a text that occurs at most once. */
+/** Query parameters that several operations share. Each parameter is a text that occurs at most once. */
 import { z } from 'zod';
 import { limits } from '../limits.ts';
 import { expected } from './expected.ts';

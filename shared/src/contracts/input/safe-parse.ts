@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-/** Like `schema.safeParse`, which throws for some JSON. Use it for input that is not trusted. */
+/** Like `schema.safeParse`, which throws for some JSON. Use this function for input that is not trusted. */
 export function safeParse<Schema extends z.ZodType>(
   schema: Schema,
   input: unknown,
@@ -17,7 +17,7 @@ export function safeParse<Schema extends z.ZodType>(
   }
 }
 
-/** It does not use recursion, because input can be nested thousands of times. */
+/** This function does not use recursion, because input can be nested thousands of times. */
 function hasObjectAsLength(input: unknown): boolean {
   const found = new Set([input]);
   for (const value of found) {

@@ -18,7 +18,7 @@ const typeNames: Readonly<Record<string, string>> = {
 const units: Readonly<Record<string, string>> = { string: ' character', array: ' item', set: ' item' };
 
 /**
- * Returns a message with what was expected and what was found, if the schema defines none; undefined keeps zod's
+ * Returns a message with what was expected and what was found, if the schema defines no message; undefined keeps zod's
  * message.
  */
 export function issueMessage(issue: RawIssue): string | undefined {
@@ -58,8 +58,8 @@ export function relevantIssues(issues: readonly z.core.$ZodIssue[]): z.core.$Zod
 
 /**
  * Returns the message for a value that matches no alternative of a union. If one alternative has the right type, the
- * message says what is wrong inside it; otherwise it lists what each alternative expects. undefined keeps zod's
- * message.
+ * message says what is wrong inside that alternative; otherwise the message lists what each alternative expects.
+ * undefined keeps zod's message.
  */
 function unionMessage(alternatives: readonly (readonly z.core.$ZodIssue[])[], input: unknown): string | undefined {
   const firsts = alternatives.flatMap(([first]) => first ?? []);

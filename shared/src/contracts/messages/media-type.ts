@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { entryLimits } from '../../log/entry.ts';
 import { expected } from '../input/expected.ts';
 
-/** Content type of messages that are published without one. */
+/** Content type of messages that are published without a content type. */
 export const defaultContentType = 'text/plain; charset=utf-8';
 
 const token = "[!#$%&'*+.^_`|~0-9A-Za-z-]+";

@@ -10,7 +10,7 @@ export const messageCountSchema = z.object({
 });
 export type MessageCount = z.infer<typeof messageCountSchema>;
 
-/** With the number of messages that the node has looked at. */
+/** A count, with the number of messages that the node has examined. */
 export const examinedCountSchema = messageCountSchema.extend({ examined: z.int().min(0) });
 export type ExaminedCount = z.infer<typeof examinedCountSchema>;
 

@@ -5,7 +5,9 @@ import { expected } from '../input/expected.ts';
 import { fieldText } from '../input/field-text.ts';
 import { fewHeaders } from './message.ts';
 
-/** Size of a filter as JSON, in bytes of UTF-8. In the URL of a request to a node it can be three times as long. */
+/**
+ * Size of a filter as JSON, in bytes of UTF-8. In the URL of a request to a node the filter can be three times as long.
+ */
 const maxFilterBytes = 1_024;
 
 const headerNameSchema = z.string().regex(headerName, expected('a lower-case header name'));

@@ -11,7 +11,7 @@ import { topicPatternSchema } from './topic-pattern.ts';
  * memory.
  */
 export const schemaLimits = {
-  /** Characters of its JSON text without spaces. */
+  /** Characters of the schema's JSON text without spaces. */
   length: 64 * 1024,
   /** Levels of arrays and objects. */
   levels: 64,
@@ -23,7 +23,7 @@ export const jsonSchemaSchema = z
     (value) => typeof value === 'boolean' || (typeof value === 'object' && value !== null && !Array.isArray(value)),
     expected('a JSON Schema, which is an object or a boolean'),
   )
-  // In this order, because printing fails on values with very many levels.
+  // The depth is checked before the length, because `JSON.stringify` fails on values with very many levels.
   .refine((value) => !isDeeperThan(schemaLimits.levels, value), {
     error: `expected at most ${schemaLimits.levels} levels of arrays and objects`,
     abort: true,
@@ -61,7 +61,7 @@ export const schemaInfoSchema = z.object({
   version: z.int().min(1),
   /** The principal who set this version. */
   author: z.string(),
-  /** Clock value of its record. */
+  /** Clock value of the schema's record. */
   hlc: z.string(),
 });
 export type SchemaInfo = z.output<typeof schemaInfoSchema>;

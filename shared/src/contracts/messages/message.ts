@@ -54,8 +54,8 @@ export type Draft = z.infer<typeof draftSchema>;
 export type DraftInput = z.input<typeof draftSchema>;
 
 /**
- * A message as nodes return it: its content, and what the node that accepted it has added. It may be older than the
- * rules for new messages, so a new field has to allow `undefined`.
+ * A message as nodes return it: its content, and what the node that accepted it has added. A stored message may be
+ * older than the rules for new messages, so a new field has to allow `undefined`.
  */
 export interface Message extends Record<keyof typeof content, unknown> {
   id: string;

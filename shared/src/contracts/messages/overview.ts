@@ -9,9 +9,9 @@ import { selectionLimits } from './selection.ts';
 import { topicNameSchema } from './topic-name.ts';
 
 export const overviewRequestSchema = z.strictObject({
-  /** Names and patterns. They are not in a URL, so only their number is limited. */
+  /** Names and patterns. These texts are not sent in a URL, so only their number is limited. */
   topics: boundedList(z.string(), 1, selectionLimits.topics),
-  /** The token up to which the caller has read a topic. In other topics, it has read nothing. */
+  /** The token up to which the caller has read a topic. In other topics, the caller has read nothing. */
   positions: boundedList(
     z.strictObject({ topic: topicNameSchema, since: tokenSchema.optional() }),
     0,

@@ -15,8 +15,8 @@ export const defaultTimeoutMs = 5_000;
 
 /**
  * A publish of one caller. The author is the subject of the verified identity. Either all drafts are accepted, in
- * order, or none. Other nodes may receive them in parts. If a draft is invalid, the problem document contains its index
- * as `message`.
+ * order, or none. Other nodes may receive the messages in parts. If a draft is invalid, the problem document contains
+ * its index as `message`.
  */
 export const publishRequestSchema = z.strictObject({
   messages: fewDrafts.pipe(z.array(draftSchema)),

@@ -1,4 +1,7 @@
-/** Which messages a subscriber wants. Permissions apply in addition: a topic that it may not read has no messages. */
+/**
+ * Which messages a subscriber wants. Permissions apply in addition: a topic that the subscriber may not read has no
+ * messages.
+ */
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import { isInternalTopic } from '../../log/internal-topics.ts';
 import { parseInput } from '../input/parse.ts';
@@ -12,7 +15,7 @@ import {
 import { isPrefixPattern, matchesTopic, requireTopicPattern } from './topic-pattern.ts';
 
 export const selectionLimits = {
-  /** Names and patterns. A node compares every message that it reads for a subscriber with each of them. */
+  /** Names and patterns. A node compares every message that it reads for a subscriber with each name and pattern. */
   topics: 100,
   /**
    * The total characters of the topics, with commas between them. Percent-encoding can triple this length in the URL of
@@ -22,7 +25,7 @@ export const selectionLimits = {
 } as const;
 
 export interface Selection {
-  /** At least one topic name, or prefix followed by `*`. They can overlap; a message is selected once. */
+  /** At least one topic name, or prefix followed by `*`. Names and patterns can overlap; a message is selected once. */
   readonly topics: readonly string[];
   readonly filter?: MessageFilter | undefined;
 }
@@ -59,7 +62,7 @@ export function namedTopics({ topics }: Selection): readonly string[] | undefine
   return topics.some(isPrefixPattern) ? undefined : topics;
 }
 
-/** Returns a selection as parameters of a node's `sync`, for which no topics mean all. */
+/** Returns a selection as parameters of a node's `sync`, where an empty list of topics means all topics. */
 export function syncQueryOf({ topics, filter }: Selection): { topics: string[]; filter: string | undefined } {
   return { topics: topics.includes('*') ? [] : [...topics], filter: filter && JSON.stringify(filter) };
 }

@@ -56,7 +56,7 @@ export class GrowingToken {
 
   /**
    * Returns the characters of the token after the reader has got the first `size` entries of `origin`, at least one.
-   * Valid until the next call.
+   * The result is valid until the next call.
    */
   advance(origin: string, size: number): Uint8Array {
     this.#vector.set(origin, size);

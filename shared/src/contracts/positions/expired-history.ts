@@ -1,6 +1,8 @@
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 
-/** What readers follow: all messages, the newest of each key, or erasures. Nodes store numbers in this order. */
+/**
+ * What readers follow: all messages, the newest message of each key, or erasures. Nodes store numbers in this order.
+ */
 export const historyKinds = ['messages', 'states', 'erasures'] as const;
 export type HistoryKind = (typeof historyKinds)[number];
 

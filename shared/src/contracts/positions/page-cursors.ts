@@ -2,11 +2,11 @@ import type { MessagesResponse } from '../node-api.ts';
 import { messageCursor } from './cursor.ts';
 
 export interface PageCursors {
-  /** Pass it as `before` to read what comes before the page. */
+  /** Pass this cursor as `before` to read what comes before the page. */
   readonly start: string | undefined;
   /**
-   * Pass it as `after` to read what follows. For an empty page at the end of a topic, the cursor of the request stays
-   * valid.
+   * Pass this cursor as `after` to read what follows. For an empty page at the end of a topic, the cursor of the
+   * request stays valid.
    */
   readonly end: string | undefined;
 }

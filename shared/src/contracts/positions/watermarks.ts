@@ -12,21 +12,21 @@ export interface Watermarks {
   /** The clock value up to which the logs that are not in `clocks` were read. */
   readonly others: bigint;
   /**
-   * True if messages before the cursor's position are unread, or messages after it are read. Then only `clocks` apply,
-   * not the position.
+   * True if messages before the cursor's position are unread, or messages after that position are read. Then only
+   * `clocks` apply, not the position.
    */
   readonly detached: boolean;
 }
 
 /**
- * Logs in one cursor, 14 bytes each. A page repeats them for every message, and they must fit into a URL. If there are
- * more logs, the logs with the lowest clock values are merged: all of them are treated as read up to the highest value
- * among them.
+ * Logs in one cursor, 14 bytes each. A page repeats them for every message, and a cursor must fit into a URL. If there
+ * are more logs, the logs with the lowest clock values are merged: all these logs are treated as read up to the highest
+ * of their values.
  */
 export const maxWatermarks = 100;
 
 /**
- * Origins are hashes, so a prefix is enough: a million of them have different prefixes of this length with a
+ * Origins are hashes, so a prefix is enough: a million origins have different prefixes of this length with a
  * probability of 99.8 %.
  */
 const keyBytes = 6;

@@ -1,19 +1,21 @@
 /**
  * The library searches for a run day by day, through 400 years, or 8,000 if the expression names years. That can take a
- * minute, so it gets only the years in which it can find a run.
+ * minute, so the library gets only the years in which a run can be found.
  */
 import { CronDate, type CronPattern } from 'croner';
 
 /**
- * The number of matching years that the library gets. Around New Year, the first two may have no run left. The other
- * four are a margin for years whose only runs fall into the hour that clocks skip in spring.
+ * The number of matching years that the library gets. Around New Year, the first two years may have no run left. The
+ * other four are a margin for years whose only runs fall into the hour that clocks skip in spring.
  */
 const searchedYears = 6;
 /** A year can begin with any weekday, and may be a leap year. */
 const kindsOfYears = 14;
 const dayMs = 86_400_000;
 
-/** Returns the first few years with a day that matches, from the earliest year that `afterMs` has anywhere. */
+/**
+ * Returns the first few years with a day that matches, from the earliest year in which `afterMs` lies in any time zone.
+ */
 export function yearsWithRuns(pattern: CronPattern, afterMs: number): number[] {
   // Which days match depends only on the length of a month and its first weekday.
   const months = new Map<string, boolean>();

@@ -27,7 +27,7 @@ const finishedJobSchema = z.object({
   /** In milliseconds since 1970. */
   finishedMs: z.number(),
   reason: z.string().optional(),
-  /** The first characters of what its worker returned. */
+  /** The first characters of what the job's worker returned. */
   resultStart: z.string().optional(),
 });
 export type FinishedJob = z.infer<typeof finishedJobSchema>;
@@ -39,7 +39,10 @@ export const finishedJobsSchema = z.object({
 });
 export type FinishedJobs = z.infer<typeof finishedJobsSchema>;
 
-/** Names the dead letters that a summary has counted. It has a consistency token, which takes 30 bytes per origin. */
+/**
+ * Names the dead letters that a summary has counted. The snapshot contains a consistency token, which takes 30 bytes
+ * per origin.
+ */
 const snapshot = z.string().max(32 * limits.tokenOrigins);
 
 const letterReasonSchema = z.object({
@@ -59,7 +62,7 @@ export const letterSummarySchema = z.object({
   count: z.int(),
   /** False if only the oldest dead letters were counted. */
   isComplete: z.boolean(),
-  /** Null if none was counted. */
+  /** Null if no dead letter was counted. */
   snapshot: z.string().nullable(),
   /** The most frequent reasons first. Rare reasons can be missing. */
   reasons: z.array(letterReasonSchema),
@@ -68,7 +71,7 @@ export type LetterSummary = z.infer<typeof letterSummarySchema>;
 
 export const letterSearchSchema = z.strictObject({
   snapshot,
-  /** A pattern, or a reason that has it. */
+  /** A pattern, or a reason that has this pattern. */
   reason: z.string().max(limits.failureReason).optional(),
   after: z.string().max(200).optional(),
 });

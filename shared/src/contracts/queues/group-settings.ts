@@ -16,8 +16,9 @@ export const rateLimitSchema = z.strictObject({
 export type RateLimit = z.output<typeof rateLimitSchema>;
 
 /**
- * What a request can change. Settings that it leaves out stay as they are, and null turns a setting off. Topics, filter
- * and order cannot change once the group has delivered messages. The descriptions are written for the REST API.
+ * What a request can change. Settings that the request leaves out stay as they are, and null turns a setting off.
+ * Topics, filter and order cannot change once the group has delivered messages. The descriptions are written for the
+ * REST API.
  */
 export const groupChangesSchema = z.strictObject({
   topics: boundedList(readableTopicSchema, 1, limits.groupTopics)
@@ -115,8 +116,8 @@ type KnownToAll =
 
 /**
  * The first release of each later setting. Any voter can become the owner of a group, so nodes list these settings in
- * their votes, and refuse to turn a setting on while a voter does not list it. An entry stays here while owners of the
- * previous release look for it in votes.
+ * their votes, and refuse to turn a setting on while a voter does not list that setting. An entry stays here while
+ * owners of the previous release look for that entry in votes.
  */
 export const addedSettings = {
   orderAcrossAuthors: '0.4.0',

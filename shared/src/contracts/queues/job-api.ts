@@ -20,16 +20,16 @@ export const jobStatusSchema = z.object({
    * yet.
    */
   why: z.string().optional(),
-  /** When that ends, in milliseconds since 1970. */
+  /** When that wait ends, in milliseconds since 1970. */
   atMs: z.number().optional(),
   /**
    * Why the last attempt failed, why a job that is done has no result, or why an `unknown` message is no job of the
    * group.
    */
   reason: z.string().optional(),
-  /** What its worker reported last, as JSON. */
+  /** What the job's worker reported last, as JSON. */
   progress: z.string().optional(),
-  /** What its worker returned, as JSON. */
+  /** What the job's worker returned, as JSON. */
   result: z.string().optional(),
 });
 export type JobStatus = z.infer<typeof jobStatusSchema>;
@@ -55,7 +55,7 @@ export const jobChangesRequestSchema = z.strictObject({
 });
 export const jobChangesResponseSchema = z.object({
   cursor: z.string(),
-  /** The jobs that have changed since they were read; null if any may have. */
+  /** The jobs that have changed since they were read; null if any job may have changed. */
   ids: z.array(z.string()).nullable(),
 });
 export type JobChangesResponse = z.infer<typeof jobChangesResponseSchema>;

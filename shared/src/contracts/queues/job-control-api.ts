@@ -19,7 +19,8 @@ export const cancellationsRequestSchema = z.strictObject({
 export type CancellationsRequest = z.infer<typeof cancellationsRequestSchema>;
 
 /**
- * The cancellation of a job that a worker may have. It ends the deliveries of the job that have a lower `fencingToken`.
+ * The cancellation of a job that a worker may have. The cancellation ends the deliveries of the job that have a lower
+ * `fencingToken`.
  */
 const cancellationSchema = z.object({ id: z.string(), fencingToken: z.string() });
 export type Cancellation = z.infer<typeof cancellationSchema>;

@@ -32,7 +32,7 @@ export const leaseRequestSchema = z.strictObject({
 });
 export type LeaseRequestInput = z.input<typeof leaseRequestSchema>;
 
-/** Has the id of a request for jobs. */
+/** The header with the id of a request for jobs. */
 export const leaseCallHeader = 'x-grapevine-lease-call';
 export const leaseCallSchema = z.string().regex(/^[0-9a-f]{16}$/, expected('16 hexadecimal digits'));
 
@@ -56,7 +56,9 @@ export const jobSchema = z.object({
   idempotencyKey: z.string().optional(),
   /** Whether the job or its group asks for a result. The results of other jobs are ignored. */
   keepsResult: z.literal(true).optional(),
-  /** Whether nothing waits for the job's success, so that its worker may report that later, together with others. */
+  /**
+   * Whether nothing waits for the job's success, so that its worker may report that later, together with other jobs.
+   */
   maySettleLater: z.literal(true).optional(),
 });
 export type Job = z.infer<typeof jobSchema>;
@@ -101,7 +103,7 @@ export type SettleResponse = z.infer<typeof settleResponseSchema>;
 export const workRequestSchema = leaseRequestSchema.extend(settleRequestSchema.shape);
 export const workResponseSchema = leaseResponseSchema.extend({
   ...settleResponseSchema.shape,
-  /** Set if leasing has failed. The next owner may know of leases for this call, so the BFF has to abandon it. */
+  /** Set if leasing has failed. The next owner may know of leases for this call, so the BFF has to abandon the call. */
   lostCall: leaseCallSchema.optional(),
 });
 export type WorkResponse = z.infer<typeof workResponseSchema>;
@@ -116,8 +118,8 @@ export const groupSettingsSchema = groupChangesSchema.omit({ ordered: true, paus
   isOrdered: groupChangesSchema.shape.ordered,
   isPaused: groupChangesSchema.shape.paused,
   /**
-   * A new group skips messages that were published before this time, in milliseconds since 1970. Other groups ignore
-   * it.
+   * A new group skips messages that were published before this time, in milliseconds since 1970. Existing groups ignore
+   * this field.
    */
   skipBeforeMs: timeMs.optional(),
 });
@@ -162,9 +164,9 @@ export type WorkerReport = z.infer<typeof workerReportSchema>;
 
 /** What the workers of a group have done at its present owner. */
 const groupActivitySchema = z.object({
-  /** Requests that wait for jobs. An idle worker has one. */
+  /** Requests that wait for jobs. An idle worker has one such request. */
   waitingWorkers: count,
-  /** Time since the last request of a worker; null if the owner has seen none. */
+  /** Time since the last request of a worker; null if the owner has seen no request. */
   idleMs: z.number().nullable(),
   doneLastMinute: count,
   /** Attempts that workers reported as failed, and leases that ended. */
@@ -177,22 +179,22 @@ export type GroupActivity = z.infer<typeof groupActivitySchema>;
 /** The state of a group. */
 const groupSummarySchema = z.object({
   group: z.string(),
-  /** The node that delivers its messages; null if none does at present. */
+  /** The node that delivers the group's messages; null if no node does at present. */
   owner: z.string().nullable(),
   ...currentSettingsSchema.omit({ ordered: true, paused: true }).shape,
   isOrdered: z.boolean(),
   isPaused: z.boolean(),
   /** Messages that are not settled, whatever they wait for. */
   depth: count,
-  /** When the oldest of them was published, in milliseconds since 1970; null if there is none. */
+  /** When the oldest unsettled message was published, in milliseconds since 1970; null if there is no such message. */
   oldestMs: z.number().nullable(),
   /** Messages that failed and will be tried again. */
   retrying: count,
   /** Messages that failed for good and were not redriven or discarded. */
   deadLetters: count,
-  /** Messages that workers have. Only the owner knows; null if this is another node. */
+  /** Messages that workers have. Only the owner knows; null if the responding node is not the owner. */
   inFlight: count.nullable(),
-  /** Only from the owner. */
+  /** Present only if the responding node is the owner. */
   activity: groupActivitySchema.optional(),
 });
 export type GroupSummary = z.infer<typeof groupSummarySchema>;

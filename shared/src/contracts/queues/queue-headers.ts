@@ -19,24 +19,24 @@ const cronHeader = 'grapevine-cron';
 const timezoneHeader = 'grapevine-timezone';
 /** Only this group delivers the message. Other groups that read the topic skip the message. */
 export const groupHeader = 'grapevine-group';
-/** Headers that say when a message is delivered. They do not apply to its copies. */
+/** Headers that say when a message is delivered. These headers do not apply to copies of the message. */
 export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cronHeader, timezoneHeader];
-/** Work queues add it to repeated jobs: the time of this run in ISO 8601. */
+/** Work queues add this header to repeated jobs: the time of this run in ISO 8601. */
 export const runHeader = 'grapevine-run-at';
 /**
- * The key of a job whose message has none, such as a dead letter that was published again. With the key itself, the
+ * The key of a job whose message has no key, such as a dead letter that was published again. With the key itself, the
  * copy would replace newer messages in the state of the topic, and end a repetition.
  */
 export const jobKeyHeader = 'grapevine-job-key';
 /**
- * Who published the original of a dead letter that somebody published again. Nodes remove it from all other
+ * Who published the original of a dead letter that somebody published again. Nodes remove this header from all other
  * messages.
  */
 export const jobAuthorHeader = 'grapevine-job-author';
 
 /**
  * With the value `true`, groups keep the result of the job. The name does not have the prefix of the other headers, so
- * that end users may set it.
+ * that end users may set this header.
  */
 export const keepResultHeader = 'keep-result';
 
@@ -66,7 +66,10 @@ const forms = {
   },
 } as const;
 
-/** Stored messages can have ambiguous times, which release 0.2.0 accepted. All nodes have to read them alike. */
+/**
+ * Stored messages can have ambiguous times, which release 0.2.0 accepted. All nodes have to read these times in the
+ * same way.
+ */
 function storedTimeMs(text: string): number {
   const isZoned = /^\d{4}-\d\d-\d\d$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)$/i.test(text);
   return (isZoned && Date.parse(text)) || 0;
@@ -89,8 +92,8 @@ export function jobAuthorOf({ author, headers }: { readonly author: string; read
 }
 
 /**
- * The only group that delivers a message; undefined for all. A dead letter keeps the headers of its original, and
- * belongs to the groups that read its own topic.
+ * The only group that delivers a message; undefined if all groups do. A dead letter keeps the headers of its original,
+ * and belongs to the groups that read its own topic.
  */
 export function onlyGroupOf(headers: Headers): string | undefined {
   return headers[deadLetterHeaders.group] === undefined ? headers[groupHeader] : undefined;
@@ -111,25 +114,25 @@ export function redrivenLetterId(idempotencyKey = ''): string | undefined {
   return /^redrive-([0-9a-f]{64})$/.exec(idempotencyKey)?.[1];
 }
 
-/** Returns when a message is repeated, if it is. */
+/** Returns when a message is repeated; undefined if the message is not repeated. */
 export function repetitionOf(headers: Headers): Repetition | undefined {
   const cron = headers[cronHeader]?.trim();
   return cron === undefined ? undefined : { cron, timezone: headers[timezoneHeader]?.trim() ?? 'UTC' };
 }
 
-/** Returns `id` for most jobs. All runs of a repeated message have the same id, so their time is added. */
+/** Returns `id` for most jobs. All runs of a repeated message have the same id, so the time of the run is added. */
 export function idOfRun(id: string, headers: Headers): string {
   const runMs = Date.parse(headers[runHeader] ?? '');
   return Number.isNaN(runMs) ? id : `${id}-${runMs}`;
 }
 
-/** The library takes a seventh field with years, and needs a millisecond per range or step in it. */
+/** The library takes a seventh field with years, and needs a millisecond per range or step in that field. */
 const maxYearRanges = 4;
 
 function repetitionProblem(headers: Headers): string | undefined {
   const repetition = repetitionOf(headers);
   if (repetition === undefined) return undefined;
-  // The library would take an expression with a colon for a single date.
+  // The library would read an expression with a colon as a single date.
   if (repetition.cron.includes(':')) {
     return `${cronHeader}: ${expected('a cron expression such as 0 8 * * *').error({ input: repetition.cron })}`;
   }
@@ -142,13 +145,14 @@ function repetitionProblem(headers: Headers): string | undefined {
     if (Number.isFinite(nextRunMs(repetition, Date.now()))) return undefined;
     return `${cronHeader}: this time never comes`;
   } catch (error) {
-    // The library begins with the name of its class, and ends with a full stop.
+    // The library's message begins with the name of its class, and ends with a full stop.
     return `${cronHeader}: ${String(error).replace(/^.*?CronPattern: |\.$/g, '')}`;
   }
 }
 
 /**
- * Other names of three letters mean several zones, or a fixed offset that few expect: `Intl` takes BST for Bangladesh.
+ * Other names of three letters mean several zones, or a fixed offset that few expect: `Intl` reads BST as Bangladesh's
+ * zone.
  */
 const clearAbbreviations = /^(?:UTC|UCT|GMT|WET|CET|MET|EET|HST|JST|PRC|ROC|ROK)$/i;
 
@@ -188,7 +192,7 @@ export function deliveryOf(
   return { priority, deliverAtMs: Math.max(atMs, delayedUntilMs) };
 }
 
-/** Headers of a dead letter. They say where it comes from and why it failed. */
+/** Headers of a dead letter. These headers say where the message comes from and why it failed. */
 export const deadLetterHeaders = {
   group: 'grapevine-dead-group',
   /** Id of the message that failed. */

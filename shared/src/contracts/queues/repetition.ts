@@ -18,7 +18,7 @@ const syntax = { fixedTimeRule: 'no-wildcard', sloppyRanges: true } as const;
 /**
  * Returns the first time after `afterMs`, in milliseconds since 1970; infinite if there is none. Throws if the
  * expression is invalid. When the clocks change, a fixed time of day (without `*` or a step) runs exactly once: if the
- * clocks skip it, it runs at the end of the skipped hour. Other expressions follow the clock.
+ * clocks skip that time, the job runs at the end of the skipped hour. Other expressions follow the clock.
  */
 export function nextRunMs({ cron, timezone }: Repetition, afterMs: number): number {
   const pattern = new CronPattern(withoutWrapping(cron), undefined, syntax);
@@ -33,8 +33,8 @@ export function nextRunMs({ cron, timezone }: Repetition, afterMs: number): numb
     return schedule.nextRun(new Date(fromMs))?.getTime() ?? Number.POSITIVE_INFINITY;
   };
   if (pattern.isFixedTime) return search(seconds, afterMs);
-  // The library tries each time in an hour that the clocks skip, so it gets only whole minutes, and the second is added
-  // here. The minutes are written as the step `0/60`, so that they still follow the clock.
+  // The library tries each time in an hour that the clocks skip, so the library gets only whole minutes, and the second
+  // is added here. The minutes are written as the step `0/60`, so that they still follow the clock.
   const minuteMs = Math.floor(afterMs / 60_000) * 60_000;
   const laterSecond = pattern.second.indexOf(1, Math.floor((afterMs - minuteMs) / 1_000) + 1);
   const foundMs = search('0/60', laterSecond === -1 ? minuteMs : minuteMs - 1_000);
@@ -60,7 +60,7 @@ const cycles: readonly Cycle[] = [
   { first: 0, length: 7, last: 7, names: 'sun mon tue wed thu fri sat'.split(' ') },
 ];
 
-/** Replaces ranges that wrap around, such as `22-2` and `fri-mon`, with lists. The library refuses them. */
+/** Replaces ranges that wrap around, such as `22-2` and `fri-mon`, with lists. The library refuses such ranges. */
 function withoutWrapping(cron: string): string {
   const fields = cron.split(/\s+/);
   const skipped = fields.length === 5 ? 1 : 0;

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { limits } from '../limits.ts';
 
-/** Has the `leaseCallHeader` of each request of a batch, in their order and separated by commas. */
+/** The header with the `leaseCallHeader` of each request of a batch, in their order and separated by commas. */
 export const leaseCallsHeader = 'x-grapevine-lease-calls';
 
 /** The response has the form of `publishBatchResponseSchema`, and is sent once all requests have their responses. */

@@ -15,8 +15,8 @@ export function within(tracing: Tracing, span: Span, work: () => void): void {
 }
 
 /**
- * Runs `work` in a new child of the current span, which ends with it. `work` receives the `traceparent` for its
- * requests to other processes. Without a current span, only runs `work`.
+ * Runs `work` in a new child of the current span, and the child ends with `work`. `work` receives the `traceparent` for
+ * its requests to other processes. Without a current span, only runs `work`.
  */
 export function traced<Result>(
   name: string,

@@ -40,6 +40,6 @@ function isAborted(response: ServerResponse): boolean {
   const { stream } = response as ServerResponse & { readonly stream?: ServerHttp2Stream };
   if (stream === undefined) return response.errored !== null;
   const error: NodeJS.ErrnoException | null = stream.errored;
-  // A stream also gets an error when the client resets it, or its connection.
+  // A stream also gets an error when the client resets the stream, or its connection.
   return error !== null && !/^(ERR_HTTP2_|ECONNRESET$|EPIPE$)/.test(error.code ?? '');
 }

@@ -18,8 +18,8 @@ export interface Span {
  */
 export interface Tracing extends Stoppable {
   /**
-   * Begins a span as a child of `traceparent`, whose sampled flag decides whether it is recorded. If `traceparent` is
-   * missing or invalid, begins a new trace, which is sampled with the configured ratio.
+   * Begins a span as a child of `traceparent`, whose sampled flag decides whether the span is recorded. If
+   * `traceparent` is missing or invalid, begins a new trace, which is sampled with the configured ratio.
    */
   begin(name: string, kind: SpanKind, traceparent: string | undefined, attributes?: Attributes): Span;
 }

@@ -14,9 +14,9 @@ import { flawOfHistory, type Tips, tipsOf } from './one-history.ts';
 import { RecentRounds } from './recent-rounds.ts';
 import { type Heads, headsSchema, type SignedRound, signedRound } from './signed-round.ts';
 
-/** Each round sends one request per node at the same moment, and they count towards the operator's rate. */
+/** Each round sends one request per node at the same moment, and these requests are charged to the operator's rate. */
 const maxNodes = 32;
-/** Heads of all nodes together, about 600 kB a round. With more, only roots are compared. */
+/** Heads of all nodes together, about 600 kB a round. With more heads, only roots are compared. */
 const maxHeads = 4_096;
 /**
  * A changed response or history stays the result for this long, so that one bad round among many good rounds is seen.
@@ -40,9 +40,9 @@ interface Chain {
 /**
  * Proves that replicas agree while they are written. In each round, every node signs its heads for a new nonce.
  * Consistency proofs show that these heads, and the heads of the previous round, belong to one history. If every node
- * has reached the longest heads of an earlier round, all hold what any of them had when that round began.
+ * has reached the longest heads of an earlier round, all nodes hold what any node had when that round began.
  *
- * It takes on trust that the keys belong to the cluster's nodes, and that nodes store what they sign.
+ * The proof takes on trust that the keys belong to the cluster's nodes, and that nodes store what they sign.
  */
 export class AgreementProver {
   readonly #source: AgreementSource;

@@ -15,7 +15,7 @@ export interface Lag {
 export interface Proven {
   readonly kind: 'proven';
   readonly upToMs: number;
-  /** Whether all have signed the same root, as they do while no messages arrive. */
+  /** Whether all members have signed the same root, as they do while no messages arrive. */
   readonly isExact: boolean;
 }
 
@@ -53,8 +53,8 @@ export function membersKey(nodes: readonly ShownNode[]): string {
 }
 
 /**
- * Returns what a finding about the nodes in `checked` means for the nodes in `shown`. It says nothing about a node that
- * has joined since.
+ * Returns what a finding about the nodes in `checked` means for the nodes in `shown`. The finding says nothing about a
+ * node that has joined since.
  */
 export function findingFor(finding: Finding, checked: readonly ShownNode[], shown: readonly ShownNode[]): Finding {
   const isDisproven = finding.kind === 'invalid' || finding.kind === 'forked';

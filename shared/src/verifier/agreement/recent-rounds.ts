@@ -12,7 +12,7 @@ interface Round extends RoundTimes {
   readonly tips: Tips;
 }
 
-/** Enough for the rounds of `maxProofAgeMs`. Beyond it, the age of a lag is known less exactly. */
+/** Enough for the rounds of `maxProofAgeMs`. Beyond that time, the age of a lag is known less exactly. */
 const maxRounds = 32;
 
 /** How long the logs were in each round that some node has not reached yet. Compares only sizes. */
@@ -22,7 +22,7 @@ export class RecentRounds {
 
   /**
    * Adds a round. Returns the nodes that lag, and the start of the newest round that all of `heads` cover. Unless the
-   * round `isComplete`, earlier rounds are kept for the nodes that it says nothing about.
+   * round `isComplete`, earlier rounds are kept for the nodes that this round says nothing about.
    */
   add(
     times: RoundTimes,

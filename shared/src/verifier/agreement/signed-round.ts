@@ -24,7 +24,7 @@ export interface SignedRound {
   readonly heads: ReadonlyMap<string, Heads>;
   /** Members that the statements list, but the server does not show. */
   readonly missing: readonly string[];
-  /** Why the signers are not exactly the shown nodes; undefined if they are. */
+  /** Why the signers are not exactly the shown nodes; undefined if the signers are exactly these nodes. */
   readonly gap: string | undefined;
 }
 

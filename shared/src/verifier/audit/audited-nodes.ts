@@ -101,7 +101,9 @@ export class AuditedNodes {
     return this.#readStatement(node).catch((error: unknown) => this.#fail(node, error));
   }
 
-  /** Returns a proof, unverified. Undefined if there is none; a node that has shown `to` entries has then failed. */
+  /**
+   * Returns a proof, unverified. Undefined if there is no proof; a node that has shown `to` entries has then failed.
+   */
   async proof(node: string, origin: string, from: number, to: number): Promise<PrefixProof | 'pruned' | undefined> {
     try {
       return decode(prefixProofSchema, await this.#source.proof(node, origin, from, to));

@@ -9,7 +9,7 @@ import type { Fork, InvalidResponse, Pruned } from './report.ts';
 
 type Conflict = Fork | InvalidResponse | Pruned;
 
-/** A signed head, and the nodes that showed it: none if it is only remembered. */
+/** A signed head, and the nodes that showed that head: no nodes if the head is only remembered. */
 export interface ShownHead {
   readonly head: SignedHeadJson;
   readonly nodes: readonly string[];
@@ -65,7 +65,10 @@ function distinctHeads(nodes: AuditedNodes, origin: string): Iterable<ShownHead>
   return distinct.values();
 }
 
-/** Asks the first node that showed the newer head for the proof. Nodes prune at their own times, so others may help. */
+/**
+ * Asks the first node that showed the newer head for the proof. Nodes prune at their own times, so other nodes may
+ * still have the proof.
+ */
 async function comparePair(
   nodes: AuditedNodes,
   older: ShownHead,

@@ -54,7 +54,7 @@ export function compareKeys(
 
 /**
  * Returns the pinned keys of the nodes that no trusted statement lists. Only trusted nodes can say that a member is
- * gone, so it returns none if there are no such statements.
+ * gone, so this function returns no keys if there are no such statements.
  */
 function unlisted(pinned: readonly PinnedKey[], trusted: readonly Statement[]): readonly PinnedKey[] {
   const listed = new Set(trusted.flatMap(({ node, members }) => [node, ...members.map(({ name }) => name)]));

@@ -1,6 +1,6 @@
 /**
- * What an audit remembers and reports. Both are JSON. Users of the package compile these types without zod, so none is
- * inferred from a schema.
+ * What an audit remembers and reports. Both are JSON. Users of the package compile these types without zod, so no type
+ * is inferred from a schema.
  */
 
 /** The size and root of a log, signed by its origin. Texts are in hex. */
@@ -48,8 +48,8 @@ export interface ForkProof {
 }
 
 /**
- * One origin has signed two histories. `rewritten`: one of them is the remembered history, and no node shows its head
- * any more.
+ * One origin has signed two histories. `rewritten`: one of the two histories is the remembered history, and no node
+ * shows its head any more.
  */
 export interface Fork {
   readonly kind: 'forked' | 'rewritten';
@@ -63,7 +63,7 @@ export interface Fork {
 
 /**
  * No node that responded has all entries of a remembered head. `missing`: a node that did not respond may still have
- * them.
+ * these entries.
  */
 export interface Loss {
   readonly kind: 'lost' | 'missing';
@@ -73,7 +73,10 @@ export interface Loss {
   readonly size: number;
 }
 
-/** A statement, head or proof does not verify. Anyone on the way may have changed it, so this convicts no node. */
+/**
+ * A statement, head or proof does not verify. Anyone on the way may have changed the response, so this finding convicts
+ * no node.
+ */
 export interface InvalidResponse {
   readonly kind: 'invalid';
   readonly node: string;
@@ -152,6 +155,6 @@ export interface AuditReport {
   readonly nodes: readonly string[];
   /** The nodes that responded without a statement. Their heads may be old, incomplete, or from another node. */
   readonly unsigned: readonly string[];
-  /** Pass it to the next audit, whatever the verdict. It keeps the heads that a finding contradicts. */
+  /** Pass this state to the next audit, whatever the verdict. The state keeps the heads that a finding contradicts. */
   readonly state: AuditState;
 }

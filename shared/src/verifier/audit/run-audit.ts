@@ -27,7 +27,8 @@ export interface AuditOptions {
   /** Logs whose remembered heads are dropped, after a fork, a loss or the verdict `pruned` has been dealt with. */
   readonly accept?: readonly string[] | undefined;
   /**
-   * The keys of all nodes. They replace the keys in the state. Without either, the audit pins the keys that it finds.
+   * The keys of all nodes. These keys replace the keys in the state. Without either, the audit pins the keys that it
+   * finds.
    */
   readonly keys?: readonly PinnedKey[] | undefined;
   /** Origins of the findings `new-key` and `missing-key` that the operator has confirmed. */
