@@ -20,7 +20,7 @@ const ways = {
   async 'the test of a host'(port) {
     const watch = new HostWatch(`http://${host}:${port}`);
     watch.suspect();
-    await until('the test has ended', () => watch.away || !watch.doubtful);
+    await until('the test has ended', () => watch.away || !watch.shouldAvoid);
     watch.stop();
     assert.equal(watch.away, false);
   },

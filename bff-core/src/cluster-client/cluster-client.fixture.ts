@@ -92,7 +92,7 @@ export function clientInMemory(
   };
   const connect = (url: string): NodeChannel => ({
     url,
-    host: { away: false, doubtful: false },
+    host: { away: false, shouldAvoid: false },
     async request(request) {
       const body = await outcomeOf(`node-${seeds.indexOf(url)}`, request);
       if (body instanceof NodeFailure) throw body;

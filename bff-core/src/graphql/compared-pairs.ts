@@ -2,16 +2,16 @@ import { type DocumentNode, Kind, type SelectionNode, type SelectionSetNode } fr
 import { fragmentsOf } from './document-limits.ts';
 
 /** A position in a result, such as `topic.messages`, as a part of a document selects it. */
-interface ComparedPlace {
+interface ComparedPosition {
   /**
    * The fields and spreads that select this position. Each selector counts once, even if several fragments lead to it.
    */
   readonly selectors: ReadonlySet<SelectionNode>;
   /** The child positions, by alias. */
-  readonly below: ReadonlyMap<string, ComparedPlace>;
+  readonly below: ReadonlyMap<string, ComparedPosition>;
 }
 
-const empty: ComparedPlace = { selectors: new Set(), below: new Map() };
+const empty: ComparedPosition = { selectors: new Set(), below: new Map() };
 
 /**
  * Counts the pairs of fields or fragments that select the same position of a result, and stops soon after `most` pairs.
@@ -20,14 +20,14 @@ const empty: ComparedPlace = { selectors: new Set(), below: new Map() };
  */
 export function countComparedPairs(document: DocumentNode, most: number): number {
   const fragments = fragmentsOf(document);
-  const known = new Map<SelectionSetNode, ComparedPlace>();
+  const known = new Map<SelectionSetNode, ComparedPosition>();
   let pairs = 0;
 
-  const merge = (parts: ReadonlySet<ComparedPlace>): ComparedPlace => {
+  const merge = (parts: ReadonlySet<ComparedPosition>): ComparedPosition => {
     const [first = empty] = parts;
     if (parts.size === 1 || pairs > most) return first;
     const selectors = new Set<SelectionNode>();
-    const byAlias = new Map<string, Set<ComparedPlace>>();
+    const byAlias = new Map<string, Set<ComparedPosition>>();
     for (const part of parts) {
       const before = selectors.size;
       for (const selector of part.selectors) selectors.add(selector);
@@ -35,18 +35,18 @@ export function countComparedPairs(document: DocumentNode, most: number): number
       // A selector that is already known counts once, and so does each field of a fragment after the first, because
       // graphql-js looks them up at each spread.
       pairs += before * added + (part.selectors.size - added) + Math.max(part.below.size - 1, 0);
-      for (const [alias, place] of part.below) byAlias.getOrInsertComputed(alias, () => new Set()).add(place);
+      for (const [alias, position] of part.below) byAlias.getOrInsertComputed(alias, () => new Set()).add(position);
     }
-    return { selectors, below: new Map(byAlias.entries().map(([alias, places]) => [alias, merge(places)])) };
+    return { selectors, below: new Map(byAlias.entries().map(([alias, positions]) => [alias, merge(positions)])) };
   };
 
-  const selectedBy = (selector: SelectionNode, set: SelectionSetNode | undefined): ComparedPlace => {
-    const { selectors, below } = placeOf(set);
+  const selectedBy = (selector: SelectionNode, set: SelectionSetNode | undefined): ComparedPosition => {
+    const { selectors, below } = positionOf(set);
     pairs += selectors.size;
     return { selectors: new Set(selectors).add(selector), below };
   };
 
-  const collect = (set: SelectionSetNode, parts: Set<ComparedPlace>): Set<ComparedPlace> => {
+  const collect = (set: SelectionSetNode, parts: Set<ComparedPosition>): Set<ComparedPosition> => {
     for (const selection of set.selections) {
       if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, parts);
       else if (selection.kind === Kind.FRAGMENT_SPREAD)
@@ -59,7 +59,7 @@ export function countComparedPairs(document: DocumentNode, most: number): number
     return parts;
   };
 
-  const placeOf = (set: SelectionSetNode | undefined): ComparedPlace => {
+  const positionOf = (set: SelectionSetNode | undefined): ComparedPosition => {
     if (set === undefined || pairs > most) return empty;
     if (!known.has(set)) {
       // A cycle of fragments ends here. Another rule refuses the cycle.
@@ -69,6 +69,6 @@ export function countComparedPairs(document: DocumentNode, most: number): number
     return known.get(set) ?? empty;
   };
 
-  for (const definition of document.definitions) if ('selectionSet' in definition) placeOf(definition.selectionSet);
+  for (const definition of document.definitions) if ('selectionSet' in definition) positionOf(definition.selectionSet);
   return pairs;
 }

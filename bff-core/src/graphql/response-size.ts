@@ -6,7 +6,7 @@ import type { Quotas } from '../quotas/quotas.ts';
 import { fragmentsOf } from './document-limits.ts';
 import { graphQLErrorOf } from './graphql-errors.ts';
 import { ResultLimit, ResultSize } from './result-size.ts';
-import { selectedPlaces } from './selected-places.ts';
+import { selectedPositions } from './selected-positions.ts';
 import type { Transport } from './transport.ts';
 
 /** Smaller results are not charged to a quota again: their reads were charged, and aliases cannot have added much. */
@@ -17,7 +17,7 @@ const largeFields: ReadonlySet<string> = new Set(['body', 'headers', 'state', 'r
  * The most positions in an event at which an end user may select one of `largeFields`. A change of presence has states
  * in two lists.
  */
-const maxPlaces = 3;
+const maxPositions = 3;
 
 /**
  * Limits the bytes of a response. Also refuses at once the subscriptions of end users that repeat a large field; their
@@ -47,7 +47,7 @@ export function useResponseSize(maxBytes: number, quotas: Quotas): Plugin<Transp
     onSubscribe({ args, context: { caller }, setResultAndStopExecution }) {
       const repeated = isEndUser(caller.identity) ? repeatedField(args) : undefined;
       if (repeated === undefined) return;
-      const message = `Expected the field ${repeated} at most ${maxPlaces} times in a subscription of an end user.`;
+      const message = `Expected the field ${repeated} at most ${maxPositions} times in a subscription of an end user.`;
       setResultAndStopExecution(refusal(new GrapevineError('QUERY_TOO_COMPLEX', message)));
     },
   };
@@ -59,6 +59,6 @@ function refusal(error: GrapevineError): ExecutionResult {
 
 /** Returns a large field that events would contain too often. */
 function repeatedField({ document, operationName }: ExecutionArgs): string | undefined {
-  const places = selectedPlaces(getOperationAST(document, operationName)?.selectionSet, fragmentsOf(document));
-  return places.entries().find(([name, count]) => largeFields.has(name) && count > maxPlaces)?.[0];
+  const positions = selectedPositions(getOperationAST(document, operationName)?.selectionSet, fragmentsOf(document));
+  return positions.entries().find(([name, count]) => largeFields.has(name) && count > maxPositions)?.[0];
 }

@@ -1,5 +1,5 @@
 import { fragmentsOf } from '@grapevine/bff-core/graphql/document-limits.ts';
-import { selectedPlaces } from '@grapevine/bff-core/graphql/selected-places.ts';
+import { selectedPositions } from '@grapevine/bff-core/graphql/selected-positions.ts';
 import { type DocumentNode, visit } from 'graphql';
 
 /**
@@ -13,7 +13,7 @@ export function asksForPresent(document: DocumentNode): boolean {
   visit(document, {
     Field({ name, selectionSet }) {
       if (name.value !== 'messages') return;
-      const selected = selectedPlaces(selectionSet, fragments);
+      const selected = selectedPositions(selectionSet, fragments);
       asks ||= selected.has('consistencyToken') && !selected.has('edges');
     },
   });

@@ -1,5 +1,5 @@
 import type { SentParts } from '@grapevine/bff-core/cluster-client/feeds/subscription.ts';
-import { selectedPlaces } from '@grapevine/bff-core/graphql/selected-places.ts';
+import { selectedPositions } from '@grapevine/bff-core/graphql/selected-positions.ts';
 import {
   GraphQLIncludeDirective,
   type GraphQLResolveInfo,
@@ -20,6 +20,6 @@ export function sentParts({
   const isIncluded = (selection: SelectionNode): boolean =>
     getDirectiveValues(GraphQLSkipDirective, selection, variableValues)?.['if'] !== true &&
     getDirectiveValues(GraphQLIncludeDirective, selection, variableValues)?.['if'] !== false;
-  const places = selectedPlaces(operation.selectionSet, new Map(Object.entries(fragments)), isIncluded);
+  const places = selectedPositions(operation.selectionSet, new Map(Object.entries(fragments)), isIncluded);
   return { bodies: places.get('body') ?? 0, headers: places.get('headers') ?? 0 };
 }

@@ -5,9 +5,9 @@ import { type AuditOptions, runAudit } from '../verifier/audit/run-audit.ts';
 import { randomNonce } from './nonce.ts';
 
 /**
- * Audits the cluster behind `source`. Trusts only `options`, and the keys that it finds if these name none. Waits about
- * 3 s for nodes that lag. A node that fails is a finding; throws if not even the list of nodes can be read, and throws
- * `AuditStateError`.
+ * Audits the cluster behind `source`. Trusts only `options`, and the keys that the audit finds if `options` name no
+ * keys. Waits about 3 s for nodes that lag. A node that fails is a finding; throws if not even the list of nodes can be
+ * read, and throws `AuditStateError`.
  *
  * @example
  * const report = await auditLogs(grapevine.audit, { state: lastReport?.state, nowMs: Date.now() });

@@ -28,10 +28,10 @@ test('a host that does not react counts as vanished until it reacts again', asyn
     let told = 0;
     watch.whenVanished(() => void told++);
     watch.whenVanished(() => assert.fail('it has left'))();
-    assert.equal(watch.doubtful, false);
+    assert.equal(watch.shouldAvoid, false);
     await host.vanish();
     await suspectUntil(watch, () => watch.vanished);
-    assert.deepEqual([watch.away, watch.doubtful, told, back], [true, true, 1, 0]);
+    assert.deepEqual([watch.away, watch.shouldAvoid, told, back], [true, true, 1, 0]);
     host.comeBack();
     // No request calls `suspect` any more; the watch itself continues to test.
     await suspectUntil(watch, () => !watch.away);
@@ -62,7 +62,7 @@ test('a reason for doubt during a test or shortly after it is not forgotten', as
   await once(server, 'listening');
   const watch = new HostWatch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   watch.suspect();
-  await until('the server has accepted the test', () => !watch.doubtful);
+  await until('the server has accepted the test', () => !watch.shouldAvoid);
   server.close();
   await once(server, 'close');
   watch.suspect();
@@ -82,7 +82,7 @@ test('quiet requests cause no further test until the server has taken the last o
   });
   const suspect = t.mock.method(watch, 'suspect');
   watch.quiet();
-  await until(() => held[0]?.readableEnded && !watch.doubtful);
+  await until(() => held[0]?.readableEnded && !watch.shouldAvoid);
   watch.quiet();
   assert.equal(suspect.mock.callCount(), 1);
   held[0].end();

@@ -62,7 +62,7 @@ export class HostWatch {
   }
 
   /** Whether new requests should use another server: this server is away, or a test connection is not accepted yet. */
-  get doubtful(): boolean {
+  get shouldAvoid(): boolean {
     return this.away || this.#trying;
   }
 

@@ -95,7 +95,7 @@ export class Verdict implements Record<RuleOption, unknown> {
     this.cors = [route, ...guards.filter(({ config }) => isConfidential(config) || config.cors !== undefined)];
     this.leavesCorsToUpstream = this.cors.every(({ config }) => config.cors === 'upstream');
     this.rate = [...guards, route].filter(({ config }) => config.rate !== undefined);
-    this.maxInFlight = all.reduce((fewest, one) => (placesOf(one) < placesOf(fewest) ? one : fewest));
+    this.maxInFlight = all.reduce((fewest, one) => (slotsOf(one) < slotsOf(fewest) ? one : fewest));
     this.#guardedBodyBytes = Math.min(...guards.map(({ config }) => config.maxBodyBytes ?? Infinity));
     this.cache = route.config.cache && guards.every(({ config }) => config.cache || !isConfidential(config));
     this.requestHeaders = alsoDropping(
@@ -139,7 +139,7 @@ function distinct(services: readonly ForwardAuthConfig[]): readonly ForwardAuthC
   return [...new Map(services.map((service) => [JSON.stringify(service), service])).values()];
 }
 
-function placesOf({ config }: Route): number {
+function slotsOf({ config }: Route): number {
   return config.maxInFlight ?? Infinity;
 }
 

@@ -22,7 +22,7 @@ export interface FeedKind<Event extends FeedEvent> extends EventFormat<Event> {
   eventsOf(response: SyncResponse, since: string): readonly Event[];
   topicOf(event: Event): string;
   /** The position of the log entry that the event is about, if the event names that entry. */
-  placeOf(event: Event): Pick<Message, 'origin' | 'seq'> | undefined;
+  positionOf(event: Event): Pick<Message, 'origin' | 'seq'> | undefined;
   /** Roughly the memory that the event takes, in bytes. */
   sizeOf(event: Event): number;
   passes(filter: MessageFilter | undefined, event: Event): boolean;
@@ -42,7 +42,7 @@ export const messages: FeedKind<MessageEvent> = {
   syncQuery: {},
   decode: (token, data) => ({ token, message: messageSchema.parse(data) }),
   eventsOf({ items, token }, since) {
-    const seen = new GrowingToken(withRoom(decodeToken(since), token));
+    const seen = new GrowingToken(shortenedToFit(decodeToken(since), token));
     return items.map((message, i) => {
       // Entries of an origin are in order, so this covers the skipped entries before the message too.
       seen.advance(message.origin, message.seq + 1);
@@ -50,7 +50,7 @@ export const messages: FeedKind<MessageEvent> = {
     });
   },
   topicOf: ({ message }) => message.topic,
-  placeOf: ({ message }) => message,
+  positionOf: ({ message }) => message,
   sizeOf: ({ token, message }) => smallEventBytes + token.length + message.body.length + lengthOf(message.headers),
   passes: (filter, { message }) => passesFilter(filter, message),
   isCovered: ({ message }, vector) => message.seq < (vector.get(message.origin) ?? 0),
@@ -75,7 +75,7 @@ export const erasures: FeedKind<ErasureEvent> = {
   eventsOf: ({ erased = [], token }, since) =>
     erased.map((one, i) => ({ ...one, token: i === erased.length - 1 ? token : since, until: token })),
   topicOf: ({ topic }) => topic,
-  placeOf: () => undefined,
+  positionOf: () => undefined,
   // Erasures count as 0 bytes, so that a page of them is never cut: only the last erasure of a page has a token that
   // advances.
   sizeOf: () => 0,
@@ -93,7 +93,7 @@ function lengthOf(headers: Message['headers']): number {
  * full of invented origins. If `since` is nearly full, the result has only the origins that are also in `next`, the
  * token that the node returned.
  */
-function withRoom(since: Vector, next: string): Vector {
+function shortenedToFit(since: Vector, next: string): Vector {
   if (since.size + limits.pageSize <= limits.tokenOrigins) return since;
   const kept = decodeToken(next);
   return new Map([...since].filter(([origin]) => kept.has(origin)));

@@ -53,7 +53,7 @@ export class FeedPosition<Event extends FeedEvent> {
     this.#uncovered = [...this.#uncovered, ...events].filter((one) => one.token === token && !kind.coversItself(one));
     // `#ends` starts again if the new token does not cover `#base`. That happens after logs were closed: tokens then no
     // longer name these logs, and no subscriber could ever cover the base.
-    const isComplete = covers(this.#vector, this.#base) && events.every((event) => this.#note(event));
+    const isComplete = covers(this.#vector, this.#base) && events.every((event) => this.#record(event));
     if (isComplete && this.#ends.size <= maxTopics) return;
     this.#ends.clear();
     this.#base = this.#vector;
@@ -83,11 +83,11 @@ export class FeedPosition<Event extends FeedEvent> {
   }
 
   /** Records the event in `#ends`. Returns false if the event does not name its position in a log. */
-  #note(event: Event): boolean {
-    const place = this.#kind.placeOf(event);
-    if (place === undefined) return false;
+  #record(event: Event): boolean {
+    const position = this.#kind.positionOf(event);
+    if (position === undefined) return false;
     const topic = this.#kind.topicOf(event);
-    this.#ends.set(topic, (this.#ends.get(topic) ?? new Map<string, number>()).set(place.origin, place.seq + 1));
+    this.#ends.set(topic, (this.#ends.get(topic) ?? new Map<string, number>()).set(position.origin, position.seq + 1));
     return true;
   }
 }

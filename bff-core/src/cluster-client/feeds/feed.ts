@@ -300,7 +300,7 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /**
-   * Gives the readers their next page. After the last page, the readers join the feed, with the events that arrived
+   * Gives the readers their next page. After the last page, the readers join the feed with the events that arrived
    * during the read.
    */
   async #read(readers: readonly Subscriber<Event>[]): Promise<void> {

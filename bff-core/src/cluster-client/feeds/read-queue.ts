@@ -56,9 +56,9 @@ export class ReadQueue {
   #next(): { readonly subject: string; readonly read: Read } | undefined {
     // One subject never gets all slots, because that subject could send tokens that make each of its reads wait at a
     // node.
-    const hasRoom = (subject: string): boolean =>
+    const hasFreeSlot = (subject: string): boolean =>
       this.#subjects.filter((one) => one === subject).length < this.#maxRunning - 1;
-    const turn = this.#bySubject.entries().find(([subject]) => hasRoom(subject));
+    const turn = this.#bySubject.entries().find(([subject]) => hasFreeSlot(subject));
     if (turn === undefined) return undefined;
     const [subject, reads] = turn;
     const [read] = reads;

@@ -13,7 +13,7 @@ function start({ isBusy = false } = {}) {
   const atNode = [];
   const request = (sent, onWaiting) =>
     new Promise((resolve, reject) => atNode.push({ ...sent, onWaiting, resolve, reject }));
-  const window = new CallWindow({ url: 'node', request }, { noteLoad() {}, wasUnderLoad: () => isBusy }, clock);
+  const window = new CallWindow({ url: 'node', request }, { recordLoad() {}, wasUnderLoad: () => isBusy }, clock);
   const send = (principal, { operation = 'publish', ...options } = {}) => {
     const state = { error: undefined };
     window.request({ principal, timeoutMs: 10_000, ...options }, { principal, operation }).catch((error) => {
@@ -123,7 +123,7 @@ test('a response says for how long its request has only waited', async () => {
     }
     return { status: 201 };
   };
-  const window = new CallWindow({ url: 'node', request }, { noteLoad() {}, wasUnderLoad: () => false }, clock);
+  const window = new CallWindow({ url: 'node', request }, { recordLoad() {}, wasUnderLoad: () => false }, clock);
   assert.deepEqual(await window.request({}, { principal: 'ada', operation: 'publish' }), {
     status: 201,
     waitedMs: 2_000,

@@ -10,9 +10,9 @@ import type { NodeHealth } from './node-health.ts';
  * The most slots of a window, which are the requests that a node works on at the same time. More requests would only
  * wait inside the node.
  */
-const maxPlaces = 64;
+const maxSlots = 64;
 /** The fewest slots of a window: enough to keep a node at work, however slow the node is. */
-const minPlaces = 8;
+const minSlots = 8;
 /**
  * A request that takes a busy node longer than this removes one slot from the window, and a quicker request adds one.
  * So the queue inside a weak node stays far shorter than the timeouts.
@@ -22,9 +22,9 @@ const longMs = 1_000;
  * Additional slots for principals that hold few slots. These principals then need not wait for a greedy principal's
  * requests.
  */
-const sparePlaces = 16;
+const spareSlots = 16;
 /** A principal may take a spare slot while it holds fewer slots than this. */
-const fewPlaces = 4;
+const fewSlots = 4;
 /**
  * Milliseconds for which a caller's requests may wait while the node serves other callers. A refusal then comes
  * quickly.
@@ -43,7 +43,7 @@ const waitingShare = 0.25;
 const waitingShareOfReports = 0.75;
 const reports: ReadonlySet<OperationName> = new Set(['settle', 'extend', 'work', 'workBatch']);
 
-type NodeLoad = Pick<NodeHealth, 'noteLoad' | 'wasUnderLoad'>;
+type NodeLoad = Pick<NodeHealth, 'recordLoad' | 'wasUnderLoad'>;
 
 /** Principals take turns, and so do the operations of each principal. */
 interface Turn {
@@ -71,7 +71,7 @@ export class CallWindow {
   readonly #waiting = new FairQueue<Waiting>();
   /** The number of slots that each principal holds. Principals without a slot have no entry. */
   readonly #held = new Map<string, number>();
-  #places = maxPlaces;
+  #slots = maxSlots;
   #taken = 0;
   /**
    * A clock for `maxWaitMs` that advances only while the node frees slots. So a caller with few requests is not refused
@@ -89,7 +89,7 @@ export class CallWindow {
 
   /** Whether the regular slots are taken, so that only principals with few slots can begin at once. */
   get isFull(): boolean {
-    return this.#taken >= this.#places;
+    return this.#taken >= this.#slots;
   }
 
   /**
@@ -99,27 +99,27 @@ export class CallWindow {
   async request(request: ChannelRequest, turn: Turn): Promise<ChannelResponse> {
     const { principal } = turn;
     let { timeoutMs } = request;
-    const isModest = (this.#held.get(principal) ?? 0) < fewPlaces;
-    if (this.#taken < (isModest ? this.#places + sparePlaces : this.#places)) this.#count(principal, 1);
-    else timeoutMs -= await this.#awaitPlace(request, turn);
+    const isModest = (this.#held.get(principal) ?? 0) < fewSlots;
+    if (this.#taken < (isModest ? this.#slots + spareSlots : this.#slots)) this.#count(principal, 1);
+    else timeoutMs -= await this.#awaitSlot(request, turn);
     const sentMs = this.#clock.monotonicMs();
     let waitingSinceMs: number | undefined;
     const onWaiting = (): void => {
-      if (waitingSinceMs === undefined) this.#leavePlace(principal, sentMs);
+      if (waitingSinceMs === undefined) this.#releaseSlot(principal, sentMs);
       waitingSinceMs ??= this.#clock.monotonicMs();
     };
     try {
       const response = await this.#channel.request({ ...request, timeoutMs }, onWaiting);
-      this.#health.noteLoad(response);
+      this.#health.recordLoad(response);
       if (waitingSinceMs === undefined) return response;
       return { ...response, waitedMs: this.#clock.monotonicMs() - waitingSinceMs };
     } finally {
-      if (waitingSinceMs === undefined) this.#leavePlace(principal, sentMs);
+      if (waitingSinceMs === undefined) this.#releaseSlot(principal, sentMs);
     }
   }
 
   /** Resolves with the milliseconds for which the request has waited. */
-  #awaitPlace({ timeoutMs, signal }: ChannelRequest, { principal, operation }: Turn): Promise<number> {
+  #awaitSlot({ timeoutMs, signal }: ChannelRequest, { principal, operation }: Turn): Promise<number> {
     signal?.throwIfAborted();
     const startedMs = this.#clock.monotonicMs();
     const { promise, resolve, reject } = Promise.withResolvers<number>();
@@ -148,13 +148,13 @@ export class CallWindow {
     return promise;
   }
 
-  #leavePlace(principal: string, sentMs: number): void {
+  #releaseSlot(principal: string, sentMs: number): void {
     const tookMs = this.#clock.monotonicMs() - sentMs;
     const isQueueLong = tookMs > longMs && this.#health.wasUnderLoad(tookMs);
-    this.#places = isQueueLong ? Math.max(minPlaces, this.#places - 1) : Math.min(maxPlaces, this.#places + 1);
+    this.#slots = isQueueLong ? Math.max(minSlots, this.#slots - 1) : Math.min(maxSlots, this.#slots + 1);
     this.#count(principal, -1);
     this.#hasServed = true;
-    while (this.#taken < this.#places && this.#waiting.size > 0) this.#waiting.take()?.admit();
+    while (this.#taken < this.#slots && this.#waiting.size > 0) this.#waiting.take()?.admit();
     if (this.#waiting.size > 0) return;
     this.#checks?.close();
     this.#checks = undefined;

@@ -9,7 +9,7 @@ import type { z } from 'zod';
  * message reaches all nodes within a gossip round, and all replicas are equal. For work queues all nodes are asked,
  * because queues can be turned off at any number of nodes.
  */
-const furtherNodes: Partial<Record<Operation['node'], number>> = {
+const additionalNodes: Partial<Record<Operation['node'], number>> = {
   withData: 2,
   lastWriterWithData: 2,
   withQueues: Infinity,
@@ -101,7 +101,7 @@ export function callOf<Name extends OperationName>(name: Name, request: RequestO
   return {
     operation: name,
     response: operation.response,
-    further: options?.node === undefined ? (furtherNodes[operation.node] ?? 0) : 0,
+    further: options?.node === undefined ? (additionalNodes[operation.node] ?? 0) : 0,
     repeatable: repeatable === 'withKeys' ? hasAllKeys(terms) : repeatable !== false,
     waitsMs,
     isLongPoll: (waits === 'forJobs' || waits === 'forNews') && waitsMs > 0,

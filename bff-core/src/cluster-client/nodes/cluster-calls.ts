@@ -186,7 +186,7 @@ export class ClusterCalls {
   /** Records an attempt that has failed after `ms` milliseconds, and returns whether the node caused the failure. */
   #judge({ node, call, isHurried }: Attempt, error: unknown, ms: number, isOwnCheck: boolean): boolean {
     if (error instanceof NodeBusy) {
-      node.health.hadNoPlace();
+      node.health.foundNoSlot();
       // Only the node can tell whether its slots are taken because it is busy, or because it hangs.
       if (!node.health.isBusy) void this.nodes.check(node);
     }

@@ -3,7 +3,7 @@
 const received = new WeakMap<object, number>();
 
 /** Remembers the `Content-Length` of the response from which `result` was decoded, if it had one. */
-export function noteJsonBytes(result: unknown, contentLength: unknown): void {
+export function recordJsonBytes(result: unknown, contentLength: unknown): void {
   if (typeof result === 'object' && result !== null && typeof contentLength === 'string') {
     received.set(result, Number(contentLength));
   }

@@ -97,13 +97,13 @@ export class KnownNode {
 
   #send(request: ChannelRequest, operation: OperationName): Promise<ChannelResponse> {
     const { kind, principal = '' } = request;
-    if (kind !== undefined) return this.#sendWithoutPlace(request);
+    if (kind !== undefined) return this.#sendWithoutSlot(request);
     return this.#windows[bottleneckOf(operation)].request(request, { principal, operation });
   }
 
-  async #sendWithoutPlace(request: ChannelRequest): Promise<ChannelResponse> {
+  async #sendWithoutSlot(request: ChannelRequest): Promise<ChannelResponse> {
     const response = await this.channel.request(request);
-    this.health.noteLoad(response);
+    this.health.recordLoad(response);
     return response;
   }
 }

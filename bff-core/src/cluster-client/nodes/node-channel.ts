@@ -9,7 +9,7 @@ import type { ChannelRequest, ChannelResponse } from '@grapevine/shared/node-cal
 export interface NodeChannel {
   /** The base URL of the node. */
   readonly url: string;
-  readonly host: Pick<HostWatch, 'away' | 'doubtful'>;
+  readonly host: Pick<HostWatch, 'away' | 'shouldAvoid'>;
   /**
    * Throws `NodeFailure`, after `timeoutMs` at the latest, or the reason with which `signal` was aborted. Calls
    * `onWaiting` whenever the node reports that the request waits for something.

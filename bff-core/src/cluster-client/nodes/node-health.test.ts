@@ -5,7 +5,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { timeBreakersBy } from '@grapevine/test/fixtures/library-timers.ts';
 import { NodeHealth } from './node-health.ts';
 
-const host = { away: false, doubtful: false };
+const host = { away: false, shouldAvoid: false };
 
 test('a failing node gets no calls for a time that doubles up to a limit', (t) => {
   const clock = new ManualClock();
@@ -129,11 +129,11 @@ test('a busy process explains slow publishes, but no timeouts', (t) => {
 test('a node without a free place is overloaded only if it says that it is busy', () => {
   const clock = new ManualClock();
   const health = new NodeHealth(clock, host);
-  health.hadNoPlace();
+  health.foundNoSlot();
   assert.equal(health.isOverloaded, false);
-  health.noteLoad({ headers: { [busyHeader]: 'true' } });
+  health.recordLoad({ headers: { [busyHeader]: 'true' } });
   assert.equal(health.isOverloaded, false);
-  health.hadNoPlace();
+  health.foundNoSlot();
   assert.equal(health.isOverloaded, true);
   clock.advance(10_000);
   assert.equal(health.isOverloaded, false);

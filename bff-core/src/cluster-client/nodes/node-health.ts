@@ -215,12 +215,12 @@ export class NodeHealth {
   }
 
   /** Records whether a response says that the node has no spare CPU time. */
-  noteLoad({ headers }: Pick<ChannelResponse, 'headers'>): void {
+  recordLoad({ headers }: Pick<ChannelResponse, 'headers'>): void {
     if (headers[busyHeader] !== undefined) this.#busyUntilMs = this.#clock.monotonicMs() + busyMs;
   }
 
   /** Records that a call has found no free slot at the node. */
-  hadNoPlace(): void {
+  foundNoSlot(): void {
     if (this.isBusy) this.#overloadedUntilMs = this.#clock.monotonicMs() + overloadedMs;
   }
 
@@ -262,9 +262,9 @@ export class NodeHealth {
   }
 
   #rankAsMember(hasAffinity: boolean): number {
-    // A host is also `doubtful` while a test connection is being opened, which usually takes less than a millisecond.
+    // `shouldAvoid` is also true while a test connection is being opened, which usually takes less than a millisecond.
     // Such a test must not move the calls with an affinity to another node.
-    if (hasAffinity ? this.#host.away : this.#host.doubtful) return states.unreachable;
+    if (hasAffinity ? this.#host.away : this.#host.shouldAvoid) return states.unreachable;
     if (this.memberState !== 'alive' || !this.usable) return states.down;
     let rank: number = states.sound;
     if (this.isAlias) rank += states.alias;

@@ -5,7 +5,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ChannelResponse } from '@grapevine/shared/node-calls/json-call.ts';
 import { NodeBusy, NodeFailure, NotAccepted } from '@grapevine/shared/node-calls/node-failure.ts';
 import { z } from 'zod';
-import { noteJsonBytes } from './json-bytes.ts';
+import { recordJsonBytes } from './json-bytes.ts';
 
 /** Errors of a node that did not execute the request, while another node may be able to execute it. */
 const didNothing: ReadonlySet<ErrorCode> = new Set([
@@ -57,7 +57,7 @@ export function readResponse(schema: z.ZodType = z.never(), response: ChannelRes
   if (!parsed.success) {
     throw new NodeFailure('broken', `sent an invalid response: ${describeIssues(parsed.error.issues)}`);
   }
-  noteJsonBytes(parsed.data, response.headers['content-length']);
+  recordJsonBytes(parsed.data, response.headers['content-length']);
   return parsed.data;
 }
 

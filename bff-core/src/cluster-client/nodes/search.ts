@@ -79,7 +79,7 @@ export class Search<Name extends OperationName> {
   readonly #waitEndMs: number;
   readonly #deadlineMs: number;
   /** The base URLs of the nodes that have responded, but do not have the data or the operation. */
-  readonly #lacking = new Set<string>();
+  readonly #withoutData = new Set<string>();
   /** The names of the nodes that were called as the owner. */
   readonly #owners: string[] = [];
   readonly #callWith: (changes: object) => Call;
@@ -147,7 +147,7 @@ export class Search<Name extends OperationName> {
     const missing = rest(response.body);
     if (missing === undefined) return done;
     if (ownerOf !== undefined) nodes.owners.delete(ownerOf);
-    if (this.#lacking.add(response.node).size > further || !nodes.hasOthers(this.#lacking)) return done;
+    if (this.#withoutData.add(response.node).size > further || !nodes.hasOthers(this.#withoutData)) return done;
     this.#call = this.#callWith(missing);
     this.#current = undefined;
     return { next: 'another node' };
@@ -216,14 +216,14 @@ export class Search<Name extends OperationName> {
   /** Addresses a call to an owner: directly, or through another node while this process cannot reach the owner. */
   #to(owner: string, call: Call): Call {
     this.#owners.push(owner);
-    const node = this.#parts.nodes.detourTo(owner, this.#lacking);
+    const node = this.#parts.nodes.detourTo(owner, this.#withoutData);
     if (node === undefined) return { ...call, node: owner };
     // Nodes do not forward batches.
     return { ...call, node, workGroup: undefined, headers: { ...call.headers, [forwardHeader]: owner } };
   }
 
   get #spent(): ReadonlySet<string> {
-    return this.#lacking.size === 0 ? this.#round.tried : this.#lacking.union(this.#round.tried);
+    return this.#withoutData.size === 0 ? this.#round.tried : this.#withoutData.union(this.#round.tried);
   }
 
   get #leftMs(): number {
@@ -233,7 +233,7 @@ export class Search<Name extends OperationName> {
   get #whom(): string {
     const { node } = this.#round.call;
     if (node !== undefined) return `the node ${node}`;
-    if (this.#lacking.size === 0) return 'any node of the cluster';
+    if (this.#withoutData.size === 0) return 'any node of the cluster';
     return 'the other nodes, and those that responded do not have it';
   }
 }

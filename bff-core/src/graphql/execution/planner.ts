@@ -66,7 +66,7 @@ export class Planner {
     const known: Partial<GraphQLResolveInfo> = { schema, parentType, fieldName, fieldNodes: nodes };
     const info = known as GraphQLResolveInfo;
     const resolve = field.resolve ?? defaultFieldResolver;
-    const complete = this.#place(field.type, info);
+    const complete = this.#position(field.type, info);
     return (source, path) => {
       let value: unknown;
       try {
@@ -80,7 +80,7 @@ export class Planner {
   }
 
   /** Plans a field or an item of a list, whose value can be a promise, an error or null. */
-  #place(type: GraphQLOutputType, info: GraphQLResolveInfo): Plan {
+  #position(type: GraphQLOutputType, info: GraphQLResolveInfo): Plan {
     const completeValue = this.#value(type, info);
     const guarded = (pending: Promise<unknown>, path: Path): Promise<unknown> =>
       pending.catch((error: unknown) => this.#fail(error, type, info, path));
@@ -115,7 +115,7 @@ export class Planner {
   #value(declared: GraphQLOutputType, info: GraphQLResolveInfo): Plan {
     const type = getNullableType(declared);
     if (isLeafType(type)) return leaf(type, info);
-    if (isListType(type)) return list(this.#place(type.ofType, info));
+    if (isListType(type)) return list(this.#position(type.ofType, info));
     return isObjectType(type) ? this.#object(type, info) : this.#abstract(type, info);
   }
 

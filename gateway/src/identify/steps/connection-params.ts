@@ -39,7 +39,7 @@ export function awaitConnectionParams({ waiting, currentApp, gate, corsOrigins, 
     // The handshake is accepted even for a socket over the limit, because graphql-ws retries after a close code, but
     // not after a failed handshake.
     acceptEarly(request);
-    using _place = waiting.enter(context.address);
+    using _slot = waiting.enter(context.address);
     const init = await readParams(request, clock);
     if (init === undefined || context.finished) return;
     const credential = credentialInParams(init.params);

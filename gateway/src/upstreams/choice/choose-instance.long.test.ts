@@ -341,7 +341,7 @@ for (const [weights, most] of [
   [[49, 49, 2], 4],
 ]) {
   const changes = {
-    'the hosts of the large instances are being tested': ({ host }) => Object.assign(host, { doubtful: true }),
+    'the hosts of the large instances are being tested': ({ host }) => Object.assign(host, { shouldAvoid: true }),
     'the large instances warm up': ({ health }) => health.warmUp.begin(),
   };
   for (const [name, change] of Object.entries(changes)) {

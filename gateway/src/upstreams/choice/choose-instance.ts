@@ -6,7 +6,7 @@ import { chooseByWeight, lowest, type Rank, smallestWeight } from './ranked-choi
 
 export interface Candidate {
   readonly health: InstanceHealth;
-  readonly host: { readonly away: boolean; readonly doubtful: boolean };
+  readonly host: { readonly away: boolean; readonly shouldAvoid: boolean };
   /** The open requests that a new request would compete with. */
   loadFor(request: JudgedRequest): number;
 }
@@ -81,7 +81,7 @@ export function chooseInstance<Instance extends Candidate>(
   // Avoids an instance whose host is being tested, but only in favour of an instance that is at least as large. Every
   // quiet long poll causes such a test, which must not move requests to a canary or a standby.
   const preferred = best.filter(
-    (one) => !one.host.doubtful || best.every((other) => other.host.doubtful || sizeOf(other) < sizeOf(one)),
+    (one) => !one.host.shouldAvoid || best.every((other) => other.host.shouldAvoid || sizeOf(other) < sizeOf(one)),
   );
   // Avoids the instances at which this caller has just failed. This comes before the priority, because only another
   // instance can show whether the caller's requests fail everywhere.

@@ -1,6 +1,6 @@
 import { allRoutes } from '@grapevine/shared/config/gateway/all-routes.ts';
 import { actsForCaller, allUpstreams } from '@grapevine/shared/config/gateway/all-upstreams.ts';
-import { doubtfulBffs } from '@grapevine/shared/config/gateway/bff-routes.ts';
+import { assumedBffs } from '@grapevine/shared/config/gateway/bff-routes.ts';
 import { revocationUpstreams } from '@grapevine/shared/config/gateway/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
@@ -94,6 +94,6 @@ function poolOptionsOf(config: GatewayConfig): PoolOptions {
     healthCheck,
     http2Upstreams,
     tlsUpstreams,
-    doubtfulBffs: doubtfulBffs(config),
+    assumedBffs: assumedBffs(config),
   };
 }

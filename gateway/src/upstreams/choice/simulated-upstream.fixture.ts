@@ -33,7 +33,7 @@ const patienceMs = 5_000;
 export function simulateUpstream({ mock }: TestContext, behaviours: Behaviour[], seed: number, isSticky = false) {
   const random = new SeededRandom(seed);
   const newInstance = () => {
-    const host = { away: false, doubtful: false };
+    const host = { away: false, shouldAvoid: false };
     const open = new Map<Call, Outcome>();
     return { host, open, rank: unranked, health: new InstanceHealth(defaults, host), loadFor: () => open.size };
   };

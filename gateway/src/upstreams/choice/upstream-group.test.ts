@@ -10,7 +10,7 @@ import { UpstreamGroup } from './upstream-group.ts';
 const config = configSchema.parse({}).gateway;
 
 function instance(t, name, { healthy = true, isTested = false }) {
-  const host = { away: false, doubtful: isTested };
+  const host = { away: false, shouldAvoid: isTested };
   const health = new InstanceHealth(config, host);
   t.after(() => health[Symbol.dispose]());
   for (let count = 0; count < config.healthCheck.unhealthyAfter; count++) health.checked(healthy, false);

@@ -11,7 +11,7 @@ export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' 
   readonly http2Upstreams: readonly string[];
   readonly tlsUpstreams: readonly string[];
   /** The upstreams that are treated as BFFs only by default, and whose routes do not look like the routes of a BFF. */
-  readonly doubtfulBffs: readonly string[];
+  readonly assumedBffs: readonly string[];
 }
 
 export interface PoolPorts extends GroupPorts {
@@ -22,7 +22,7 @@ export interface UpstreamStatus {
   readonly name: string;
   readonly cell: string | undefined;
   readonly isBff: boolean;
-  /** Present for one of `doubtfulBffs`. */
+  /** Present for one of `assumedBffs`. */
   readonly mayBeOwnService?: true;
   readonly attempts: Readonly<RetryCounts>;
   readonly instances: readonly InstanceStatus[];
@@ -31,18 +31,18 @@ export interface UpstreamStatus {
 /** The upstreams of one configuration, by name. Disposing it releases their instances. */
 export class UpstreamPool implements Disposable {
   readonly #upstreams: readonly NamedUpstream[];
-  readonly #doubtfulBffs: readonly string[];
+  readonly #assumedBffs: readonly string[];
   readonly #groups: ReadonlyMap<string, UpstreamGroup>;
   readonly #resources = new DisposableStack();
 
   constructor(
     upstreams: readonly OpenUpstream[],
-    { retry, http2Upstreams, tlsUpstreams, doubtfulBffs, ...common }: PoolOptions,
+    { retry, http2Upstreams, tlsUpstreams, assumedBffs, ...common }: PoolOptions,
     fleet: UpstreamFleet,
     ports: PoolPorts,
   ) {
     this.#upstreams = upstreams;
-    this.#doubtfulBffs = doubtfulBffs;
+    this.#assumedBffs = assumedBffs;
     this.#groups = new Map(
       upstreams.map(({ name, nameInRoutes, cell, isBff, instances, sticky, ...own }) => {
         const { grpc, ...checks } = { grpc: undefined, ...(own.healthCheck === 'none' ? {} : own.healthCheck) };
@@ -95,12 +95,12 @@ export class UpstreamPool implements Disposable {
   status(): readonly UpstreamStatus[] {
     return this.#upstreams.map(({ name, nameInRoutes, cell, isBff }) => {
       const { counts, instances } = this.group(name);
-      const doubt = this.#doubtfulBffs.includes(nameInRoutes) ? { mayBeOwnService: true as const } : {};
+      const assumption = this.#assumedBffs.includes(nameInRoutes) ? { mayBeOwnService: true as const } : {};
       return {
         name,
         cell,
         isBff,
-        ...doubt,
+        ...assumption,
         attempts: counts,
         instances: instances.map((instance) => instance.status()),
       };

@@ -26,7 +26,7 @@ const stalledTicks = IdleTimeouts.timeoutTicks(1_000);
  * A response waits this many times as long for its client as for its upstream. The kernel reports progress only when a
  * third of its buffer is free, which can be 1.4 MB. With the default timeout, a client must read 5 kB a second.
  */
-const clientPatience = 10;
+const clientTimeoutFactor = 10;
 
 /**
  * Longest time between the head of a call and trailers that are treated as the call's outcome. A subscription may stay
@@ -327,7 +327,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   }
 
   #pause(): void {
-    this.timeoutTicks = IdleTimeouts.timeoutTicks(clientPatience * this.#idleTimeoutMs);
+    this.timeoutTicks = IdleTimeouts.timeoutTicks(clientTimeoutFactor * this.#idleTimeoutMs);
     this.#flow?.pause();
   }
 

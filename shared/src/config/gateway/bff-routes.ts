@@ -29,7 +29,7 @@ export function leadsToBffApi(gateway: UpstreamLists): (reach: Reach) => boolean
  * Returns the upstreams that are treated as BFFs only by default, and whose routes do not look like the routes of a
  * BFF.
  */
-export function doubtfulBffs(gateway: RouteLists & UpstreamLists): readonly string[] {
+export function assumedBffs(gateway: RouteLists & UpstreamLists): readonly string[] {
   if (gateway.bffs !== undefined) return [];
   const known = routedBffs(gateway);
   const assumed = bffNames(gateway);
@@ -37,12 +37,12 @@ export function doubtfulBffs(gateway: RouteLists & UpstreamLists): readonly stri
   return [...routed].filter((name) => assumed.has(name) && !known.includes(name));
 }
 
-/** Returns a warning if there are `doubtfulBffs`. */
+/** Returns a warning if there are `assumedBffs`. */
 export function bffWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
-  const doubtful = doubtfulBffs(gateway);
-  if (doubtful.length === 0) return [];
+  const assumed = assumedBffs(gateway);
+  if (assumed.length === 0) return [];
   return [
-    `gateway.bffs is not set, so these upstreams get an identity with which they can call every BFF in the caller's name: ${doubtful.join(', ')}. Set it to the upstreams that are BFFs.`,
+    `gateway.bffs is not set, so these upstreams get an identity with which they can call every BFF in the caller's name: ${assumed.join(', ')}. Set it to the upstreams that are BFFs.`,
   ];
 }
 

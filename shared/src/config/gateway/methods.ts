@@ -7,5 +7,5 @@ export const webDavMethods = 'PROPFIND PROPPATCH MKCOL MKCALENDAR COPY MOVE LOCK
  * A route accepts these methods only if its `methods` name them. Subversion commits with MERGE, and OData uses it like
  * PATCH.
  */
-const furtherMethods = [...webDavMethods, 'MERGE', 'SEARCH', 'QUERY', 'PURGE'];
-export const allMethods: readonly string[] = [...usualMethods, ...furtherMethods];
+const additionalMethods = [...webDavMethods, 'MERGE', 'SEARCH', 'QUERY', 'PURGE'];
+export const allMethods: readonly string[] = [...usualMethods, ...additionalMethods];

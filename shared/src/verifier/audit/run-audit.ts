@@ -66,11 +66,11 @@ export async function runAudit(source: AuditSource, options: AuditOptions, ports
   const verdict = verdicts.find((one) => findings.some(({ kind }) => verdictOf[kind] === one)) ?? 'passed';
 
   // Nodes that are missing remembered logs may belong to another cluster, so their keys are not pinned on first use.
-  const isDoubtful = pinned.length === 0 && ofLogs.some(({ kind }) => kind === 'lost' || kind === 'missing');
-  const hasKeys = keys.length > 0 && !isDoubtful;
+  const mayBeOtherCluster = pinned.length === 0 && ofLogs.some(({ kind }) => kind === 'lost' || kind === 'missing');
+  const hasKeys = keys.length > 0 && !mayBeOtherCluster;
   // Any key can sign a log. If a stranger's log were remembered, later audits would report it as lost.
-  const vouched = nodes.sizesAt(hasKeys ? trusted : unsigned.filter(() => allowUnsigned));
-  const kept = logs.filter(({ head }) => known.has(head.origin) || vouched.has(head.origin));
+  const verified = nodes.sizesAt(hasKeys ? trusted : unsigned.filter(() => allowUnsigned));
+  const kept = logs.filter(({ head }) => known.has(head.origin) || verified.has(head.origin));
   return {
     verdict,
     findings,

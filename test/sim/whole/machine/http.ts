@@ -59,7 +59,7 @@ export function fetchFrom(connections: Connections, process: SimProcess): PeerFe
 /** Unlike `HttpChannel`, it never learns that a host has vanished, and so always waits for its timeouts. */
 export function channelTo(connections: Connections, process: SimProcess, url: string): NodeChannel {
   const { hostname } = new URL(url);
-  const host = { away: false, doubtful: false, heard: ignore, suspect: ignore };
+  const host = { away: false, shouldAvoid: false, heard: ignore, suspect: ignore };
   return {
     url,
     host,

@@ -4,7 +4,7 @@ import { type FragmentDefinitionNode, Kind, type SelectionNode, type SelectionSe
  * A position in a result. Positions form a tree, because a string for each path would repeat the aliases, which can
  * have any length.
  */
-interface SelectedPlace {
+interface SelectedPosition {
   /**
    * The names of the fields that are selected for this position. Fragments for different types can select different
    * fields.
@@ -13,38 +13,38 @@ interface SelectedPlace {
   /** The fragments that were expanded at this position. */
   readonly spreads: Set<string>;
   /** The child positions, by alias. */
-  readonly below: Map<string, SelectedPlace>;
+  readonly below: Map<string, SelectedPosition>;
 }
 
 /**
  * Returns the number of positions in a result at which each field is selected, by the field's name. The cost limit has
  * already bounded what the fragments expand to.
  */
-export function selectedPlaces(
+export function selectedPositions(
   root: SelectionSetNode | undefined,
   fragments: ReadonlyMap<string, FragmentDefinitionNode>,
   isIncluded: (selection: SelectionNode) => boolean = () => true,
 ): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
-  const collect = (set: SelectionSetNode | undefined, place: SelectedPlace): void => {
+  const collect = (set: SelectionSetNode | undefined, position: SelectedPosition): void => {
     for (const selection of set?.selections.filter(isIncluded) ?? []) {
-      if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, place);
+      if (selection.kind === Kind.INLINE_FRAGMENT) collect(selection.selectionSet, position);
       else if (selection.kind === Kind.FIELD) {
         const { name, alias = name } = selection;
-        const below = place.below.getOrInsertComputed(alias.value, newPlace);
+        const below = position.below.getOrInsertComputed(alias.value, newPosition);
         if (!below.fields.has(name.value)) counts.set(name.value, (counts.get(name.value) ?? 0) + 1);
         below.fields.add(name.value);
         collect(selection.selectionSet, below);
-      } else if (!place.spreads.has(selection.name.value)) {
-        place.spreads.add(selection.name.value);
-        collect(fragments.get(selection.name.value)?.selectionSet, place);
+      } else if (!position.spreads.has(selection.name.value)) {
+        position.spreads.add(selection.name.value);
+        collect(fragments.get(selection.name.value)?.selectionSet, position);
       }
     }
   };
-  collect(root, newPlace());
+  collect(root, newPosition());
   return counts;
 }
 
-function newPlace(): SelectedPlace {
+function newPosition(): SelectedPosition {
   return { fields: new Set(), spreads: new Set(), below: new Map() };
 }
