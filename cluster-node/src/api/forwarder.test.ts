@@ -13,12 +13,12 @@ import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 
 const notOwner = (owner) => new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner } });
 
-/** Starts a node that names `node-2` as the owner of all groups. `handle` serves the requests at that one. */
+/** Starts a node that names `node-2` as the owner of all groups. `handle` serves the requests at `node-2`. */
 async function startPair(t, handle) {
   const owner = await startScriptedNode(handle);
   const member = { name: 'node-2', http: owner.url, state: 'alive' };
   const node = await TestNode.start();
-  // Otherwise it would ask that member for its root.
+  // Otherwise the node would ask that member for its root.
   t.mock.method(node.service.integrity.forks, 'step', async () => {});
   t.mock.method(node.service, 'members', () => [member]);
   t.mock.method(node.queues, 'lease', () => Promise.reject(notOwner('node-2')));

@@ -20,7 +20,7 @@ before(async () => {
 });
 after(() => node.stop());
 
-/** Routes that return topics or messages, with requests for the secret one. */
+/** Routes that return topics or messages, with requests for the secret topic. */
 const reads = () => ({
   '/v1/messages': [`?ids=${id}`],
   '/v1/messages/:id': [''],

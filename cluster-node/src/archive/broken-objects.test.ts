@@ -17,7 +17,7 @@ const range = (from, count) => Array.from({ length: count }, (_, i) => from + i)
 const notes = (own) => range(own.size, 128).map((seq) => ({ body: `note-${seq}-end`.padEnd(100) }));
 const addBlock = ({ log, own }) => log.commit([own.segment(notes(own)), own.segment(notes(own))]);
 
-/** A node with two blocks in the archive. `name` and `good` are those of the first. */
+/** A node with two blocks in the archive. `name` and `good` are the name and content of the first block's object. */
 async function nodeWithTwoBlocks(settings = {}) {
   const archive = new MemoryArchive();
   const node = await archivingNode({ archive, ...settings });

@@ -81,7 +81,7 @@ export class BrokenObjects {
   }
 }
 
-/** Whether an object that may have bodies of these segments is noted as broken. Throws `DataCorruption`. */
+/** Whether an object that may have bodies of these segments is marked as broken. Throws `DataCorruption`. */
 export function hasBrokenObject(reader: KeyValueReader, segments: readonly Segment[]): boolean {
   const [first] = reader.range('meta', all);
   if (first === undefined) return false;

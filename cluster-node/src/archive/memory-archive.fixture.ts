@@ -49,7 +49,7 @@ export class MemoryArchive implements Archive {
     this.#requireUp();
   }
 
-  /** Its writes are atomic, so it has none. */
+  /** Its writes are atomic, so it has no orphans. */
   async *orphans(): AsyncGenerator<Orphan> {}
 
   async close(): Promise<void> {}

@@ -21,7 +21,7 @@ const [first, second] = ['first', 'second'].map(
 );
 const closing = (opened) => resources.adopt(opened, () => opened.close());
 
-/** An archive in NATS with these objects, and an empty one in S3. */
+/** An archive in NATS with these objects, and an empty archive in S3. */
 async function open(bucket, names) {
   const options = { endpoint: s3.endpoint, bucket: 'test', prefix: `${bucket}/`, allowVersioning: false };
   const source = closing(new NatsArchive({ servers: [nats.address], bucket, replicas: 1, client: 'test' }));

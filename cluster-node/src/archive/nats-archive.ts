@@ -89,7 +89,7 @@ export class NatsArchive implements Archive {
     });
   }
 
-  /** Returns the names of all objects, including deleted ones. */
+  /** Returns the names of all objects, including deleted objects. */
   names(): Promise<string[]> {
     return this.#callRepeatedly(({ bucket }) => natsObjectNames(bucket));
   }

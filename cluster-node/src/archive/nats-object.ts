@@ -42,7 +42,7 @@ export interface NatsObject extends StoredObject {
   readonly digest: string | undefined;
 }
 
-/** Whether the bytes are those that were written. True for an object without a digest. */
+/** Whether the bytes are the bytes that were written. True for an object without a digest. */
 export function matchesDigest({ bytes, digest }: NatsObject): boolean {
   // Clients differ in whether they pad the digest.
   return !digest || padded(digest.replace(digestPrefix, '').replaceAll('=', '')) === sha256Of(bytes);

@@ -33,7 +33,7 @@ export interface Write {
 
 export interface Written {
   readonly version: string;
-  /** Whether the response names a version, as those of a bucket with versioning do. */
+  /** Whether the response names a version, as the responses of a bucket with versioning do. */
   readonly isVersioned: boolean;
 }
 

@@ -95,7 +95,7 @@ test('two nodes that close logs at the same time agree on one chain, and the oth
   for (const token of [...tokens, joinTokens(tokens[0], decodeToken(tokens[1]))]) {
     assert.deepEqual(read(stores[0], decodeToken(token), 5).bodies, []);
   }
-  // The next closing of either node covers its earlier one, because combined tokens keep only the later one.
+  // The next closing of either node covers its earlier closing, because combined tokens keep only the later closing.
   for (const [{ log }, own] of [
     [a, gone.slice(0, 5)],
     [b, gone.slice(2)],

@@ -50,7 +50,7 @@ export class ClosedLogs {
     this.#flushedSize = flushedSize;
   }
 
-  /** The closing that vectors name now: the last one of the longest chain. */
+  /** The closing that vectors name now: the last closing of the longest chain. */
   get newest(): NewestClosing | undefined {
     return this.#newest;
   }

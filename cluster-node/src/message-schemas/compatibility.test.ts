@@ -145,7 +145,7 @@ const { value } = fc.letrec((tie) => ({
     fc.dictionary(fc.constantFrom('a', 'b', 'ab', 'c'), tie('value'), { maxKeys: 3 }),
   ),
 }));
-/** A schema, and one that differs from it in one keyword. */
+/** A schema, and a schema that differs from it in one keyword. */
 const pair = fc
   .tuple(schema, schema)
   .chain(([a, b]) => fc.constantFrom([a, b], [{ allOf: [a, b] }, a], [a, { anyOf: [a, b] }], [{ ...b, ...a }, a]));

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { z } from 'zod';
 import { compile, warningsOf } from './compiler.ts';
 
-/** Returns the pointer and reason for each value; undefined for those that match. */
+/** Returns the pointer and reason for each value; undefined for values that match. */
 function checked(schema, ...values) {
   const validate = compile(schema);
   return values.map((value) => {
@@ -158,7 +158,7 @@ test('no pattern takes more than linear time', () => {
 });
 
 test('checks that take too many steps end', () => {
-  // Each definition applies the next one twice: 2^40 steps for any value.
+  // Each definition applies the next definition twice: 2^40 steps for any value.
   const $defs = Object.fromEntries(
     Array.from({ length: 40 }, (_, i) => [`d${i}`, { allOf: [1, 2].map(() => ({ $ref: `#/$defs/d${i + 1}` })) }]),
   );

@@ -171,7 +171,7 @@ test('an unsigned segment that is corrupted does not prevent the start', async (
 test('wiping the files leaves nothing of the unsigned segment', async (t) => {
   const { directory } = await crashed(t);
   const store = await openNodeStore(directory);
-  // Keys between those of the journal and the unsigned segment, so that transfers do not change its page.
+  // Keys between the keys of the journal and the unsigned segment, so that transfers do not change its page.
   await store.log.maintain((batch) => {
     for (let i = 0; i < 200; i++) batch.put('meta', Buffer.from(`t${i}`), new Uint8Array(100));
   });

@@ -359,7 +359,7 @@ describe('erased messages', () => {
 describe("an end user's erasure", () => {
   const ada = { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {} };
   const version = (body: string, key = '~ada~k') => ({ messages: [{ topic: 'a', key, body }] });
-  /** Keeps a node from erasing versions in the background, which leaves them to the other one. */
+  /** Keeps a node from erasing versions in the background, which leaves them to the other node. */
   const spare = ({ node }) => Object.assign(node.log.erasedVersions, { onDue() {} });
   const bodiesAt = ({ node }: Started) =>
     node.views

@@ -104,7 +104,7 @@ describe('a node store', () => {
     const directory = join(root, 'destroyed');
     await (await openNodeStore(directory)).close();
     const file = join(directory, 'db/data.mdb');
-    // The first two pages only point to the others.
+    // The first two pages only point to the other pages.
     writeFileSync(file, readFileSync(file).fill(0, 2 * 4_096));
     const { stdout, stderr, status } = spawnSync(process.execPath, ['--input-type=module', '-e', committer, directory]);
     assert.ok(`${stderr}`.includes(`grapevine fsck --rebuild ${directory}`), `${status} ${stdout} ${stderr}`);

@@ -83,7 +83,7 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
   if (next !== start) writeAgeCursor(slice.batch, maxAgeSeconds, origin, next);
 }
 
-/** Returns whether the segment needs no further attempt. */
+/** Returns whether the segment needs no other attempt. */
 function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array): boolean {
   try {
     const segment = decodeStoredSegment(place.origin, place.firstSeq, bytes);
@@ -117,7 +117,7 @@ function skipCorrupted(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, '
 }
 
 /**
- * Erases the expired entries of a segment, except those that have to stay for unsettled jobs. Returns these jobs.
+ * Erases the expired entries of a segment, except entries that have to stay for unsettled jobs. Returns these jobs.
  * Throws `DataCorruption`.
  */
 function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): UnfinishedMessage[] {

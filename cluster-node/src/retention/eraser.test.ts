@@ -78,7 +78,7 @@ test('a requested erasure takes effect when it is flushed, on reads, totals and 
   assert.deepEqual([views.topic('news')?.count, views.topic('rare')], [1, undefined]);
 });
 
-/** A retried publish that two nodes accepted, each in its own log. The first one hides the second. */
+/** A retried publish that two nodes accepted, each in its own log. The first copy hides the second. */
 function retriedPublish() {
   const [first, second] = [new OriginLog('a'), new OriginLog('b', startHlc + 50n)];
   const message = { body: 'secret 0', idempotencyKey: 'k' };

@@ -289,7 +289,7 @@ describe('retention and work queues', () => {
         isNeeded: (topic, { seq }) => topic === 'jobs' && open.has(seq),
         expire: async (messages) => {
           offered.push(messages.map(({ seq }) => seq));
-          // A worker still has the other one.
+          // A worker still has the other job.
           return open.delete(4);
         },
       };

@@ -64,7 +64,7 @@ export class Sweeper<Position> implements Task {
     while (this.#position !== undefined);
   }
 
-  /** Runs one transaction. Returns the pause before the next one, in milliseconds. */
+  /** Runs one transaction. Returns the pause before the next transaction, in milliseconds. */
   async step(): Promise<number> {
     const { store, hash, work, clock, onCorruption } = this.#parts;
     if (this.#position === undefined) this.#inVainMs = 0;

@@ -12,7 +12,7 @@ const { segment, entries, leafHashes } = new OriginLog('a').segment([
   { erased: true },
   { body: 'stays' },
 ]);
-/** Databases return Buffers, whose `slice` and `fill` differ from those of other arrays. */
+/** Databases return Buffers, whose `slice` and `fill` differ from the methods of other arrays. */
 const fromDisk = (bytes) => decodeSegment(Buffer.from(bytes));
 const archivedFirst = () => {
   const stored = fromDisk(segment.bytes);

@@ -28,7 +28,7 @@ export class MemoryKeyValue implements RawDatabase {
     const pairs = this.#pairs(table);
     const inside = pairs.slice(lowerBound(pairs, from), lowerBound(pairs, to));
     for (const pair of reverse ? inside.reverse() : inside) {
-      // A corrupted key can lie among those of another range.
+      // A corrupted key can lie among the keys of another range.
       if (compareBytes(pair[0], from) >= 0 && compareBytes(pair[0], to) < 0) yield pair;
     }
   }
@@ -93,13 +93,13 @@ export class MemoryKeyValue implements RawDatabase {
     this.#held = true;
   }
 
-  /** Flushes all waiting writes in order, and later ones immediately. */
+  /** Flushes all waiting writes in order, and later writes immediately. */
   release(): void {
     this.#held = false;
     this.#flush();
   }
 
-  /** Fails all waiting writes, like a full disk. Does not affect later ones. */
+  /** Fails all waiting writes, like a full disk. Does not affect later writes. */
   fail(reason: Error): void {
     const pending = this.#pending;
     this.#pending = [];

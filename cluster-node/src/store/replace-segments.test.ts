@@ -13,7 +13,7 @@ import { everything, seqKey } from './keys.ts';
 import { replaceSegments } from './replace-segments.ts';
 import { entryIn, segmentFrom } from './stored-log.ts';
 
-/** A log of four segments with two entries each. Those of the second and the fourth are erased. */
+/** A log of four segments with two entries each. The entries of the second and the fourth segment are erased. */
 async function openLog() {
   const { log } = await MemoryLogStore.open(hash);
   const origin = new OriginLog('a');

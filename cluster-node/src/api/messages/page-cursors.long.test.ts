@@ -129,7 +129,7 @@ class Reader {
     return taken.length < page.items.length || page.hasNext;
   }
 
-  /** A node counts the messages that this reader has not read, and those that another node lacks. */
+  /** A node counts the messages that this reader has not read, and the messages that another node is missing. */
   #checkCounts(views: Views): void {
     const { random, nodes } = this.#world;
     const idsAt = (node: Views) =>

@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test';
 import { CommitWaiters } from '../../node/commit-waiters.ts';
 
-/** Returns those that begin to listen for the commits of a node from now on, until they stop. */
+/** Returns the listeners that begin to listen for the commits of a node from now on, until they stop. */
 export function commitListeners(t: TestContext): ReadonlySet<unknown> {
   const listeners = new Set<unknown>();
   const { onCommit } = CommitWaiters.prototype;

@@ -102,7 +102,7 @@ test('a check finds the object of an erased large message, unless the node is go
   await node.erase(0);
   await node.expire(1);
   assert.deepEqual(await check(), ['0']);
-  // The note of the expired one stays until the pass after that of the request.
+  // The note of the expired message stays until the pass that follows the pass for the request.
   for (const _ of range(0, 2)) await node.run(5_000);
   assert.deepEqual(await check(), []);
   for (const [name, object] of backup) archive.objects.set(name, object);

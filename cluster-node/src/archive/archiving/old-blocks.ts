@@ -15,7 +15,7 @@ const sliceSegments = 512;
 export interface OldBlock {
   readonly origin: string;
   readonly start: number;
-  /** Clock value of its first entry with a body, or of an earlier one. */
+  /** Clock value of its first entry with a body, or of an earlier entry. */
   readonly hlc: bigint;
 }
 
@@ -54,7 +54,7 @@ export class OldBlocks {
     return oldest;
   }
 
-  /** Marks a block as handled, and searches for the next one of the same log. */
+  /** Marks a block as handled, and searches for the next block of the same log. */
   async take({ origin, start }: OldBlock): Promise<void> {
     this.#found.delete(origin);
     this.#next.set(origin, start + blockEntries);

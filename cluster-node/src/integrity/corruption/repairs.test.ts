@@ -43,7 +43,7 @@ describe('a repair that an operator requests', () => {
   it('repairs quarantined and newly found corruption, and reports on each log', async () => {
     const sound = contents(store, ['segments', 'tiles']);
     await corrupt(3);
-    // No peer can return the first one, so it is still in quarantine when the next repair begins.
+    // No peer can return the first segment, so it is still in quarantine when the next repair begins.
     const [before] = originsOf(await repair(createRepairs(store.log)), alice);
     assert.deepEqual([before?.state, before?.damaged, before?.mended], ['damaged', 1, 0]);
     assert.deepEqual(before?.left, [

@@ -101,7 +101,7 @@ describe('the scrub', () => {
     const pausesWith = async (commits: () => number): Promise<number> => {
       let pausedMs = 0;
       const setTimer = (run, ms) => {
-        // Further passes may follow before the test notices.
+        // More passes may follow before the test notices.
         if ((scrubber?.counts.passes ?? 0) < 2) pausedMs += ms;
         return systemClock.setTimer(run, 0);
       };

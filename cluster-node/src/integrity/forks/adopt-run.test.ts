@@ -237,7 +237,7 @@ describe('adopting the other branch of a forked log', () => {
     let changes = 0;
     const crashing = <Result>(change: Maintenance<Result>): Promise<Result> => {
       changes += 1;
-      // The first change waits for pending commits; the second one cuts.
+      // The first change waits for pending commits; the second change cuts.
       if (changes > 2) throw new Error('The process crashes.');
       return store.log.maintain(change);
     };

@@ -59,7 +59,7 @@ export class SetAside {
     return new SetAside(directory, name, fork, [segments, messages]);
   }
 
-  /** Adds the next segment. Lists its entries from the fork on, except those that retention has erased. */
+  /** Adds the next segment. Lists its entries from the fork on, except entries that retention has erased. */
   async add({ segment, entries, leafHashes }: FoundSegment): Promise<void> {
     const lines = entries.flatMap((entry, i) => {
       if (entry?.body === undefined || entry.seq < this.#fork.seq) return [];

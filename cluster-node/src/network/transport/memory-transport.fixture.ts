@@ -3,7 +3,7 @@ import { maxDatagramBytes } from '../wire/limits.ts';
 import type { Address } from '../wire/messages.ts';
 import type { DatagramListener, Transport } from './transport.ts';
 
-/** Further datagrams are lost, like those that a UDP receiver does not read in time. */
+/** Additional datagrams are lost, like datagrams that a UDP receiver does not read in time. */
 const maxInFlight = 4_096;
 const firstFreePort = 49_152;
 

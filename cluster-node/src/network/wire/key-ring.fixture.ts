@@ -1,6 +1,6 @@
 import { clusterKey, type KeyRing } from './key-ring.ts';
 
-/** A ring of keys with 32 random bytes each. The first one seals. */
+/** A ring of keys with 32 random bytes each. The first key seals. */
 export function keyRingOf(secrets: readonly Uint8Array[]): KeyRing {
   const opening = secrets.map(clusterKey);
   const [sealing] = opening;

@@ -27,7 +27,7 @@ export interface SimMessage {
   readonly repetition?: Repetition;
   readonly onlyGroup?: string;
   readonly keepsResult?: boolean;
-  /** Messages with the same one are copies of one publish. */
+  /** Messages with the same idempotency key are copies of one publish. */
   readonly idempotencyKey?: string;
 }
 
@@ -73,7 +73,7 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     return new Map(Array.from(this.#logs, ([origin, { length }]) => [origin, length]));
   }
 
-  /** Appends entries that continue the log. Those that are there already are ignored. */
+  /** Appends entries that continue the log. Entries that are there already are ignored. */
   append(origin: string, firstSeq: number, entries: readonly SimEntry[]): void {
     const log = this.#logs.get(origin) ?? [];
     this.#logs.set(origin, log);
@@ -114,7 +114,7 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     return entries;
   }
 
-  /** The visible messages of a key in topic order: of those with one idempotency key, only the first. */
+  /** The visible messages of a key in topic order: of the messages with one idempotency key, only the first. */
   history(topic: string, key: string): WholeEntry[] {
     const hidden = new Set(this.erasures);
     return this.entries()

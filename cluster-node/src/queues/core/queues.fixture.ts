@@ -15,7 +15,7 @@ export class SingleNode {
   readonly deadLetters: DeadLetter[] = [];
   /** How many of the next writes the disk refuses. */
   refusals = 0;
-  /** Kinds of writes for which the disk has no room. */
+  /** Kinds of writes for which the disk has no free space. */
   noRoomFor: readonly WriteKind[] = [];
   now: Now = { monotonicMs: 1_000, wallMs: 1_700_000_000_000 };
   #clock = 0n;
@@ -25,7 +25,7 @@ export class SingleNode {
   #ticket = 0;
   #responses = new Map<number, QueueEffect>();
 
-  /** With further `voters`, the test has to respond for them. */
+  /** With additional `voters`, the test has to respond for them. */
   constructor(checkpointEvery = 1_000, voters = ['node-1']) {
     this.#checkpointEvery = checkpointEvery;
     this.#voters = voters;

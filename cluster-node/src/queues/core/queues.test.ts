@@ -657,7 +657,7 @@ describe('an ordered work queue', () => {
 
     it('is released with the rest of that time', () => {
       const { node, last, outbid } = withOtherNode();
-      /** The other node claims the slot and dies, so that this one takes it back. */
+      /** The other node claims the slot and dies, so that this node takes it back. */
       const releasedAfter = (ms) => {
         node.wait(ms);
         outbid();

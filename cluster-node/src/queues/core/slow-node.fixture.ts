@@ -12,7 +12,7 @@ export interface SlowNodeListener {
   responded(response: Response): void;
 }
 
-/** More writes at one moment mean that the queues repeat one without a pause. */
+/** More writes at one moment mean that the queues repeat a write without a pause. */
 const maxWritesAtOnce = 5_000;
 
 /** A single node whose writes take time to reach the disk and then the voters, or fail. They keep their order. */

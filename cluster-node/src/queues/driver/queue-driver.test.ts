@@ -180,7 +180,7 @@ test('a failed attempt and its dead letter count once, however often the disk re
   assert.deepEqual(await countsAfterWrite(), [1, 1]);
 });
 
-/** The driver of one of three voters. Publishers wait for copies of the first 1,500 entries of its log. */
+/** The driver of one of three voters. Publishers wait for replicas of the first 1,500 entries of its log. */
 async function driverWithAwaitedJobs(t) {
   const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
   const other = { held: 1_000 };

@@ -6,7 +6,7 @@ import { Voters } from './voters.ts';
 
 const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
 
-/** The voters as `node-1` sees them. The other one responds with `response`. */
+/** The voters as `node-1` sees them. The other voter responds with `response`. */
 function votersWith(response, names = ['node-1', 'node-2'], rank = 'fit') {
   const other = { member: record(2), questions: 0 };
   let timeMs = 0;

@@ -84,7 +84,7 @@ export class HashOnlySearch {
     return [...open];
   }
 
-  /** Fetches the entries `seqs`, which ascend, from a member. Returns the entries that need no further attempt. */
+  /** Fetches the entries `seqs`, which ascend, from a member. Returns the entries that need no other attempt. */
   async #fetch(name: string, origin: string, seqs: readonly number[], openCases: OpenCases): Promise<number[]> {
     const { store, onFetched } = this.#parts;
     const done: number[] = [];

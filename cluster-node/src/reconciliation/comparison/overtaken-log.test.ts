@@ -46,7 +46,7 @@ test('what a node has stored before it knew that it was overtaken leaves the arc
   assert.equal(prunedRangeAt(log.flushed, own.id, 256).head.size, own.size);
   await run(60_000).catch(() => undefined);
   archive.isDown = false;
-  // The pass that has failed ends, and the next one repeats what it has left.
+  // The pass that has failed ends, and the next pass repeats what it has left.
   for (let pass = 0; pass < 2; pass++) await run(60_000);
   assert.deepEqual(texts(), ['kept']);
   const { requests } = archive;

@@ -92,7 +92,7 @@ function fateOf(parts: FillParts, batch: Batch, { entry, copy, own }: Offer): ke
 /** Whether this node would keep the entry. Rules by size and by key are left to the next pass of retention. */
 function isKept({ rules, erasures, clock }: FillParts, entry: LocalEntry, id: Uint8Array, segment: Segment): boolean {
   if (erasures.isRequested(toHex(id))) return false;
-  // A result is erased with its job. No rule erases other records of the nodes.
+  // A result is erased with its job. No rule erases other internal records.
   if (isInternalTopic(entry.topic)) return entry.topic === resultsTopic && !erasures.isRequested(entry.key ?? '');
   return !hasExpired(entry, segment, { rules, nowMs: clock.wallMs() });
 }

@@ -1,9 +1,12 @@
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 
-/** Clocks that differ by more count as wrong, in milliseconds. Servers then reject each other's requests. */
+/**
+ * Clocks that differ by more than this many milliseconds are treated as wrong. Servers then reject each other's
+ * requests.
+ */
 export const maxDifferenceMs = 30_000;
 
-/** A clock that differs from those of most members. */
+/** A clock that differs from the clocks of most members. */
 export interface WrongClock {
   readonly node: string;
   /** Negative if the clock is behind. */
@@ -60,7 +63,7 @@ export class AgreedClock implements Clock {
     return this.#sorted.some((offsetMs) => Math.abs(offsetMs - ownOffsetMs) <= maxDifferenceMs);
   }
 
-  /** Whether this clock, this machine's and those of most members show about the same time. */
+  /** Whether the agreed clock, the local clock and the clocks of most members show about the same time. */
   get isInStep(): boolean {
     const ownMs = this.#own.wallMs();
     return ownMs - this.wallMs() <= maxDifferenceMs && this.usualMs() - ownMs <= maxDifferenceMs;
@@ -78,7 +81,7 @@ export class AgreedClock implements Clock {
     return offsetMs === undefined ? undefined : this.#own.wallMs() - this.monotonicMs() - offsetMs;
   }
 
-  /** Forgets the times of all members except those in `names`. */
+  /** Forgets the times of all members except the members in `names`. */
   keepOnly(names: ReadonlySet<string>): void {
     for (const name of this.#offsets.keys()) if (!names.has(name)) this.#offsets.delete(name);
     this.#sort();

@@ -42,7 +42,7 @@ async function run(nodes, options) {
   }
 }
 
-/** Returns the names of the nodes whose clocks count as wrong after status polls and datagrams. */
+/** Returns the names of the nodes whose clocks are treated as wrong after status polls and datagrams. */
 async function wrongAmong(nodes) {
   for (const node of nodes) await node.pollStatuses();
   for (const node of nodes) for (const other of nodes) if (other !== node) node.hear(other);

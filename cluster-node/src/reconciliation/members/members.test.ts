@@ -35,7 +35,9 @@ test('hash-only entries are checked when the time goes back, even if a member is
   assert.equal(unconfirmedEntries.hasNew(log.flushed), true);
 });
 
-/** Starts a node whose roster has one other member. That gossips while `gossips` is set, and responds by `peer`. */
+/**
+ * Starts a node whose roster has one other member. That member gossips while `gossips` is set, and responds by `peer`.
+ */
 async function startOneOfTwo(log) {
   const clock = new ManualClock();
   const [self, member] = ['self', 'other'].map((name) => ({ name, origin: new OriginLog(name).id }));

@@ -4,7 +4,9 @@ import { OwnClock } from './own-clock.ts';
 
 const hour = 3_600_000;
 
-/** Each step is a comparison with the other members, or `jump`. Returns by how much the clock then counts as wrong. */
+/**
+ * Each step is a comparison with the other members, or `jump`. Returns by how much the clock then is found to be wrong.
+ */
 function wrongAfter(...steps) {
   let wallMs = 0;
   const clock = new OwnClock({ wallMs: () => wallMs, monotonicMs: () => 0 });

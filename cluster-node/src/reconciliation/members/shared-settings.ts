@@ -81,8 +81,8 @@ export class SharedSettings {
   }
 
   /**
-   * Whether all members respond, and this node's settings are still the shared ones. In a tie, as between two nodes,
-   * this is true on the side whose settings have not changed.
+   * Whether all members respond, and this node's settings are still the shared settings. In a tie, as between two
+   * nodes, this is true on the side whose settings have not changed.
    */
   get prevail(): boolean {
     return this.mayErase && this.#statuses.every(({ otherSettings }) => otherSettings !== undefined);

@@ -51,7 +51,7 @@ it('compares vectors that name closed logs together as if they named each log', 
   const theirs = new FlushedLog(nodeTreeHash, log.heads(), log.closedLogs);
   const theirVector = Array.from(theirs.summary(), ([origin, size]) => ({ origin, size }));
   assert.equal(theirVector.length, 2);
-  // This node also has what a returned node and a new one have written since.
+  // This node also has what a returned node and a new node have written since.
   await log.commit([returned.segment([{}]), other.segment([{}, {}, {}])]);
   const ours = new FlushedLog(nodeTreeHash, log.heads(), log.closedLogs);
   const compared = ours.compareWith(theirVector, [watched.id]);

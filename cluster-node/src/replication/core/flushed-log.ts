@@ -78,7 +78,7 @@ export class FlushedLog {
 
   /**
    * Prepares the comparison with a peer's vector. This node must know the closings in that vector. If both nodes name
-   * the same closing, the result leaves out the closed logs that neither lists separately, except those in `needed`.
+   * the same closing, the result leaves out the closed logs that neither lists separately, except the logs in `needed`.
    */
   compareWith(vector: readonly OriginSize[], needed: Iterable<string>): Comparison {
     const closings = vector.filter(({ origin }) => isClosing(origin));

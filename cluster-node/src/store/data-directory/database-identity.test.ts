@@ -23,7 +23,7 @@ const looksCopied = (path) => [
   hasLostVotes(diskDirectory(path), false),
 ];
 
-/** Writes to the database until its time of change is a later one, which takes a tick of the file system's clock. */
+/** Writes to the database until its time of change is later, which takes a tick of the file system's clock. */
 function write(path) {
   const changedNs = () => statSync(fileOf(path), { bigint: true }).ctimeNs;
   const before = changedNs();

@@ -28,7 +28,7 @@ test('an inverted index finds the same as its runs, also with shared hashes and 
     if (seed % 4 > 0) {
       const chunks = [...batch.range('runs', everything)];
       const [key, chunk] = chunks[random.below(chunks.length)];
-      // Byte 0 of a record decides its order, byte 7 only its hash, and byte 15 its place.
+      // Byte 0 of a record decides its order, byte 7 only its hash, and byte 15 its position.
       const at = 16 * random.below(chunk.length / 16) + [0, 7, 15][(seed % 4) - 1];
       batch.put('runs', key, chunk.with(at, chunk[at] ^ 0x80));
     }

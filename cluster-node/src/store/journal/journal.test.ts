@@ -193,7 +193,7 @@ describe('journal', () => {
 
   test('reports any flipped bit in an acknowledged record', async () => {
     const { file, salt } = await powerFailure();
-    // The second record, which the third one confirms.
+    // The second record, which the third record confirms.
     const [start, length] = [2 * blockBytes, 9_000];
     for (let bit = 8 * start; bit < 8 * (start + recordHeaderBytes + length); bit += bit % 5 === 0 ? 3 : 11) {
       const [at, mask] = [Math.floor(bit / 8), 1 << (bit % 8)];

@@ -20,8 +20,7 @@ import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 const root = mkdtempSync(join(tmpdir(), 'grapevine-journaled-'));
 const opened: JournaledKeyValue[] = [];
 after(() => {
-  // Close the stores that a simulated crash left open. Otherwise they would retry for ever after losing their
-  // directory.
+  // Close the stores that a simulated crash left open. Otherwise they would retry forever after losing their directory.
   void Promise.allSettled(opened.map((store) => store.close()));
   rmSync(root, { recursive: true });
 });
@@ -345,7 +344,7 @@ function isCorruption(error: unknown): boolean {
   return error instanceof GrapevineError && error.code === 'DATA_DAMAGED';
 }
 
-/** Makes two acknowledged writes, and then fails the transfer of the first one to the database. */
+/** Makes two acknowledged writes, and then fails the transfer of the first write to the database. */
 async function failOnce(database: MemoryKeyValue, store: JournaledKeyValue): Promise<void> {
   database.hold();
   await store.write([put(1, 1)]);

@@ -101,7 +101,7 @@ test('deleting segments changes no other, and leaves no copy of a text that a wi
   const isText = (seq) => seq % 50 === 0;
   const textOf = (seq) => Buffer.alloc(500, `text ${seq};`);
   await database.write(changes(seqs, (seq) => (isText(seq) ? textOf(seq) : Buffer.alloc(200))));
-  // The same transaction needs new pages elsewhere, and gets those that the deletions have emptied.
+  // The same transaction needs new pages elsewhere, and gets the pages that the deletions have emptied.
   const later = upTo(1_500).map((i) => 5_000 + i);
   const appended = changes(later, () => Buffer.alloc(2_200));
   const deleted = seqs.filter((seq) => !isText(seq)).reverse();

@@ -16,7 +16,7 @@ import type { Change, KeyRange, Table, TableKey } from '../key-value.ts';
 import { allFillers, firstKey, lastKey, successor } from '../keys.ts';
 
 export interface PageCounts {
-  /** Pages up to the last one in use. */
+  /** Pages up to the last page in use. */
   readonly all: number;
   /** The pages among `all` that contain no data. */
   readonly free: number;

@@ -23,7 +23,7 @@ function openStore(directory) {
   return JournaledKeyValue.open(LmdbKeyValue.open(join(directory, 'db'), { readOnly: false }), directory);
 }
 
-/** Returns which of `texts` are in any file of `folder`. */
+/** Returns which of `texts` are in any file of `directory`. */
 function textsIn(directory, texts) {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   const all = Buffer.concat(files.map(({ parentPath, name }) => readFileSync(join(parentPath, name))));
@@ -49,7 +49,7 @@ class Segments {
     }
   }
 
-  /** Replaces about one in `of` segments. Returns those as they were. */
+  /** Replaces about one in `of` segments. Returns these segments as they were. */
   async erase(store, of) {
     const erased = this.stored.filter(() => this.#random.below(of) === 0);
     await store.write(erased.map(({ table, key }) => ({ table, key, value: Buffer.alloc(150, 1) })));

@@ -215,7 +215,7 @@ test('what an earlier release has written past the journal of a full disk is not
   for (const [i, database] of [new ParityDatabase(raw), raw].entries()) {
     const store = await JournaledKeyValue.open(database, directory.path);
     await store.write([{ table, key: keyOf(0), value: Uint8Array.of(i) }]);
-    // The earlier release always stops as if the disk had room.
+    // The earlier release always stops as if the disk had free space.
     if (database === raw) raw.spareBytes = Number.POSITIVE_INFINITY;
     await store.close();
   }

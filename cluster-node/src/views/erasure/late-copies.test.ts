@@ -172,7 +172,10 @@ test('an erasure that is written again after a fork spares a message that has us
   assert.deepEqual(bodiesIn(store), ['new']);
 });
 
-/** Writes the erasures of a store's node to the log `own`, and notes how they count for the disk's reserve. */
+/**
+ * Writes the erasures of a store's node to the log `own`, and records as which kind they are charged to the disk's
+ * reserve.
+ */
 function writerOf({ log }, own, agreedClock = systemClock) {
   const kinds = [];
   const publisher = {

@@ -22,7 +22,7 @@ const hlcOf = (seq) => startHlc + BigInt(10 * seq);
 /** The lowest byte of a head's size, and the three lowest of its clock value, as offsets in a segment. */
 const offsets = [30, 68, 69, 70];
 
-/** One segment for each message, except that a pruned range replaces the first two erased ones. */
+/** One segment for each message, except that a pruned range replaces the first two erased messages. */
 async function soundDisk() {
   const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
   await log.commit(messages.map((message, seq) => origin.segment([message], hlcOf(seq))));
@@ -34,7 +34,7 @@ async function soundDisk() {
   return disk;
 }
 
-/** Yields each way to continue reading, from each place in the log. */
+/** Yields each way to continue reading, from each position in the log. */
 function* reads() {
   const seqsOf = ({ items }) => items.map(({ entry }) => entry.seq);
   const end = { hlc: hlcOf(messages.length), origin: origin.id, seq: messages.length };

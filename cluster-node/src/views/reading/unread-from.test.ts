@@ -26,7 +26,7 @@ test('finds the first unread entry of a log that was inactive, whatever its leng
   for (let i = 0; i < 50; i++) await log.commit([silent.segment([{}, {}], startHlc + 500_000n + BigInt(10 * i))]);
   // One tick before the first new entry.
   assert.equal(startAfter(), 499_999n);
-  // Inside a segment, between two segments, and before the first one.
+  // Inside a segment, between two segments, and before the first segment.
   for (const [known, from] of [
     [11n, 11n],
     [12n, 19n],

@@ -12,7 +12,7 @@ const maxAwaitedPeriodMs = 60_000;
 interface Window {
   /** Monotonic time of each delivery, oldest first. */
   times: number[];
-  /** The index in `times` of the oldest delivery that still counts for the limit. */
+  /** The index in `times` of the oldest delivery that still counts towards the limit. */
   first: number;
 }
 

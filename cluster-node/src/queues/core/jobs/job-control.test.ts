@@ -5,7 +5,7 @@ import { SingleNode } from '../queues.fixture.ts';
 const group = 'jobs';
 const postponed = { kind: 'retry', reason: 'closed', delayMs: 60_000, isPostponed: true };
 
-/** Publishes messages, and returns their places. */
+/** Publishes messages, and returns their positions. */
 function publish(node, ...messages) {
   const first = node.disk.size('a');
   node.publish(...messages);

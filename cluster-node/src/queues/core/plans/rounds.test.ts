@@ -1,4 +1,6 @@
-/** What the simulation in `test/sim/queues/conditions/` does not reach: disks without room, limits, and odd times. */
+/**
+ * What the simulation in `test/sim/queues/conditions/` does not reach: disks without free space, limits, and odd times.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HybridClock, hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
@@ -178,7 +180,7 @@ test('a late renewal is repeated without the plan while that is valid, with at m
 test('new messages without room hold up neither the response to a stored one, nor its retry', () => {
   const stored = new Map();
   const node = owner({ first: (_author, idempotencyKey) => stored.get(idempotencyKey) });
-  /** Completes all writes but those of new messages. Returns the responses. */
+  /** Completes all writes but the writes of new messages. Returns the responses. */
   const withFullDisk = (effects) =>
     effects.flatMap((effect) => {
       if (effect.type !== 'append') return `${effect.ticket} ${effect.why ?? effect.verdict.kind}`;

@@ -110,7 +110,7 @@ export class Rounds {
   }
 
   serve(request: ConditionalPublish, now: Now): void {
-    // A request needs twice its size to be free. Large requests are then refused while small ones still fit.
+    // A request needs twice its size to be free. Large requests are then refused while small requests still fit.
     if (this.#waitingBytes + 2 * bytesOf(request) > maxWaitingBytes) {
       this.#ports.effects.refuse(request.ticket, 'too-many');
       return;

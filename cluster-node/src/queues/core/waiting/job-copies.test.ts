@@ -206,7 +206,7 @@ test('the record of finished jobs leaves out the hidden copies of each log, and 
   ]);
 });
 
-/** A worker has the later copy of a job, at `b` 0. `receiveFirst` brings the first one while another worker waits. */
+/** A worker has the later copy of a job, at `b` 0. `receiveFirst` brings the first copy while another worker waits. */
 function nodeWithLaterCopyLeased() {
   const node = new SingleNode();
   node.receive('b', [copy(2n, { idempotencyKey: 'k' })]);

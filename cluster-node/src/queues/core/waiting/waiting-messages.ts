@@ -202,7 +202,7 @@ export class WaitingMessages {
     }
   }
 
-  /** Schedules messages that were just read, and settles those that no worker will get. */
+  /** Schedules messages that were just read, and settles the messages that no worker will get. */
   #admit(loaded: readonly Message[], now: Now): void {
     const unwanted = loaded.filter((message) => this.#needsNoWorker(message));
     for (const message of loaded) if (!this.#needsNoWorker(message)) this.#schedule(message, now);

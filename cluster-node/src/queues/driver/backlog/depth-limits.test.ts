@@ -48,7 +48,7 @@ test('counts what was stored before, what other nodes accept, and what this one 
   await node.store(4);
   assert.deepEqual((await node.admit(3)).refused, [1, 2]);
   assert.equal(node.limits.refused, 2);
-  // The write has failed. The refused request has taken no room either.
+  // The write has failed. The refused request has taken no capacity either.
   writing.end();
   assert.equal((await node.admit(3)).refused, undefined);
 });

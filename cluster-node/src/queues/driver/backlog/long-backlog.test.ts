@@ -9,7 +9,7 @@ import { Backlog } from '../../core/waiting/backlog.ts';
 import { MessagePositions } from '../reading/message-positions.ts';
 import { RecentMessages } from '../reading/recent-messages.ts';
 
-/** A group with 12,000 usual messages, and an urgent one after them. */
+/** A group with 12,000 usual messages, and an urgent message after them. */
 async function longBacklog() {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');

@@ -12,7 +12,7 @@ test('either id of a job that a retry has stored twice has the stacks of both co
   const logs = [new OriginLog('a'), new OriginLog('b', startHlc + 10_000n)];
   await log.commit(logs.map((origin) => origin.segment([{ topic: 'jobs', idempotencyKey: 'order-1' }])));
   const [first, second] = logs.map(({ id }) => log.views.entry(id, 0).id);
-  // The second copy ran once before the first one arrived.
+  // The second copy ran once before the first copy arrived.
   for (const [i, key] of [second, first, first].entries()) {
     const stack = { group: 'jobs', token: { epoch: 1, counter: i }, attempt: 1, worker: 'w', stack: `stack ${i}` };
     const writer = new OriginLog(`owner ${i}`, startHlc + BigInt(i + 1) * 1_000_000n);

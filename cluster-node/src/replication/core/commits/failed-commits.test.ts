@@ -46,7 +46,7 @@ function failReads(t: TestContext, { store }: TestReplica, error: Error): void {
 
 const closed = new GrapevineError('UNAVAILABLE', 'The database is closed.');
 
-/** Starts a node whose second commit has failed while the first one still waits for the disk. */
+/** Starts a node whose second commit has failed while the first commit still waits for the disk. */
 async function startWithOvertakenCommit(t: TestContext) {
   const started = await start();
   started.node.store.disk.hold();

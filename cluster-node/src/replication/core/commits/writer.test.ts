@@ -54,7 +54,7 @@ describe('the writer', () => {
     const at = (afterMs) => packHlc(wallMs + afterMs, 0);
     const windows = [
       undefined,
-      // The floor of the next one moves the clock past this ceiling.
+      // The floor of the next write moves the clock past this ceiling.
       { floor: 0n, ceiling: at(1_000) },
       { floor: at(2_000), ceiling: at(3_000) },
       // The clock does not follow that far.

@@ -75,7 +75,7 @@ describe('a puller whose peer has a corrupted copy', () => {
       assert.equal(answer(pieces).refused.length, 1);
       assert.equal(puller.finish(1)?.isFruitless, true);
     }
-    // Another peer has to send only the first one, because the second one is already waiting.
+    // Another peer has to send only the first segment, because the second segment is already waiting.
     assert.equal(answer([{ kind: 'segment', bytes: first }]).segments.length, 2);
     assert.equal(puller.finish(1)?.isFruitless, false);
   });
@@ -101,7 +101,7 @@ describe('a puller whose peer sends very slowly', () => {
     puller = new Puller(tipsOver(), new SeededRandom(1));
   });
 
-  /** Sends empty datagrams, each before the timeout for the next one. */
+  /** Sends empty datagrams, each before the timeout for the next datagram. */
   function drip(untilMs: number): void {
     const { requestId } = puller.begin(peer, true, 0);
     for (let index = 0; index * 30 < untilMs; index++) {

@@ -27,7 +27,7 @@ describe('a pusher', () => {
     const first = write(2, 0);
     assert.deepEqual(pusher.take(peer, 0, room, 0), [first]);
     assert.deepEqual(pusher.take(peer, 0, room, 1), []);
-    // The peer has not acknowledged the first one yet.
+    // The peer has not acknowledged the first segment yet.
     const [second, third] = [write(1, 2), write(1, 3)];
     assert.deepEqual(pusher.take(peer, 0, room, 4), [second, third]);
     assert.deepEqual(pusher.take(peer, 4, room, 5), []);

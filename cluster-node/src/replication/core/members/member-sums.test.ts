@@ -6,7 +6,7 @@ import { everyOrigin, type MemberDigest } from '../../../network/wire/messages.t
 import { record } from './member.fixture.ts';
 import { differingMembers, memberSums } from './member-sums.ts';
 
-/** Returns a record with an origin that is distributed like real ones. */
+/** Returns a record with an origin that is distributed like real origins. */
 function members(count: number): MemberDigest[] {
   const random = new SeededRandom(count);
   return Array.from({ length: count }, (_, i) => record(i + 1, { origin: random.bytes(16).toHex() }));

@@ -10,7 +10,7 @@ export const membershipOptions: MembershipOptions = {
   forgetAfterMs: 60_000,
 };
 
-/** The origin of a node that passes on records of others. */
+/** The origin of a node that passes on records of other nodes. */
 export const messenger = 'ee'.repeat(16);
 
 /** Returns the record of `node-<index>`, which started at millisecond 1,000. */

@@ -143,7 +143,7 @@ describe('a member that an operator tells the cluster to forget', () => {
     const [lost, ...others] = replicas;
     assert.ok(lost !== undefined);
     const { origin } = lost.signer;
-    // The others learn that there is an entry. It does not fit into a datagram, and the node stops before they can
+    // The other nodes learn that there is an entry. It does not fit into a datagram, and the node stops before they can
     // fetch it.
     await lost.publish(draft(2_000));
     network.stopped.add(lost);
