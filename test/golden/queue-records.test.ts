@@ -41,7 +41,7 @@ const records: Readonly<Record<string, QueueRecord>> = {
   retry: { kind: 'retry', group, replay: token, failures },
   hold: { kind: 'hold', group, replay: token, holds },
   checkpoint: { kind: 'checkpoint', group, replaces: new Map([[b, 8]]) },
-  replay: { kind: 'replay', group, token, places: settled },
+  replay: { kind: 'replay', group, token, positions: settled },
   change: { kind: 'change', group, token, hasEnded: true },
   accounted: { kind: 'accounted', claim },
   call: { kind: 'call', group, call: '0123456789abcdef', deliveries: [{ origin: a, seq: 7, token }] },

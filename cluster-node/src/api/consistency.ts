@@ -56,7 +56,7 @@ function notYet(service: ClusterNode, waitMs: number): GrapevineError {
  * Waits until this node has what the reader of a state has received from another node. Otherwise this node could
  * mistake an older message for the newest of its key, and the reader would keep the older message.
  */
-export async function awaitPlace(service: ClusterNode, since: Vector): Promise<void> {
+export async function awaitPosition(service: ClusterNode, since: Vector): Promise<void> {
   await service.waitFor(since, stateWaitMs);
 }
 
@@ -70,11 +70,11 @@ export async function awaitPlace(service: ClusterNode, since: Vector): Promise<v
  */
 export async function resumeVector(service: ClusterNode, token: string | undefined): Promise<Vector | undefined> {
   if (token === undefined) return undefined;
-  const place = decodeToken(token);
-  const closings = new Map([...place].filter(([origin]) => isClosing(origin)));
+  const vector = decodeToken(token);
+  const closings = new Map([...vector].filter(([origin]) => isClosing(origin)));
   if (closings.size > 0 && !(await service.waitFor(closings, stateWaitMs))) throw notYet(service, stateWaitMs);
   const isKnown = (origin: string): boolean => service.head(origin) !== undefined || isClosing(origin);
   const room = Math.max(0, limits.tokenOrigins - service.views.vector().size);
-  const unknown = [...place].filter(([origin]) => !isKnown(origin)).slice(0, room);
-  return new Map([...[...place].filter(([origin]) => isKnown(origin)), ...unknown]);
+  const unknown = [...vector].filter(([origin]) => !isKnown(origin)).slice(0, room);
+  return new Map([...[...vector].filter(([origin]) => isKnown(origin)), ...unknown]);
 }

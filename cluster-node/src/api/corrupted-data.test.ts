@@ -70,7 +70,7 @@ test('returns no proof and no root from a corrupted tree', async (t) => {
     assert.deepEqual([answer.status, codeOf(answer)], [503, 'QUARANTINED'], path);
   }
   assert.deepEqual(
-    suspected.map(({ place }) => place),
+    suspected.map(({ position }) => position),
     Array(paths.length).fill({ origin }),
   );
 });

@@ -8,7 +8,7 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { keyOwner } from '../../../test/fixtures/key-owner.ts';
 import { corrupted } from '../store/corruption.ts';
 import { everything, tileKey } from '../store/keys.ts';
-import { resultPlaces } from '../views/records/job-results.ts';
+import { resultPositions } from '../views/records/job-results.ts';
 
 async function flipId({ database }, { origin, id }) {
   const key = tileKey(origin, 0, 0);
@@ -31,7 +31,7 @@ test('the message does not count as missing, unlike an id that only begins like 
   assert.equal((await node.get(`/v1/messages/${id}`)).status, 503);
   assert.equal((await node.get(`/v1/messages?ids=${id}`)).status, 503);
   assert.equal((await node.post('/v1/erasures', { ids: [id] })).status, 503);
-  assert.deepEqual(suspect.mock.calls[0].arguments[0].place, { origin, seq });
+  assert.deepEqual(suspect.mock.calls[0].arguments[0].position, { origin, seq });
 });
 
 test('a hidden duplicate is erased with its message', async () => {
@@ -56,7 +56,7 @@ test('the result of a job is stored under its true id', async () => {
 
   await flipId(node, job);
   await node.post('/v1/queues/jobs/settle', { settlements: [{ receipt, outcome: 'done', result: '1' }] });
-  assert.equal([...resultPlaces(node.database, job.id)].length, 1);
+  assert.equal([...resultPositions(node.database, job.id)].length, 1);
 });
 
 test('an erasure that finds nothing in the index takes place after the repair', async () => {

@@ -10,7 +10,7 @@ type Field = 'consistency' | 'since' | 'after' | 'before';
  * The fields in which clients send their positions, besides `consistency`. Elsewhere, `after` is a name, and `since`
  * comes from a node.
  */
-const placeFields: Partial<Record<OperationName, readonly Field[]>> = {
+const positionFields: Partial<Record<OperationName, readonly Field[]>> = {
   readPage: ['after', 'before'],
   readState: ['after', 'before'],
   countMessages: ['after', 'since'],
@@ -36,15 +36,15 @@ export async function rejectOtherCells(
   operation: OperationName,
   request: Readonly<Record<string, unknown>>,
 ): Promise<void> {
-  for (const [field, text] of placesIn(operation, request)) {
+  for (const [field, text] of positionsIn(operation, request)) {
     if (typeof text !== 'string') continue;
     const isCursor = field === 'after' || field === 'before';
-    const place = isCursor ? vectorOfCursor(text) : decodeToken(text);
-    if (!isForeign(service, place)) continue;
-    await service.waitFor(place, newNodeMs);
-    if (!isForeign(service, place)) continue;
+    const vector = isCursor ? vectorOfCursor(text) : decodeToken(text);
+    if (!isForeign(service, vector)) continue;
+    await service.waitFor(vector, newNodeMs);
+    if (!isForeign(service, vector)) continue;
     const what = isCursor ? 'cursor' : 'consistency token';
-    if (mayLackLogs(service)) {
+    if (mayMissLogs(service)) {
       throw new GrapevineError('NOT_YET', `Node ${service.name} does not know the logs of this ${what} yet.`);
     }
     const message = `This ${what} is from another cell: it names no log that ${service.name} of the cell ${cell} knows.`;
@@ -52,8 +52,8 @@ export async function rejectOtherCells(
   }
 }
 
-function placesIn(operation: OperationName, request: Readonly<Record<string, unknown>>): [Field, unknown][] {
-  const fields: Field[] = ['consistency', ...(placeFields[operation] ?? [])];
+function positionsIn(operation: OperationName, request: Readonly<Record<string, unknown>>): [Field, unknown][] {
+  const fields: Field[] = ['consistency', ...(positionFields[operation] ?? [])];
   const positions = operation === 'readOverview' ? (request as RequestOf<'readOverview'>).positions : [];
   return [
     ...fields.map((field): [Field, unknown] => [field, request[field]]),
@@ -67,13 +67,13 @@ function vectorOfCursor(cursor: string): Vector {
 }
 
 /** For example, a node that has started with an empty directory is missing even the log of its own earlier origin. */
-function mayLackLogs(service: ClusterNode): boolean {
+function mayMissLogs(service: ClusterNode): boolean {
   const self = service.members().find(({ name }) => name === service.name);
   return service.unready() !== undefined || service.catchUp() !== null || self?.catchingUp === true;
 }
 
-function isForeign(service: ClusterNode, place: Vector): boolean {
-  const origins = [...place.keys()].filter((origin) => !isClosing(origin));
+function isForeign(service: ClusterNode, vector: Vector): boolean {
+  const origins = [...vector.keys()].filter((origin) => !isClosing(origin));
   if (origins.length === 0 || origins.some((origin) => service.head(origin) !== undefined)) return false;
-  return !service.members().some(({ origin }) => place.has(origin));
+  return !service.members().some(({ origin }) => vector.has(origin));
 }

@@ -25,8 +25,8 @@ import {
  * The metadata key whose value lists, as JSON, the sequence numbers of an object's chunks in the stream. Objects that
  * other clients wrote do not have this key.
  */
-const placesKey = 'grapevine-chunks';
-const placesSchema = z.array(z.number().int().min(1));
+const chunkSeqsKey = 'grapevine-chunks';
+const chunkSeqsSchema = z.array(z.number().int().min(1));
 const digestPrefix = 'SHA-256=';
 
 /**
@@ -64,7 +64,7 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
   const { size, deleted, digest } = description;
   if (deleted === true) return undefined;
   if (size > maxObjectBytes) throw new Error(`expected an object of at most ${maxObjectBytes} bytes, found ${size}`);
-  const chunks = (await chunksAtPlaces(bucket, description)) ?? (await searchChunks(bucket, description));
+  const chunks = (await chunksAtSeqs(bucket, description)) ?? (await searchChunks(bucket, description));
   const length = chunks.reduce((sum, { data }) => sum + data.length, 0);
   if (length !== size) {
     // Only the leader can tell lost chunks from the chunks of an object that was replaced meanwhile.
@@ -114,7 +114,7 @@ export async function writeNatsObject(
     deleted: false,
     options: { max_chunk_size: chunkBytes },
     metadata: {
-      [placesKey]: JSON.stringify(stored.map(({ seq }) => seq)),
+      [chunkSeqsKey]: JSON.stringify(stored.map(({ seq }) => seq)),
       ...(present === undefined ? {} : { [replacedKey]: present.nuid }),
     },
   };
@@ -158,19 +158,19 @@ async function readUnchanged(
 }
 
 /** Reads the chunks; undefined if some are not where the object was stored, for example after it was copied. */
-async function chunksAtPlaces(
+async function chunksAtSeqs(
   bucket: NatsBucket,
   { nuid, size, metadata }: Description,
 ): Promise<StoredMsg[] | undefined> {
-  const text = metadata?.[placesKey];
+  const text = metadata?.[chunkSeqsKey];
   if (text === undefined) return undefined;
-  const places = placesSchema.parse(JSON.parse(text));
+  const seqs = chunkSeqsSchema.parse(JSON.parse(text));
   const { direct } = bucket.manager;
-  const found = await bucket.downloads.transfer(bucket.call, places, Math.ceil(size / places.length), (seq) =>
+  const found = await bucket.downloads.transfer(bucket.call, seqs, Math.ceil(size / seqs.length), (seq) =>
     direct.getMessage(streamOf(bucket), { seq }),
   );
   const chunks = found.filter((chunk) => chunk?.subject === chunkSubject(bucket, nuid));
-  return chunks.length === places.length ? chunks.filter((chunk) => chunk !== null) : undefined;
+  return chunks.length === seqs.length ? chunks.filter((chunk) => chunk !== null) : undefined;
 }
 
 /** Reads chunks one by one from the leader, which has all that exist. */
@@ -196,7 +196,7 @@ export async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: D
 async function readDescription(bucket: NatsBucket, name: string): Promise<StoredMsg | null> {
   const query = { last_by_subj: descriptionSubject(bucket, name) };
   const newest = newestDescription(bucket, name);
-  const lacksLeader = (error: unknown): boolean => error instanceof JetStreamApiError && error.status === 503;
-  const isAway = await Promise.race([newest.then(() => false, lacksLeader), pause(leaderMs, true)]);
+  const isLeaderless = (error: unknown): boolean => error instanceof JetStreamApiError && error.status === 503;
+  const isAway = await Promise.race([newest.then(() => false, isLeaderless), pause(leaderMs, true)]);
   return isAway ? bucket.manager.direct.getMessage(streamOf(bucket), query) : newest;
 }

@@ -176,7 +176,7 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
     const inQuarantine = object.isIncomplete
       ? [...stored.values()].filter(({ firstSeq }) => !byStart.has(firstSeq))
       : [];
-    const next = [...known.map(withoutLacking), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq);
+    const next = [...known.map(withoutMissingBodies), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq);
     return { ...state, next, reliesOnRead: mayLoseBodies };
   }
   if (!known.some((local) => hasBodyOf(stored, local, ({ kind }) => kind === 'erased')))
@@ -244,7 +244,7 @@ function hasBodyOf(stored: Segments, local: Segment, isSuch: (record: SegmentRec
   return local.records.some((record, i) => isSuch(record, local.firstSeq + i) && copy?.records[i]?.kind === 'entry');
 }
 
-function withoutLacking(segment: Segment): Omit<Segment, 'bytes'> {
+function withoutMissingBodies(segment: Segment): Omit<Segment, 'bytes'> {
   return { ...segment, records: segment.records.map(asErased) };
 }
 

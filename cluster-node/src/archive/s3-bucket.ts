@@ -102,7 +102,7 @@ export class S3Bucket {
   describe(name: string): Promise<{ readonly version: string; readonly label: string | undefined } | undefined> {
     return this.call(async (abortSignal) => {
       const found = await this.#client
-        .send(new HeadObjectCommand(this.#placeOf(name)), { abortSignal })
+        .send(new HeadObjectCommand(this.#locationOf(name)), { abortSignal })
         .catch((error) => {
           if (!(error instanceof NotFound)) throw error;
         });
@@ -152,7 +152,7 @@ export class S3Bucket {
   ): Promise<Written | undefined> {
     const body = Buffer.concat([randomBytes(nonceBytes), bytes]);
     const command = new PutObjectCommand({
-      ...this.#placeOf(name),
+      ...this.#locationOf(name),
       ...(replaces === undefined
         ? { IfNoneMatch: '*' }
         : { IfMatch: this.habits.wantsBareTags ? replaces.replaceAll('"', '') : replaces }),
@@ -178,9 +178,11 @@ export class S3Bucket {
     abortSignal: AbortSignal,
     onProgress: OnProgress,
   ): Promise<(Written & { readonly body: Buffer }) | undefined> {
-    const found = await this.#client.send(new GetObjectCommand(this.#placeOf(name)), { abortSignal }).catch((error) => {
-      if (!(error instanceof NoSuchKey)) throw error;
-    });
+    const found = await this.#client
+      .send(new GetObjectCommand(this.#locationOf(name)), { abortSignal })
+      .catch((error) => {
+        if (!(error instanceof NoSuchKey)) throw error;
+      });
     if (found === undefined) return undefined;
     const chunks: Uint8Array[] = [];
     let length = 0;
@@ -193,7 +195,7 @@ export class S3Bucket {
     return { body: Buffer.concat(chunks), ...writtenOf(found) };
   }
 
-  #placeOf(name: string): { readonly Bucket: string; readonly Key: string } {
+  #locationOf(name: string): { readonly Bucket: string; readonly Key: string } {
     return { Bucket: this.options.bucket, Key: `${this.options.prefix}${name}` };
   }
 }

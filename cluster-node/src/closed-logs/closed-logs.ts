@@ -154,8 +154,8 @@ export class ClosedLogs {
     if (this.#waiting.values().some((entries) => entries.some(({ origin }) => origin === writer))) return undefined;
     const own = this.#lastOf.get(writer);
     const newest = this.#chain.at(-1);
-    if (own === undefined || this.#chain.includes(own)) return { previous: placeOf(newest), closed: this.#sizes };
-    return { previous: placeOf(own), closed: sizesIn([...chainOf(own)].reverse()) };
+    if (own === undefined || this.#chain.includes(own)) return { previous: positionOf(newest), closed: this.#sizes };
+    return { previous: positionOf(own), closed: sizesIn([...chainOf(own)].reverse()) };
   }
 
   /**
@@ -230,7 +230,7 @@ function keyOf(origin: string, size: number): string {
   return `${origin}/${size}`;
 }
 
-function placeOf(closing: Closing | undefined): LogPosition | undefined {
+function positionOf(closing: Closing | undefined): LogPosition | undefined {
   return closing && { origin: closing.writer, seq: closing.seq };
 }
 

@@ -50,9 +50,9 @@ export function closingIn({ topic, body }: Pick<LocalEntry, 'topic' | 'body'>): 
   return unlessMalformed(() => {
     const reader = new ByteReader(body.subarray(2));
     const hasPrevious = reader.u8() === 1;
-    const place = { origin: toHex(reader.bytes(originLength)), seq: reader.u48() };
+    const position = { origin: toHex(reader.bytes(originLength)), seq: reader.u48() };
     const logs: OriginSize[] = [];
     while (reader.remaining > 0) logs.push({ origin: toHex(reader.bytes(originLength)), size: reader.u48() });
-    return { previous: hasPrevious ? place : undefined, logs };
+    return { previous: hasPrevious ? position : undefined, logs };
   });
 }

@@ -285,9 +285,9 @@ export function checkSegmentContent(segment: Segment): (LocalEntry | undefined)[
   for (const [i, record] of segment.records.entries()) {
     const entry = record.kind === 'erased' ? undefined : unlessMalformed(() => decodeRecord(record));
     if (record.kind !== 'erased') {
-      const inPlace =
+      const isConsistent =
         entry?.origin === segment.origin && entry.seq === segment.firstSeq + i && entry.hlc === firstHlc + BigInt(i);
-      if (!inPlace) return undefined;
+      if (!isConsistent) return undefined;
     }
     entries.push(entry);
   }

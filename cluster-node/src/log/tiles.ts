@@ -114,9 +114,9 @@ export function withoutNodesBetween(
   for (let local = 0; local < tileLevels; local++) {
     const perTile = tileWidth >>> local;
     const parentLeaves = 2 ** (tileLevels * group + local + 1);
-    for (let place = 0; place < perTile; place++) {
-      const parentStart = Math.floor((tile * perTile + place) / 2) * parentLeaves;
-      const at = offsetOf(local, place) * hashLength;
+    for (let position = 0; position < perTile; position++) {
+      const parentStart = Math.floor((tile * perTile + position) / 2) * parentLeaves;
+      const at = offsetOf(local, position) * hashLength;
       if (parentStart >= from && parentStart + parentLeaves <= to) blanked.fill(0, at, at + hashLength);
     }
   }
@@ -166,8 +166,8 @@ export class TileWriter {
       const start = index - tile * perTile;
       const count = Math.min(perTile - start, (words.length - at) / hashWords);
       const target = local === 0 ? this.#grow(group, tile, start, count) : this.#opened(group, tile);
-      for (let place = start; place < start + count; place++, at += hashWords) {
-        copyHash(words, at, target.words, offsetOf(local, place) * hashWords);
+      for (let position = start; position < start + count; position++, at += hashWords) {
+        copyHash(words, at, target.words, offsetOf(local, position) * hashWords);
       }
       index += count;
     }
@@ -214,8 +214,8 @@ export class TileWriter {
  * A node becomes complete with the last leaf below it, immediately after its own descendants on the path from that
  * leaf.
  */
-function offsetOf(local: number, place: number): number {
-  return (hashesByLeaves[((place + 1) << local) - 1] ?? 0) + local;
+function offsetOf(local: number, position: number): number {
+  return (hashesByLeaves[((position + 1) << local) - 1] ?? 0) + local;
 }
 
 const hashesByLeaves = Array.from({ length: tileWidth + 1 }, (_, leaves) => hashesInTile(leaves));

@@ -26,7 +26,7 @@ import { openNodeStore } from '../node/open-node-store.ts';
 import { tipsOver } from '../replication/core/commits/origin.fixture.ts';
 import { signSegment } from '../replication/core/commits/sign-segment.ts';
 import { blockBytes, journalNames } from '../store/journal/journal-format.ts';
-import { readUnsigned, unsignedPlace } from '../store/old-formats/unsigned-record.ts';
+import { readUnsigned, unsignedLocation } from '../store/old-formats/unsigned-record.ts';
 import { signLastCommit } from './unsigned-commit.ts';
 
 const earlier = [{ body: 'earlier' }];
@@ -71,7 +71,7 @@ async function start(directory, origin, before = async (_log) => {}) {
   return { segments, errors };
 }
 
-const corrupt = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
+const corrupt = (log) => log.maintain((batch) => batch.put('meta', unsignedLocation.key, Uint8Array.of(1)));
 
 const linesOf = (file) =>
   readFileSync(file, 'utf8')
@@ -176,7 +176,7 @@ test('wiping the files leaves nothing of the unsigned segment', async (t) => {
     for (let i = 0; i < 200; i++) batch.put('meta', Buffer.from(`t${i}`), new Uint8Array(100));
   });
   await store.wipe([], t.signal);
-  await store.log.maintain((batch) => batch.delete('meta', unsignedPlace.key));
+  await store.log.maintain((batch) => batch.delete('meta', unsignedLocation.key));
   await store.wipe([], t.signal);
   await store.close();
   assert.deepEqual(await filesWith(directory, 'the last text'), []);

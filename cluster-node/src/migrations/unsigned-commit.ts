@@ -19,7 +19,7 @@ import { unusable } from '../store/disk/disk-trouble.ts';
 import { replaceDurably } from '../store/disk/durable-file.ts';
 import { sizeOf } from '../store/head-record.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { readUnsigned, unsignedPlace } from '../store/old-formats/unsigned-record.ts';
+import { readUnsigned, unsignedLocation } from '../store/old-formats/unsigned-record.ts';
 import { findSigner } from './find-signer.ts';
 
 /**
@@ -32,7 +32,7 @@ export async function signLastCommit(log: LogStore, dataDir: string, logger: Log
   if (entries?.length === 0) return;
   if (entries === undefined) logger.error('the last commit before a crash is corrupted; only other nodes can have it');
   else await complete(log, dataDir, entries, logger);
-  await log.maintain((batch) => batch.delete(unsignedPlace.table, unsignedPlace.key));
+  await log.maintain((batch) => batch.delete(unsignedLocation.table, unsignedLocation.key));
 }
 
 async function complete(log: LogStore, dataDir: string, entries: readonly Entry[], logger: Logger): Promise<void> {

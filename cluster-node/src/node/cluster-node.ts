@@ -33,7 +33,7 @@ import type { Admission, AdmittedDraft } from '../publishing/admission.ts';
 import { ErasureWriter } from '../publishing/erasure-writer.ts';
 import { namesJobAuthor, withoutFalseAuthor } from '../publishing/job-author.ts';
 import type { Publication, PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
-import { requireRightDates } from '../publishing/require-right-dates.ts';
+import { requireRightTimestamps } from '../publishing/require-right-timestamps.ts';
 import type { Comparison } from '../reconciliation/comparison/comparison.ts';
 import type { Members } from '../reconciliation/members/members.ts';
 import type { Pruning } from '../reconciliation/pruning/pruning.ts';
@@ -154,8 +154,8 @@ export class ClusterNode {
     if (this.schemas.loading !== undefined) await this.schemas.loading;
     const outcome = await this.driver.publisher.publish(author, { ...request, messages }, admission);
     // After a pause of this machine, the replicas' acknowledgements can be the first sign that its clock is behind.
-    const earliestMs = this.eligibility.members?.clocks.own.earliestDateMs;
-    if (earliestMs !== undefined) requireRightDates(outcome, earliestMs);
+    const earliestMs = this.eligibility.members?.clocks.own.earliestTimestampMs;
+    if (earliestMs !== undefined) requireRightTimestamps(outcome, earliestMs);
     return outcome;
   }
 
@@ -229,7 +229,7 @@ export class ClusterNode {
   /** Returns the logs of which the member that writes to `origin` has reported more entries than this node has. */
   missingFrom(origin: string): readonly MissingLog[] {
     const { flushed } = this.replica;
-    const lacking = [...this.replica.lackingOf(origin)];
+    const lacking = [...this.replica.undeliveredBy(origin)];
     return lacking.map(([log, reported]) => ({ origin: log, reported, held: flushed.size(log) }));
   }
 

@@ -5,7 +5,7 @@ import { whyIneligible } from './eligibility.ts';
 const members = { isComparingClock: false, isAsking: false, hasSharedRules: true, otherVoters: [], ahead: [] };
 const factsWith = (changes) => ({
   isAtReserve: false,
-  datesAheadMs: -61_000,
+  timestampsAheadMs: -61_000,
   ...changes,
   members: { ...members, ...changes },
   comparison: { hasUnverifiedEntries: false, blocksOwnership: false, ...changes },
@@ -25,7 +25,7 @@ const cases = [
   [{ blocksOwnership: true }, 'old-data', true, false],
   [{ diskTrouble: 'It is full.' }, 'disk-trouble', false, true],
   [{ isAtReserve: true }, 'disk-reserve', true, true],
-  [{ datesAheadMs: 1 }, 'dates-ahead', true, true],
+  [{ timestampsAheadMs: 1 }, 'dates-ahead', true, true],
   [{ isSlow: true }, 'slow', true, true],
 ];
 

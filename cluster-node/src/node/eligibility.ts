@@ -48,7 +48,7 @@ export interface EligibilityFacts {
   /**
    * By how much the timestamp of this node's next entry would exceed what other nodes' clocks follow, in milliseconds.
    */
-  readonly datesAheadMs: number;
+  readonly timestampsAheadMs: number;
   /** See `QueueFacts.isSlow`. */
   readonly isSlow: boolean;
 }
@@ -72,7 +72,7 @@ export function whyIneligible(duty: 'accept' | 'own', facts: EligibilityFacts): 
     diskFault(facts) ??
     settingsFault(facts.members) ??
     writingFault(facts) ??
-    lackOfProgress(facts)
+    progressFault(facts)
   );
 }
 
@@ -137,15 +137,19 @@ function diskFault({ diskTrouble }: EligibilityFacts): Ineligibility | undefined
   return lastResort('disk-trouble', `This node cannot write to its disk: ${diskTrouble}`);
 }
 
-function writingFault({ isAtReserve, datesAheadMs }: EligibilityFacts): Ineligibility | undefined {
+function writingFault({ isAtReserve, timestampsAheadMs }: EligibilityFacts): Ineligibility | undefined {
   if (isAtReserve) return lastResort('disk-reserve', 'The disk of this node is full up to its reserve.', 'free space');
-  if (datesAheadMs <= 0) return undefined;
+  if (timestampsAheadMs <= 0) return undefined;
   const found = 'This node dates its entries in the future, because its clock was ahead.';
-  return lastResort('dates-ahead', found, `wait for ${roughly(datesAheadMs / 1_000)}, until its clock has caught up`);
+  return lastResort(
+    'dates-ahead',
+    found,
+    `wait for ${roughly(timestampsAheadMs / 1_000)}, until its clock has caught up`,
+  );
 }
 
 /** This check covers every cause that makes an owner wait, so no such cause needs a separate reason. */
-function lackOfProgress({ isSlow }: EligibilityFacts): Ineligibility | undefined {
+function progressFault({ isSlow }: EligibilityFacts): Ineligibility | undefined {
   if (!isSlow) return undefined;
   const found = 'This node takes much longer than other voters to exchange entries with a majority.';
   return lastResort('slow', found, 'check its disk, its CPU load and its network');

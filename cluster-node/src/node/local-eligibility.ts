@@ -71,8 +71,8 @@ export class LocalEligibility implements EligibilityFacts {
     return this.#parts.clock.monotonicMs() < this.#fullUntilMs;
   }
 
-  get datesAheadMs(): number {
-    return this.#driver.replica.lastDateMs - this.#parts.clock.wallMs() - maxLeadMs;
+  get timestampsAheadMs(): number {
+    return this.#driver.replica.lastTimestampMs - this.#parts.clock.wallMs() - maxLeadMs;
   }
 
   #reviewReserve(): void {

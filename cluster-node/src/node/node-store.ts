@@ -9,7 +9,7 @@ import type { WrittenSpace } from '../store/journal/unapplied-writes.ts';
 import type { KeyValueStore } from '../store/key-value.ts';
 import type { LmdbKeyValue } from '../store/lmdb/lmdb-key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { unsignedPlace } from '../store/old-formats/unsigned-record.ts';
+import { unsignedLocation } from '../store/old-formats/unsigned-record.ts';
 import type { ParityCheck } from '../store/parity/parity-database.ts';
 import type { ErasedVersions } from '../views/erasure/erased-versions.ts';
 import type { RequestedErasures } from '../views/erasure/requested-erasures.ts';
@@ -66,8 +66,8 @@ export async function nodeStoreOn(
     database,
     parity,
     space: data.space,
-    // A crash of release 0.2.0 may have left a copy of a text in `unsignedPlace`, so that is wiped too.
-    wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),
+    // A crash of release 0.2.0 may have left a copy of a text in `unsignedLocation`, so that is wiped too.
+    wipe: (locations, stop) => data.wipe([...locations, unsignedLocation], stop),
     pack: (table, range) => data.pack(table, range),
     schemas: store.schemas,
     revocations: store.revocations,

@@ -170,7 +170,7 @@ export class ReplicaDriver {
   #step(event: ReplicaEvent): void {
     const { clock, reserve, safeTimeMs } = this.#parts;
     const now = { wallMs: safeTimeMs() ?? clock.wallMs(), monotonicMs: clock.monotonicMs() };
-    const hasRoom = !reserve.stopsCopies(this.replica.unflushedCopyBytes);
+    const hasRoom = !reserve.stopsReplication(this.replica.unflushedCopyBytes);
     if (hasRoom !== this.#hasRoom) {
       this.#hasRoom = hasRoom;
       for (const effect of this.replica.step({ type: 'room', hasRoom }, now)) this.#apply(effect);

@@ -43,12 +43,12 @@ export class ErasureWriter {
     using _wait = this.#publisher.reserveWait(requester, concern);
     while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)));
     const known = ids.flatMap((id) => unlessCorrupted(() => this.#views.erasureOf(id)) ?? []);
-    if (known.length === ids.length) return await this.#publisher.awaitCopies(known.map(knownEntry), concern);
+    if (known.length === ids.length) return await this.#publisher.awaitReplicas(known.map(knownEntry), concern);
     const written = this.#write(requester, ids, versions).finally(() => {
       for (const id of ids) this.#writing.delete(id);
     });
     for (const id of ids) this.#writing.set(id, written);
-    return await this.#publisher.awaitCopies(await written, concern);
+    return await this.#publisher.awaitReplicas(await written, concern);
   }
 
   async #write(

@@ -10,11 +10,11 @@ import { Publisher } from './publisher.ts';
 function startPublisher(earlierPublish = () => undefined, schemas = undefined) {
   const steps: string[][] = [];
   let size = 0;
-  const place = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
+  const position = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
   const settle = ({ ticket, drafts = [], timeoutMs }) => {
     // No other node responds.
     if (timeoutMs === limits.waitMs) return;
-    const placements = drafts.map(place);
+    const placements = drafts.map(position);
     publisher.finish({ type: 'settled', ticket, placements, heldBy: 1, acknowledged: true, keysSettled: true });
   };
   const publisher = new Publisher({

@@ -113,7 +113,7 @@ const ownerHoldersMs = 1_000;
  * The most writes that may wait for replicas on other nodes: about as many as arrive in a second. Each step of the
  * replica checks all of them.
  */
-const maxWaitsForCopies = 4_096;
+const maxWaitsForReplicas = 4_096;
 
 /** Accepts publishes, recognises repeated publishes by their idempotency keys, and waits for the replica's results. */
 export class Publisher {
@@ -121,7 +121,7 @@ export class Publisher {
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
   /** Messages with idempotency keys whose publishes are in progress, by claim. Limited by the replica's queue. */
   readonly #pending = new Map<string, PendingMessage>();
-  readonly #waitsForCopies = new Quota('writes that wait for copies', Number.POSITIVE_INFINITY, maxWaitsForCopies);
+  readonly #waitsForReplicas = new Quota('writes that wait for copies', Number.POSITIVE_INFINITY, maxWaitsForReplicas);
   #queue: PublishOrder[] = [];
   #nextTicket = 1;
   #drained: (() => void) | undefined;
@@ -173,14 +173,14 @@ export class Publisher {
    * written, because it throws `RATE_LIMITED` or `OVERLOADED` if too many writes wait.
    */
   reserveWait(principal: string, { acks }: WriteConcern): Disposable | undefined {
-    return acks === 1 ? undefined : { [Symbol.dispose]: this.#waitsForCopies.take(principal) };
+    return acks === 1 ? undefined : { [Symbol.dispose]: this.#waitsForReplicas.take(principal) };
   }
 
   /**
    * Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. The caller
    * must hold the result of `reserveWait`.
    */
-  async awaitCopies(entries: readonly KnownEntry[], concern: WriteConcern): Promise<PublishOutcome> {
+  async awaitReplicas(entries: readonly KnownEntry[], concern: WriteConcern): Promise<PublishOutcome> {
     const { heldBy, acknowledged } = await this.#awaitHolders(entries, concern);
     const results = entries.map((entry) => ({ ...entry, duplicate: false, heldBy, idMayChange: false }));
     return outcomeOf(results, acknowledged);
@@ -323,11 +323,13 @@ export class Publisher {
     return { ...(await this.#awaitHolders(messages, concern)), messages };
   }
 
-  #awaitHolders(places: readonly KnownEntry[], { acks, timeoutMs }: WriteConcern): Promise<SettledOutcome> {
+  #awaitHolders(positions: readonly KnownEntry[], { acks, timeoutMs }: WriteConcern): Promise<SettledOutcome> {
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
-    const hlc = places.map((place) => hlcFromHex(place.hlc)).reduce((newest, one) => (one > newest ? one : newest));
-    this.#parts.step({ type: 'await-holders', order: { ticket, places, hlc, acks, timeoutMs } });
+    const hlc = positions
+      .map((position) => hlcFromHex(position.hlc))
+      .reduce((newest, one) => (one > newest ? one : newest));
+    this.#parts.step({ type: 'await-holders', order: { ticket, positions, hlc, acks, timeoutMs } });
     return settled;
   }
 

@@ -13,7 +13,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
  * This many sessions of each principal are listed before any additional session of any principal: a person has a few
  * devices and tabs.
  */
-const placesPerPrincipal = 5;
+const sessionsPerPrincipal = 5;
 
 /** The most copies of lists. A BFF has one copy, and for a few seconds two. Each BFF limits the length of its list. */
 const maxCopies = 1_024;
@@ -162,15 +162,15 @@ function newestOf(claims: Iterable<Claim>): Claim | undefined {
  */
 function listedOf(members: ReadonlyMap<string, RelayedMember>): RelayedMember[] {
   if (members.size <= listedMembers) return [...members.values()];
-  const places = new Map<string, number>();
-  const seen: { readonly member: RelayedMember; readonly hasPlace: boolean }[] = [];
+  const listedCounts = new Map<string, number>();
+  const seen: { readonly member: RelayedMember; readonly isListedFirst: boolean }[] = [];
   let free = listedMembers;
   for (const member of members.values()) {
-    const taken = places.get(member.author) ?? 0;
-    const hasPlace = taken < placesPerPrincipal;
-    places.set(member.author, taken + 1);
-    seen.push({ member, hasPlace });
-    if (hasPlace && --free === 0) break;
+    const taken = listedCounts.get(member.author) ?? 0;
+    const isListedFirst = taken < sessionsPerPrincipal;
+    listedCounts.set(member.author, taken + 1);
+    seen.push({ member, isListedFirst });
+    if (isListedFirst && --free === 0) break;
   }
-  return seen.filter(({ hasPlace }) => hasPlace || free-- > 0).map(({ member }) => member);
+  return seen.filter(({ isListedFirst }) => isListedFirst || free-- > 0).map(({ member }) => member);
 }

@@ -66,17 +66,17 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
   let next = start;
   for (const [key, bytes] of slice.batch.range('segments', seqsFrom(origin, start))) {
     if (slice.isFull) break;
-    const place = { origin, firstSeq: seqOfKey(key) };
+    const position = { origin, firstSeq: seqOfKey(key) };
     try {
-      const segment = decodeStoredSegment(origin, place.firstSeq, bytes);
+      const segment = decodeStoredSegment(origin, position.firstSeq, bytes);
       // A segment that is too young is not charged to the slice. Otherwise a large segment would fill every slice, and
       // the logs after it would never get their turn.
       if (!isOlder(segment, maxAgeSeconds, expiry)) break;
-      if (eraseExpired(slice, expiry, segment).length > 0) postpone(slice.batch, { ...place, untilMs: 0 });
+      if (eraseExpired(slice, expiry, segment).length > 0) postpone(slice.batch, { ...position, untilMs: 0 });
       next = segment.head.size;
     } catch (error) {
-      skipCorrupted(slice, expiry, place, error);
-      next = place.firstSeq + 1;
+      skipCorrupted(slice, expiry, position, error);
+      next = position.firstSeq + 1;
     }
     slice.spend(bytes.length);
   }
@@ -84,17 +84,17 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
 }
 
 /** Returns whether the segment needs no other attempt. */
-function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array): boolean {
+function retry(slice: Slice, expiry: Expiry, position: Postponed, bytes: Uint8Array): boolean {
   try {
-    const segment = decodeStoredSegment(place.origin, place.firstSeq, bytes);
+    const segment = decodeStoredSegment(position.origin, position.firstSeq, bytes);
     const needed = eraseExpired(slice, expiry, segment);
     slice.unfinished.push(...needed);
     if (needed.length > 0) return false;
     const untilMs = skippedExpiryMs(slice, expiry, segment);
-    if (untilMs !== undefined) postpone(slice.batch, { ...place, untilMs });
+    if (untilMs !== undefined) postpone(slice.batch, { ...position, untilMs });
     return untilMs === undefined;
   } catch (error) {
-    skipCorrupted(slice, expiry, place, error);
+    skipCorrupted(slice, expiry, position, error);
     return false;
   }
 }
@@ -111,9 +111,9 @@ function skippedExpiryMs({ batch }: Slice, expiry: Expiry, segment: Segment): nu
   return skipped.length === 0 ? undefined : hlcMs(segment.head.hlc) + Math.min(...skipped) * 1_000 + 1;
 }
 
-function skipCorrupted(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'untilMs'>, error: unknown): void {
+function skipCorrupted(slice: Slice, { nowMs }: Expiry, position: Omit<Postponed, 'untilMs'>, error: unknown): void {
   slice.skip(error);
-  postpone(slice.batch, { ...place, untilMs: nowMs + corruptedRetryMs });
+  postpone(slice.batch, { ...position, untilMs: nowMs + corruptedRetryMs });
 }
 
 /**

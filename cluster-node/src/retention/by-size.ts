@@ -2,7 +2,7 @@ import { unlessCorrupted } from '../store/corruption.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { lastKey, listedTopic, successor } from '../store/keys.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
-import { compareMessages, type TopicPlace, walkForward } from '../views/postings.ts';
+import { compareMessages, type OrderPosition, walkForward } from '../views/postings.ts';
 import { decodeTopicRecord } from '../views/topic-record.ts';
 import type { CountedExcess } from './counted-excess.ts';
 import { DueEntries } from './due-entries.ts';
@@ -59,7 +59,7 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
   let isSoundCut: boolean | undefined;
   let left = excess;
   let added = 0;
-  let newCut: TopicPlace | undefined;
+  let newCut: OrderPosition | undefined;
   let isHeld = false;
   for (const message of walkForward(slice.batch, topic)) {
     const isBeforeCut = cut !== undefined && compareMessages(message, cut) <= 0;
@@ -86,7 +86,7 @@ function collect(slice: Slice, due: DueEntries, topic: string, excess: number): 
  * The log has to confirm the timestamp of a cut. Otherwise one wrong bit in that timestamp could erase all messages of
  * the topic.
  */
-function fitsLog(reader: KeyValueReader, { hlc, origin, seq }: TopicPlace): boolean {
+function fitsLog(reader: KeyValueReader, { hlc, origin, seq }: OrderPosition): boolean {
   const segment = unlessCorrupted(() => segmentAt(reader, origin, seq));
   return segment !== undefined && hlc <= segment.head.hlc;
 }

@@ -105,11 +105,11 @@ test('files are wiped of a message whose key another one took over, also after a
   await store.log.commit([new OriginLog('c').segment([request([ids[0]])])]);
   const restarted = await store.crash();
   const wiped = [];
-  const eraser = newEraser(restarted, async (places) => void wiped.push(...places));
+  const eraser = newEraser(restarted, async (positions) => void wiped.push(...positions));
   while (await eraser.slice());
   await eraser.wipe(new AbortController().signal);
-  const place = toHex(seqKey(segments[0].segment.origin, 0));
-  assert.ok(wiped.some(({ table, key }) => table === 'segments' && toHex(key) === place));
+  const position = toHex(seqKey(segments[0].segment.origin, 0));
+  assert.ok(wiped.some(({ table, key }) => table === 'segments' && toHex(key) === position));
 });
 
 test('a reader gets the next message with a key, in whatever order the messages and the request arrive', async () => {
@@ -144,15 +144,15 @@ test('files are wiped after erasures, and again after a failure or a restart, bu
   while (await eraser.slice());
   await assert.rejects(eraser.wipe(new AbortController().signal), /no space/);
   store = await store.crash();
-  const next = newEraser(store, async (places) => void wiped.push(...places));
+  const next = newEraser(store, async (positions) => void wiped.push(...positions));
   while (await next.slice());
   await next.wipe();
-  const place = toHex(seqKey(origin.id, 0));
+  const position = toHex(seqKey(origin.id, 0));
   assert.deepEqual(
     wiped.map(({ table, key }) => [table, toHex(key)]),
     [
-      ['segments', place],
-      ['quarantine', place],
+      ['segments', position],
+      ['quarantine', position],
     ],
   );
   clock.advance(60_000);

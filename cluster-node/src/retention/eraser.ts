@@ -13,7 +13,7 @@ import { forgetCorruptedBytes } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
 import type { DueErasure, RequestedErasures } from '../views/erasure/requested-erasures.ts';
 import { locate } from '../views/reading/locate.ts';
-import { resultPlaces } from '../views/records/job-results.ts';
+import { resultPositions } from '../views/records/job-results.ts';
 import { Slice } from './slice.ts';
 import { noWork } from './unfinished-work.ts';
 
@@ -43,9 +43,9 @@ export interface EraserParts {
   readonly erasures: RequestedErasures;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   /**
-   * Overwrites what deleted values left in the node's files. `places` are the tables and keys of the deleted values.
+   * Overwrites what deleted values left in the node's files. `locations` are the tables and keys of the deleted values.
    */
-  readonly wipe: (places: readonly TableKey[], stop: AbortSignal) => Promise<void>;
+  readonly wipe: (locations: readonly TableKey[], stop: AbortSignal) => Promise<void>;
   readonly hash: TreeHash;
   readonly clock: Clock;
   /** Called for segments that could not be read. */
@@ -92,11 +92,11 @@ export class Eraser implements Task {
   async wipe(stop: AbortSignal): Promise<void> {
     const { store, wipe, clock } = this.#parts;
     const startedMs = clock.monotonicMs();
-    const places = startedMs < this.#wipeAtMs ? [] : remains(store.flushed);
-    if (places.length === 0) return;
+    const locations = startedMs < this.#wipeAtMs ? [] : remains(store.flushed);
+    if (locations.length === 0) return;
     try {
-      await wipe(places, stop);
-      await store.maintain((batch) => forgetRemains(batch, places));
+      await wipe(locations, stop);
+      await store.maintain((batch) => forgetRemains(batch, locations));
     } finally {
       const endedMs = clock.monotonicMs();
       this.#wipeAtMs = endedMs + Math.max(minWipePauseMs, wipePauseFactor * (endedMs - startedMs));
@@ -147,9 +147,9 @@ function eraseMessages(slice: Slice, batch: Batch, indexes: Indexes, messages: r
   };
   for (const { id, isNew } of messages) {
     try {
-      const place = locate(batch, indexes, id);
-      if (place !== undefined) add(place, isNew);
-      for (const result of resultPlaces(batch, id)) add(result, isNew);
+      const position = locate(batch, indexes, id);
+      if (position !== undefined) add(position, isNew);
+      for (const result of resultPositions(batch, id)) add(result, isNew);
     } catch (error) {
       slice.skip(error);
     }

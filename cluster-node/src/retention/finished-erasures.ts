@@ -4,7 +4,7 @@ import { repetitionsIn } from '../views/erasure/ended-repetitions.ts';
 import { erasedKeysIn } from '../views/erasure/erased-keys.ts';
 import { includesAuthor, type Versions, versionsIn } from '../views/erasure/erased-versions.ts';
 import { erasedBy } from '../views/erasure/requested-erasures.ts';
-import { resultPlaces } from '../views/records/job-results.ts';
+import { resultPositions } from '../views/records/job-results.ts';
 import { walkKey } from '../views/topic-state.ts';
 import { type GracePeriod, hasOutlived } from './grace-period.ts';
 import type { ExpiringRecords } from './record-eraser.ts';
@@ -45,7 +45,7 @@ function isFinished(slice: Slice, record: LocalEntry): boolean {
 }
 
 function hasResults({ batch }: Slice, id: string): boolean {
-  const [newest] = resultPlaces(batch, id);
+  const [newest] = resultPositions(batch, id);
   return newest !== undefined;
 }
 

@@ -1,5 +1,5 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import type { TopicPlace } from '../views/postings.ts';
+import type { OrderPosition } from '../views/postings.ts';
 
 /** How long a node that prunes keeps records, such as erasures, that a node without pruning keeps forever. */
 export interface GracePeriod {
@@ -9,7 +9,7 @@ export interface GracePeriod {
 }
 
 /** Whether an entry is older than the period, every member has it, and no earlier entry can still arrive. */
-export function hasOutlived({ ms, history }: GracePeriod, entry: TopicPlace, nowMs: number): boolean {
+export function hasOutlived({ ms, history }: GracePeriod, entry: OrderPosition, nowMs: number): boolean {
   return hlcMs(entry.hlc) < nowMs - ms && history.includes(entry);
 }
 
@@ -19,5 +19,5 @@ export interface CommonHistory {
    * Whether every member has this entry, and this node has everything that the members had when they received the
    * entry. False for all entries while a member holds up pruning.
    */
-  includes(place: { readonly origin: string; readonly seq: number }): boolean;
+  includes(position: { readonly origin: string; readonly seq: number }): boolean;
 }

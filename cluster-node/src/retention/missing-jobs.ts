@@ -1,4 +1,4 @@
-import type { TopicPlace } from '../views/postings.ts';
+import type { OrderPosition } from '../views/postings.ts';
 import type { GracePeriod } from './grace-period.ts';
 
 /**
@@ -31,7 +31,7 @@ export class MissingJobs {
    * Records that the job `id` of a result was not found. Returns whether every search has missed the job for long
    * enough.
    */
-  isPruned(id: string, result: TopicPlace, nowMs: number): boolean {
+  isPruned(id: string, result: OrderPosition, nowMs: number): boolean {
     // The writer of the result had the job. So once the result is in the common history, the job cannot still be on its
     // way to this node.
     if (!this.#grace.history.includes(result)) return false;

@@ -25,7 +25,7 @@ import {
 } from '../store/erasure-notes/unconfirmed-entries.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, everything, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
-import type { TopicPlace } from '../views/postings.ts';
+import type { OrderPosition } from '../views/postings.ts';
 
 const rulesKey = Uint8Array.of(0);
 const cutPrefix = Uint8Array.of(2);
@@ -106,7 +106,7 @@ export function* postponedAfter(reader: KeyValueReader, after: Postponed | undef
   }
 }
 
-export function readCut(reader: KeyValueReader, topic: string): TopicPlace | undefined {
+export function readCut(reader: KeyValueReader, topic: string): OrderPosition | undefined {
   const value = reader.get('retention', cutKey(topic));
   if (value === undefined) return undefined;
   return readStored(`Retention of topic ${topic}`, () => {
@@ -115,7 +115,7 @@ export function readCut(reader: KeyValueReader, topic: string): TopicPlace | und
   });
 }
 
-export function writeCut(batch: Batch, topic: string, { hlc, origin, seq }: TopicPlace): void {
+export function writeCut(batch: Batch, topic: string, { hlc, origin, seq }: OrderPosition): void {
   const writer = new ByteWriter(30, 30);
   writer.u64(hlc);
   writer.hex(origin);

@@ -1,13 +1,13 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
 import { entryIn } from '../store/stored-log.ts';
-import { type TopicPlace, walkForward } from '../views/postings.ts';
+import { type OrderPosition, walkForward } from '../views/postings.ts';
 import { DueEntries } from './due-entries.ts';
 import type { Slice } from './slice.ts';
 import { type Sweep, Sweeper, type SweeperParts } from './sweeper.ts';
 
 /** A kind of internal record that becomes obsolete with time, such as the records of erasures. */
-export interface ExpiringRecords extends Pick<Sweep<TopicPlace>, 'name' | 'everyMs'> {
+export interface ExpiringRecords extends Pick<Sweep<OrderPosition>, 'name' | 'everyMs'> {
   readonly topic: string;
   /** A record stays if this throws `DataCorruption`. */
   readonly isObsolete: (entry: LocalEntry, nowMs: number, slice: Slice) => boolean;
@@ -30,7 +30,7 @@ export interface RecordEraserParts extends SweeperParts {
 export const keepMs = 3_600_000;
 
 /** Erases the obsolete records of an internal topic, because every start reads all remaining records. */
-export class RecordEraser extends Sweeper<TopicPlace> {
+export class RecordEraser extends Sweeper<OrderPosition> {
   constructor(parts: RecordEraserParts) {
     const { name, everyMs } = parts.records;
     super(parts, { name, everyMs, step: (slice, after, nowMs) => eraseObsolete(parts, slice, after, nowMs) });
@@ -40,12 +40,12 @@ export class RecordEraser extends Sweeper<TopicPlace> {
 function eraseObsolete(
   { records, grace }: RecordEraserParts,
   slice: Slice,
-  after: TopicPlace | undefined,
+  after: OrderPosition | undefined,
   nowMs: number,
-): TopicPlace | undefined {
+): OrderPosition | undefined {
   const { minAgeMs = keepMs } = records;
   const due = new DueEntries(slice);
-  let next: TopicPlace | undefined;
+  let next: OrderPosition | undefined;
   for (const message of walkForward(slice.batch, records.topic, after)) {
     const ageMs = nowMs - hlcMs(message.hlc);
     if (ageMs <= Math.min(minAgeMs, grace?.ms ?? minAgeMs)) break;

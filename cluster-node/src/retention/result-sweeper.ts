@@ -1,7 +1,7 @@
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { unconfirmedEntries } from '../store/erasure-notes/unconfirmed-entries.ts';
 import { entryIn } from '../store/stored-log.ts';
-import { type TopicPlace, walkForward } from '../views/postings.ts';
+import { type OrderPosition, walkForward } from '../views/postings.ts';
 import { DueEntries } from './due-entries.ts';
 import { MissingJobs } from './missing-jobs.ts';
 import type { Slice } from './slice.ts';
@@ -11,7 +11,7 @@ import { Sweeper, type SweeperParts } from './sweeper.ts';
  * Erases the results of jobs that are erased or pruned. Readers do not get such a result even while it is still stored.
  * Each search reads all results, because a result can arrive at any time after its job is gone.
  */
-export class ResultSweeper extends Sweeper<TopicPlace> {
+export class ResultSweeper extends Sweeper<OrderPosition> {
   constructor(parts: SweeperParts) {
     const missing = parts.grace && new MissingJobs(parts.grace);
     super(parts, { name: 'results', everyMs: 10_000, step: (...step) => eraseResults(missing, ...step) });
@@ -21,11 +21,11 @@ export class ResultSweeper extends Sweeper<TopicPlace> {
 function eraseResults(
   missing: MissingJobs | undefined,
   slice: Slice,
-  after: TopicPlace | undefined,
+  after: OrderPosition | undefined,
   nowMs: number,
-): TopicPlace | undefined {
+): OrderPosition | undefined {
   const due = new DueEntries(slice);
-  let next: TopicPlace | undefined;
+  let next: OrderPosition | undefined;
   for (const result of walkForward(slice.batch, resultsTopic, after)) {
     slice.unlessCorrupted(() => {
       const segment = due.segmentOf(result);

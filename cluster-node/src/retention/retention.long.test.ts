@@ -126,7 +126,7 @@ describe('retention and corruption', () => {
       const { retention, corruption, run } = retentionOf(log, everything, clock);
       await run();
       assert.deepEqual([corruption.length, retention.skipped, retention.counts[0]?.entries], [1, 1, 4]);
-      assert.ok([2, 3].includes(corruption[0]?.place?.seq ?? -1));
+      assert.ok([2, 3].includes(corruption[0]?.position?.seq ?? -1));
       await repair();
       await run();
       assert.equal(log.views.topic('news')?.count, 2);

@@ -102,10 +102,10 @@ export class Slice {
    */
   stateOf(id: string): 'stored' | 'erased' | 'unconfirmed' | 'unknown' {
     this.spend(minBytes);
-    const place = locate(this.batch, this.#indexes, id);
-    if (place === undefined) return 'unknown';
-    if (this.entryAt(place) !== undefined) return 'stored';
-    return unconfirmedEntries.has(this.batch, place.origin, place.seq) ? 'unconfirmed' : 'erased';
+    const position = locate(this.batch, this.#indexes, id);
+    if (position === undefined) return 'unknown';
+    if (this.entryAt(position) !== undefined) return 'stored';
+    return unconfirmedEntries.has(this.batch, position.origin, position.seq) ? 'unconfirmed' : 'erased';
   }
 
   /** Returns undefined if the entry is erased. Throws `DataCorruption`. */

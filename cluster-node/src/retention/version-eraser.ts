@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Task } from '../background/scheduler.ts';
 import { type ErasedVersions, includesAuthor, type Versions } from '../views/erasure/erased-versions.ts';
-import type { TopicPlace } from '../views/postings.ts';
+import type { OrderPosition } from '../views/postings.ts';
 import { type ErasingNode, onDemand } from './further-erasures.ts';
 
 /**
@@ -11,7 +11,7 @@ import { type ErasingNode, onDemand } from './further-erasures.ts';
  */
 export async function eraseVersions(node: ErasingNode, versions: Versions, beforePart: () => void): Promise<void> {
   const { author, key } = versions;
-  let before: TopicPlace | undefined = versions.before;
+  let before: OrderPosition | undefined = versions.before;
   while (before !== undefined) {
     beforePart();
     const part = node.views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();

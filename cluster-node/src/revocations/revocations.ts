@@ -57,7 +57,7 @@ export class Revocations {
   async revoke(author: string, request: RevokeRequest): Promise<RevokeResponse> {
     const atMs = this.#ports.clock.wallMs();
     const revocation = requestedRevocation(request, atMs);
-    this.#requireRoom(author, revocation, atMs);
+    this.#requireCapacity(author, revocation, atMs);
     const live = this.#ports.members().filter(({ state }) => state === 'alive').length;
     const concern = { acks: Math.max(1, Math.min(live, limits.acks)), timeoutMs: revocationLimits.spreadMs };
     const { results } = await this.#ports.write(revocationRecord(author, revocation), concern);
@@ -104,7 +104,7 @@ export class Revocations {
    * Concurrent requests, also at several nodes, can all pass this check. So a limit can be exceeded by the number of
    * such requests.
    */
-  #requireRoom(author: string, { kind }: Revocation, nowMs: number): void {
+  #requireCapacity(author: string, { kind }: Revocation, nowMs: number): void {
     if (reachedLimit(this.#logged.counts, kind, author) === undefined) return;
     this.#logged.dropObsolete(nowMs);
     const limit = reachedLimit(this.#logged.counts, kind, author);

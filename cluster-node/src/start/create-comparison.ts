@@ -39,7 +39,7 @@ export function createComparison(
     checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
     pause: () => pause(pauseMs, undefined, clock),
     setAside: (messages, kind) => file.append(messages, kind),
-    requireRoom: () => reserve.requireRoom(),
+    requireSpace: () => reserve.requireSpace(),
     onFetched(messages, peer) {
       if (fetched === 0) logger.warn({ peer }, 'fetching messages that this node lacks although its rules keep them');
       fetched += messages;

@@ -39,6 +39,6 @@ export async function createReserve(
 }
 
 /** Notices what other programs do to the disk. A measurement that hangs does not delay the node's stop. */
-export function measuringRoom(reserve: DiskReserve): Task {
+export function measuringFreeSpace(reserve: DiskReserve): Task {
   return { name: 'measuring the free space', everyMs: 1_000, step: async () => void reserve.measure() };
 }

@@ -7,7 +7,7 @@ import { BrokenObjects } from '../archive/broken-objects.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import type { NodeStore } from '../node/node-store.ts';
 import { StoreHealth } from '../node/store-health.ts';
-import { waitForRoom } from '../node/wait-for-room.ts';
+import { waitForSpace } from '../node/wait-for-space.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
 import { claimBootEpoch } from '../store/data-directory/boot-epoch.ts';
 import { claimDirectory } from '../store/data-directory/directory-owner.ts';
@@ -41,7 +41,7 @@ export async function openData(startup: Startup): Promise<NodeData> {
   observeUsedBytes(metrics, () => store.database.usedBytes);
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt corrupted trees or heads');
 
-  const identity = await waitForRoom(async () => {
+  const identity = await waitForSpace(async () => {
     await startup.finishLeftWork(store.log);
     retireCopiedOrigin(startup);
     return {

@@ -10,7 +10,7 @@ import { noWork } from '../retention/unfinished-work.ts';
 import { versionEraser } from '../retention/version-eraser.ts';
 import { askingToVerify, refetchingBodies } from './create-comparison.ts';
 import { askingMembers } from './create-members.ts';
-import { measuringRoom } from './create-reserve.ts';
+import { measuringFreeSpace } from './create-reserve.ts';
 import { erasingByRule } from './erasing-by-rule.ts';
 import { measuringUsage } from './measure-usage.ts';
 import { reportingCatchUp } from './report-catch-up.ts';
@@ -25,7 +25,7 @@ export function upkeepOf(startup: Startup, parts: UpkeepParts): Task[] {
   const { store } = data;
   const { closedLogs } = store.log;
   return [
-    measuringRoom(data.reserve),
+    measuringFreeSpace(data.reserve),
     measuringUsage(startup, data, node),
     askingMembers(members, node),
     reportingCatchUp(startup, node),

@@ -8,7 +8,7 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { entryLength, isPrunedRange, maxSharedRecordBytes, type PrunedRange, type Segment } from '../log/segment.ts';
-import { lacksBodies } from './archived-segment.ts';
+import { isMissingBodies } from './archived-segment.ts';
 import { unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
@@ -105,7 +105,9 @@ export function archivedNamedBy(reader: KeyValueReader, range: EntryRange, prune
   const start = blockStart(firstSeq);
   if (endSeq < start + blockEntries || prunedRangeAt(reader, origin, start + blockEntries - 1) !== undefined) return [];
   const earlier = { from: seqKey(origin, Math.max(start, prunedRange.firstSeq)), to: seqKey(origin, firstSeq) };
-  return [...reader.range('segments', earlier)].flatMap(([key, bytes]) => (lacksBodies(bytes) ? seqOfKey(key) : []));
+  return [...reader.range('segments', earlier)].flatMap(([key, bytes]) =>
+    isMissingBodies(bytes) ? seqOfKey(key) : [],
+  );
 }
 
 /** The name of the object of the block that ends with this segment. */

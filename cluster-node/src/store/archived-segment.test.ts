@@ -4,7 +4,7 @@ import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { withoutBody } from '../log/archived-record.ts';
 import { decodeSegment } from '../log/segment.ts';
-import { decodeArchivedSegment, encodeStoredSegment, lacksBodies } from './archived-segment.ts';
+import { decodeArchivedSegment, encodeStoredSegment, isMissingBodies } from './archived-segment.ts';
 import { entryIn } from './stored-log.ts';
 
 const { segment, entries, leafHashes } = new OriginLog('a').segment([
@@ -24,7 +24,7 @@ describe('a segment without some of its bodies', () => {
   test('keeps everything else', () => {
     const bytes = Buffer.from(encodeStoredSegment(archivedFirst()));
     const before = Buffer.from(bytes);
-    assert.equal(lacksBodies(bytes), true);
+    assert.equal(isMissingBodies(bytes), true);
     const decoded = decodeArchivedSegment(bytes);
     const { body, ...fields } = entries[0];
     assert.deepEqual(entryIn(decoded, 0), { ...fields, body: undefined, bodyLength: body.length });
@@ -36,7 +36,7 @@ describe('a segment without some of its bodies', () => {
 
   test('is encoded as its origin signed it if it has all bodies', () => {
     assert.deepEqual(encodeStoredSegment(fromDisk(segment.bytes)), segment.bytes);
-    assert.equal(lacksBodies(segment.bytes), false);
+    assert.equal(isMissingBodies(segment.bytes), false);
   });
 
   test('is not decoded after any corruption', () => {

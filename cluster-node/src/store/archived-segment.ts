@@ -22,7 +22,7 @@ const endBytes = 4 + 4;
 export const archivedRecordBytes = 1 + 32 + recordHeaderBytes;
 
 /** Whether `bytes` are a stored segment whose bodies, or some of them, are only in the archive. */
-export function lacksBodies(bytes: Uint8Array): boolean {
+export function isMissingBodies(bytes: Uint8Array): boolean {
   return bytes[0] === version;
 }
 

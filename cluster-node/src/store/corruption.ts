@@ -1,7 +1,7 @@
 import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 
-export interface CorruptedPlace {
+export interface CorruptedPosition {
   readonly origin: string;
   /** The entry whose segment or tree nodes are corrupted; undefined if the corruption may be anywhere in the tree. */
   readonly seq?: number;
@@ -13,31 +13,31 @@ export interface CorruptedPlace {
  */
 export class DataCorruption extends GrapevineError {
   /** The position in the logs; undefined if the corruption is in data derived from them. */
-  readonly place: CorruptedPlace | undefined;
+  readonly position: CorruptedPosition | undefined;
 
-  constructor(message: string, place?: CorruptedPlace, cause?: unknown) {
+  constructor(message: string, position?: CorruptedPosition, cause?: unknown) {
     super('DATA_DAMAGED', message, { cause });
-    this.place = place;
+    this.position = position;
   }
 }
 
 /**
  * Decodes stored bytes with `read`. A `DecodeError` there means corruption, so this throws `DataCorruption` instead.
  */
-export function readStored<T>(what: string, read: () => T, place?: CorruptedPlace): T {
+export function readStored<T>(what: string, read: () => T, position?: CorruptedPosition): T {
   try {
     return read();
   } catch (error) {
-    if (error instanceof DecodeError) throw new DataCorruption(`${what}: ${error.message}`, place, error);
+    if (error instanceof DecodeError) throw new DataCorruption(`${what}: ${error.message}`, position, error);
     throw error;
   }
 }
 
-export function corrupted(message: string, place?: CorruptedPlace): DataCorruption {
-  return new DataCorruption(message, place);
+export function corrupted(message: string, position?: CorruptedPosition): DataCorruption {
+  return new DataCorruption(message, position);
 }
 
-export function leafMismatch({ origin, seq }: Required<CorruptedPlace>): DataCorruption {
+export function leafMismatch({ origin, seq }: Required<CorruptedPosition>): DataCorruption {
   return corrupted(`Entry ${origin}/${seq}: its bytes do not match the hash in the tree.`, { origin, seq });
 }
 

@@ -2,7 +2,7 @@
 import { ByteReader, ByteWriter, equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { readStored } from './corruption.ts';
-import type { StoredPlace } from './indexes/place-record.ts';
+import type { IndexedPosition } from './indexes/position-record.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { everything, ordinalKey, originKey } from './keys.ts';
 
@@ -50,10 +50,10 @@ export function sizeOf(reader: KeyValueReader, origin: string): number {
 }
 
 /**
- * The origin whose log has the entry at `place`. Returns undefined if no log has that entry, for example while its
+ * The origin whose log has the entry at `position`. Returns undefined if no log has that entry, for example while its
  * commit is under way.
  */
-export function originAt(reader: KeyValueReader, { ordinal, seq }: StoredPlace): string | undefined {
+export function originAt(reader: KeyValueReader, { ordinal, seq }: IndexedPosition): string | undefined {
   const key = reader.get('origins', ordinalKey(ordinal));
   const origin = key === undefined ? undefined : toHex(key);
   return origin !== undefined && seq < sizeOf(reader, origin) ? origin : undefined;

@@ -71,12 +71,12 @@ export interface Database extends KeyValueStore {
    */
   reopen(): Promise<void>;
   /**
-   * Overwrites what deleted and replaced values left in the file. `places` are the tables and keys of these values.
+   * Overwrites what deleted and replaced values left in the file. `locations` are the tables and keys of these values.
    * Calls `inTurn` with one short transaction after another, and waits for each transaction. Rejects with the reason of
    * `stop`.
    */
   wipe(
-    places: readonly TableKey[],
+    locations: readonly TableKey[],
     inTurn: (write: () => Promise<void>) => Promise<void>,
     stop: AbortSignal,
   ): Promise<void>;

@@ -110,16 +110,16 @@ export function listedTopic(key: Uint8Array): string | undefined {
 }
 
 /** The segment that a posting refers to. `hlc` is the clock value of the segment's first record. */
-export interface PostingPlace {
+export interface PostingPosition {
   readonly hlc: bigint;
   readonly origin: string;
   readonly firstSeq: number;
 }
 
 /** What follows the topic and its byte 0 in the key of a posting: hlc u64, origin 16, firstSeq u48. */
-const postingPlaceBytes = 8 + 16 + 6;
+const postingPositionBytes = 8 + 16 + 6;
 
-export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPlace): Uint8Array {
+export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPosition): Uint8Array {
   writer.reset();
   writePostingPrefix(topic, hlc);
   writer.hex(origin);
@@ -127,19 +127,19 @@ export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPlac
   return writer.finishPooled();
 }
 
-export function postingOfKey(key: Uint8Array): PostingPlace {
-  const reader = new ByteReader(key.subarray(-postingPlaceBytes));
+export function postingOfKey(key: Uint8Array): PostingPosition {
+  const reader = new ByteReader(key.subarray(-postingPositionBytes));
   return { hlc: reader.u64(), origin: toHex(reader.bytes(16)), firstSeq: reader.u48() };
 }
 
 /** Whether `key` is long enough for a topic, and the byte 0 where the topic must end. */
 export function isPostingKey(key: Uint8Array): boolean {
-  const topicBytes = key.length - postingPlaceBytes - 1;
+  const topicBytes = key.length - postingPositionBytes - 1;
   return topicBytes > 0 && key[topicBytes] === 0;
 }
 
 export function topicOfPosting(key: Uint8Array): string {
-  return topicOfKey(key.subarray(0, -postingPlaceBytes - 1));
+  return topicOfKey(key.subarray(0, -postingPositionBytes - 1));
 }
 
 /** Postings of `topic` with clock values from `fromHlc` to `toHlc`, both inclusive. */

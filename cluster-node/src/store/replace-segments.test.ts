@@ -92,7 +92,7 @@ test('erasing from an outdated copy brings no message back, and fails no other w
 
 test('a pruned range replaces only erased entries (D5)', async () => {
   const { segments, prunedRange, apply, refuses } = await openLog();
-  const prune = (places, after) => ({ kind: 'prune', before: places.map((i) => segments[i]), after });
+  const prune = (positions, after) => ({ kind: 'prune', before: positions.map((i) => segments[i]), after });
   await refuses(prune([1, 2], prunedRange(1, 2)), /D5: some entries are not erased/);
   await refuses(prune([1, 3], prunedRange(1, 3)), /D5: the pruned range does not match/);
   await refuses(prune([1], prunedRange(0, 1)), /D5: the pruned range does not match/);

@@ -22,7 +22,7 @@ import {
 import { hashIn, locate, TileReader, tileWidth } from '../log/tiles.ts';
 import { nodeHeadVerifier } from '../network/crypto/ed25519.ts';
 import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
-import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';
+import { decodeArchivedSegment, isMissingBodies } from './archived-segment.ts';
 import { corrupted, leafMismatch, readStored, unlessCorrupted } from './corruption.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
@@ -62,7 +62,7 @@ export function segmentAt(reader: KeyValueReader, origin: string, seq: number): 
 }
 
 /** Like `segmentAt`, for a caller that decides something by the segment's clock values. */
-export function datedSegmentAt(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
+export function clockCheckedSegmentAt(reader: KeyValueReader, origin: string, seq: number): Segment | undefined {
   const segment = segmentAt(reader, origin, seq);
   return segment && withCheckedClock(segment);
 }
@@ -138,9 +138,9 @@ export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   return {
     node(level, index) {
       // Attribute corruption to the last entry under the node, because that entry's segment completed the node.
-      const place = { origin, seq: (index + 1) * 2 ** level - 1 };
+      const position = { origin, seq: (index + 1) * 2 ** level - 1 };
       try {
-        return readStored(`Tree of ${origin}`, () => tiles.node(level, index), place);
+        return readStored(`Tree of ${origin}`, () => tiles.node(level, index), position);
       } catch (error) {
         throw prunedError(reader, origin, { level, index }) ?? error;
       }
@@ -191,14 +191,14 @@ export function* storedLeaves(
  * not that segment.
  */
 export function decodeStoredSegment(origin: string, firstSeq: number, bytes: Uint8Array): Segment {
-  const place = { origin, seq: firstSeq };
+  const position = { origin, seq: firstSeq };
   const segment = readStored(
     `Segment ${origin}/${firstSeq}`,
-    () => (lacksBodies(bytes) ? decodeArchivedSegment(bytes) : decodeSegment(bytes)),
-    place,
+    () => (isMissingBodies(bytes) ? decodeArchivedSegment(bytes) : decodeSegment(bytes)),
+    position,
   );
   if (segment.origin === origin && segment.firstSeq === firstSeq) return segment;
-  throw corrupted(`Segment ${origin}/${firstSeq}: found ${segment.origin}/${segment.firstSeq} in its place.`, place);
+  throw corrupted(`Segment ${origin}/${firstSeq}: found ${segment.origin}/${segment.firstSeq} in its place.`, position);
 }
 
 export interface FoundEntry {
@@ -222,7 +222,7 @@ export function findEntry(reader: KeyValueReader, origin: string, seq: number): 
  */
 export function entryReader(
   reader: KeyValueReader,
-): (place: LogPosition & Pick<Segment, 'firstSeq'>) => LocalEntry | undefined {
+): (position: LogPosition & Pick<Segment, 'firstSeq'>) => LocalEntry | undefined {
   let segment: Segment | undefined;
   return ({ origin, firstSeq, seq }) => {
     if (segment?.origin !== origin || segment.firstSeq !== firstSeq) segment = segmentFrom(reader, origin, firstSeq);

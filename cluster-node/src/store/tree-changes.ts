@@ -13,10 +13,10 @@ export function writeNodes(batch: Batch, origin: string, runs: readonly NodeRun[
   const size = sizeOf(batch, origin);
   for (const { level, first, hashes } of runs) {
     for (let i = 0; i < hashes.length / hashLength; i++) {
-      const place = locate(level, first + i);
-      const key = tileKey(origin, place.group, place.tile);
+      const position = locate(level, first + i);
+      const key = tileKey(origin, position.group, position.tile);
       const hash = hashAt(hashes, i);
-      batch.put('tiles', key, withHash(batch.get('tiles', key), leavesOfTile(place, size), place.offset, hash));
+      batch.put('tiles', key, withHash(batch.get('tiles', key), leavesOfTile(position, size), position.offset, hash));
     }
   }
 }

@@ -59,10 +59,10 @@ export function* carriersOf(
   idempotencyKey: string,
   onCorruption: (corruption: DataCorruption) => void,
 ): Generator<FoundEntry> {
-  for (const place of indexes.keys.find(reader, hashOfKey(author, idempotencyKey))) {
-    const origin = originAt(reader, place);
+  for (const position of indexes.keys.find(reader, hashOfKey(author, idempotencyKey))) {
+    const origin = originAt(reader, position);
     const found =
-      origin === undefined ? undefined : unlessCorrupted(() => findEntry(reader, origin, place.seq), onCorruption);
+      origin === undefined ? undefined : unlessCorrupted(() => findEntry(reader, origin, position.seq), onCorruption);
     if (found?.entry.author === author && found.entry.idempotencyKey === idempotencyKey) yield found;
   }
 }

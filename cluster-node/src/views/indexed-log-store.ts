@@ -12,7 +12,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { ClosedLogs } from '../closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../log/archived-record.ts';
 import { isPrunedRange, type Segment, segmentFirstSeq } from '../log/segment.ts';
-import { lacksBodies } from '../store/archived-segment.ts';
+import { isMissingBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
 import { type DataCorruption, unlessCorrupted } from '../store/corruption.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
@@ -162,7 +162,7 @@ export class IndexedLogStore implements LogStore {
     let bytes = 0;
     unlessCorrupted(() => {
       for (const stored of segmentBytesFrom(this.flushed, origin, seq)) {
-        const segment = lacksBodies(stored)
+        const segment = isMissingBodies(stored)
           ? this.#restore(decodeStoredSegment(origin, segmentFirstSeq(stored), stored))
           : stored;
         if (segment === undefined) break;
@@ -208,7 +208,7 @@ export class IndexedLogStore implements LogStore {
   }
 
   #loadRecords(): void {
-    this.erasures.forgetPlaces();
+    this.erasures.forgetPositions();
     for (const entry of this.#entriesOf(erasuresTopic)) {
       this.erasures.add(entry, false);
       this.erasedVersions.add(entry);

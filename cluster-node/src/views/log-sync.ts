@@ -19,7 +19,7 @@ import { TopicSeeker } from './reading/topic-seeker.ts';
 import { type Unread, unreadSince } from './reading/unread-count.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
-import { postingPlaceOf } from './topic-postings.ts';
+import { postingPositionOf } from './topic-postings.ts';
 
 /** A part of the entries that a reader is missing. */
 export interface EntriesSince {
@@ -116,9 +116,9 @@ export class LogSync {
       let firstSeq = seq < head.size ? this.#segments.startOf(origin, seq) : undefined;
       while (firstSeq !== undefined && items.length < limit && !search.isExhausted) {
         const segment = this.#segments.segment(origin, firstSeq);
-        const wanted = wantedIn(segment).filter((place) => place >= seq);
+        const wanted = wantedIn(segment).filter((position) => position >= seq);
         const taken = wanted.slice(0, limit - items.length);
-        items.push(...taken.flatMap((place) => this.#entries.readable(origin, place, segment.firstSeq) ?? []));
+        items.push(...taken.flatMap((position) => this.#entries.readable(origin, position, segment.firstSeq) ?? []));
         const untaken = wanted[taken.length];
         seq = untaken ?? search.next(head, segment, wanted.length > 0);
         if (untaken === undefined) firstSeq = seq < head.size ? seq : undefined;
@@ -194,7 +194,7 @@ export class LogSync {
   /** Sequence numbers of the segment's entries in `topic`. */
   #postedIn(segment: Segment, topic: string): number[] {
     const { firstSeq } = segment;
-    const posting = this.#reader.get('postings', postingKey(topic, postingPlaceOf(segment)));
+    const posting = this.#reader.get('postings', postingKey(topic, postingPositionOf(segment)));
     return posting === undefined ? [] : Array.from(postedRecords(posting), (record) => firstSeq + record);
   }
 }

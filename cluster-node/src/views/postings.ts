@@ -13,16 +13,16 @@ import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { maxSegmentRecords } from '../log/segment.ts';
 import { readStored } from '../store/corruption.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
-import { type PostingPlace, postingOfKey, postingsBetween } from '../store/keys.ts';
+import { type PostingPosition, postingOfKey, postingsBetween } from '../store/keys.ts';
 
 /** A position in topic order. */
-export interface TopicPlace {
+export interface OrderPosition {
   readonly hlc: bigint;
   readonly origin: string;
   readonly seq: number;
 }
 
-export interface PostedMessage extends TopicPlace {
+export interface PostedMessage extends OrderPosition {
   /** First sequence number of the segment that contains the message. */
   readonly firstSeq: number;
 }
@@ -32,14 +32,14 @@ const window = BigInt(maxSegmentRecords - 1);
 const maxHlc = 2n ** 64n - 1n;
 
 /** Topic order: by clock value, then origin, then sequence number. It is the same on every node. */
-export function compareMessages(a: TopicPlace, b: TopicPlace): number {
+export function compareMessages(a: OrderPosition, b: OrderPosition): number {
   if (a.hlc !== b.hlc) return a.hlc < b.hlc ? -1 : 1;
   if (a.origin !== b.origin) return a.origin < b.origin ? -1 : 1;
   return a.seq - b.seq;
 }
 
 /** The visible messages of `topic` after `after`, exclusive, in topic order. */
-export function* walkForward(reader: KeyValueReader, topic: string, after?: TopicPlace): Generator<PostedMessage> {
+export function* walkForward(reader: KeyValueReader, topic: string, after?: OrderPosition): Generator<PostedMessage> {
   const from = after === undefined || after.hlc < window ? 0n : after.hlc - window;
   let open: PostedMessage[] = [];
   for (const [key, records] of reader.range('postings', postingsBetween(topic, from, maxHlc, false))) {
@@ -55,7 +55,7 @@ export function* walkForward(reader: KeyValueReader, topic: string, after?: Topi
 }
 
 /** The visible messages of `topic` before `before`, exclusive, in reverse topic order. */
-export function* walkBackward(reader: KeyValueReader, topic: string, before?: TopicPlace): Generator<PostedMessage> {
+export function* walkBackward(reader: KeyValueReader, topic: string, before?: OrderPosition): Generator<PostedMessage> {
   let open: PostedMessage[] = [];
   for (const [key, records] of reader.range('postings', postingsBetween(topic, 0n, before?.hlc ?? maxHlc, true))) {
     const posting = postingOfKey(key);
@@ -97,16 +97,16 @@ export function encodePosting(bytes: number, records: ArrayLike<number>): Uint8A
   return posting;
 }
 
-function* messagesOf({ hlc, origin, firstSeq }: PostingPlace, posting: Uint8Array): Generator<PostedMessage> {
+function* messagesOf({ hlc, origin, firstSeq }: PostingPosition, posting: Uint8Array): Generator<PostedMessage> {
   for (const record of postedRecords(posting))
     yield { hlc: hlc + BigInt(record), origin, seq: firstSeq + record, firstSeq };
 }
 
 /** Converts from the form in cursors, which has the clock value as text. */
-export function placeOf(position: TopicPosition): TopicPlace {
+export function toOrderPosition(position: TopicPosition): OrderPosition {
   return { ...position, hlc: hlcFromHex(position.hlc) };
 }
 
-export function positionOf({ hlc, origin, seq }: TopicPlace): TopicPosition {
+export function positionOf({ hlc, origin, seq }: OrderPosition): TopicPosition {
   return { hlc: hlcToHex(hlc), origin, seq };
 }

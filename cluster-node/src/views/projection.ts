@@ -23,8 +23,8 @@ import {
   type Posting,
   postingOf,
   postingOfOne,
-  postingPlaceOf,
-  postingPlaceOfOne,
+  postingPositionOf,
+  postingPositionOfOne,
   removeFromPosting,
 } from './topic-postings.ts';
 import { addToState, removeFromState } from './topic-state.ts';
@@ -44,8 +44,8 @@ export function projectSegment(batch: Batch, indexes: Indexes, checked: CheckedS
     postingOf(postings, entry.topic).add(i, id, entryLength(segment, entry.seq));
     addToState(batch, entry, segment.firstSeq);
   });
-  const place = postingPlaceOf(segment);
-  for (const [topic, posting] of postings) addPosting(batch, topic, place, posting);
+  const position = postingPositionOf(segment);
+  for (const [topic, posting] of postings) addPosting(batch, topic, position, posting);
 }
 
 /** Decides whether a new entry is visible. Hides the entry that owned its idempotency key before, if any. */
@@ -95,7 +95,9 @@ function settleDuplicates(batch: Batch, indexes: Indexes, entries: Iterable<Loca
   for (const { author, idempotencyKey, seq } of entries) {
     if (idempotencyKey === undefined) continue;
     const hash = hashOfKey(author, idempotencyKey);
-    const isIndexed = indexes.keys.find(batch, hash).some((place) => place.ordinal === ordinal && place.seq === seq);
+    const isIndexed = indexes.keys
+      .find(batch, hash)
+      .some((position) => position.ordinal === ordinal && position.seq === seq);
     if (!isIndexed) {
       indexes.keys.add(hash, { ordinal, seq });
       added += 1;
@@ -110,12 +112,12 @@ function settleDuplicates(batch: Batch, indexes: Indexes, entries: Iterable<Loca
  * copy of the segment brought them back. Entries with idempotency keys are left to `settleDuplicates`.
  */
 export function showReturned(batch: Batch, { segment, entries }: Pick<CheckedSegment, 'segment' | 'entries'>): void {
-  const place = postingPlaceOf(segment);
+  const position = postingPositionOf(segment);
   entries.forEach((entry, record) => {
     if (entry === undefined || isHidden(batch, entry)) return;
-    const isShown = isPosted(batch, entry.topic, place, record);
+    const isShown = isPosted(batch, entry.topic, position, record);
     if (isShown || entry.idempotencyKey === undefined) {
-      if (!isShown) addToPosting(batch, entry.topic, place, postingOfOne(batch, { entry, segment }));
+      if (!isShown) addToPosting(batch, entry.topic, position, postingOfOne(batch, { entry, segment }));
       // After a rebuild of the views, the state is missing messages that could not be read.
       addToState(batch, entry, segment.firstSeq);
     } else batch.put('hidden', seqKey(entry.origin, entry.seq), hiddenMark);
@@ -148,13 +150,13 @@ function hide(batch: Batch, found: FoundEntry): void {
   const { entry } = found;
   batch.put('hidden', seqKey(entry.origin, entry.seq), hiddenMark);
   // Missing and corrupted records must not block new messages. The scrub corrects them.
-  unlessCorrupted(() => removeFromPosting(batch, entry.topic, postingPlaceOfOne(found), postingOfOne(batch, found)));
+  unlessCorrupted(() => removeFromPosting(batch, entry.topic, postingPositionOfOne(found), postingOfOne(batch, found)));
   unlessCorrupted(() => removeFromState(batch, entry));
 }
 
 function show(batch: Batch, found: FoundEntry): void {
   const { entry, segment } = found;
   batch.delete('hidden', seqKey(entry.origin, entry.seq));
-  addToPosting(batch, entry.topic, postingPlaceOfOne(found), postingOfOne(batch, found));
+  addToPosting(batch, entry.topic, postingPositionOfOne(found), postingOfOne(batch, found));
   addToState(batch, entry, segment.firstSeq);
 }

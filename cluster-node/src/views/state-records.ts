@@ -20,7 +20,7 @@ import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { readStored } from '../store/corruption.ts';
 import type { KeyRange } from '../store/key-value.ts';
 import { afterPrefix, keysUnder, topicOfKey } from '../store/keys.ts';
-import type { PostedMessage, TopicPlace } from './postings.ts';
+import type { OrderPosition, PostedMessage } from './postings.ts';
 
 export interface KeyedMessage extends PostedMessage {
   /** Whether its body is empty, which deletes the key. */
@@ -35,11 +35,11 @@ export interface KeyOfTopic {
 }
 
 export const keyHashBytes = 16;
-const placeBytes = 8 + 16 + 6;
+const positionBytes = 8 + 16 + 6;
 const newestKind = 1;
 const shownKind = 2;
 const olderKind = 3;
-const maxBytes = 1 + 200 + 1 + keyHashBytes + placeBytes;
+const maxBytes = 1 + 200 + 1 + keyHashBytes + positionBytes;
 const writer = new ByteWriter(maxBytes, maxBytes);
 
 export const allRecords: KeyRange = { from: Uint8Array.of(newestKind), to: Uint8Array.of(olderKind + 1) };
@@ -54,10 +54,10 @@ export function newestKey(key: KeyOfTopic): Uint8Array {
   return writer.finishPooled();
 }
 
-export function olderKey(key: KeyOfTopic, place: TopicPlace): Uint8Array {
+export function olderKey(key: KeyOfTopic, position: OrderPosition): Uint8Array {
   startKey(olderKind, key.topic);
   writer.bytes(key.hash);
-  writePlace(place);
+  writePosition(position);
   return writer.finishPooled();
 }
 
@@ -117,9 +117,9 @@ export function olderBetween(key: KeyOfTopic, fromHlc: bigint, toHlc: bigint): K
   return { from: at(fromHlc), to: afterPrefix(at(toHlc)) };
 }
 
-export function shownKey(topic: string, place: TopicPlace): Uint8Array {
+export function shownKey(topic: string, position: OrderPosition): Uint8Array {
   startKey(shownKind, topic);
-  writePlace(place);
+  writePosition(position);
   return writer.finishPooled();
 }
 
@@ -160,10 +160,10 @@ export function encodeRest(message: KeyedMessage): Uint8Array {
 /** Decodes a record whose key ends with the message's position. */
 export function decodePlaced(key: Uint8Array, value: Uint8Array): KeyedMessage {
   return readStored('Message with a key', () => {
-    const place = new ByteReader(key.subarray(-placeBytes));
-    const hlc = place.u64();
-    const origin = toHex(place.bytes(16));
-    const seq = place.u48();
+    const position = new ByteReader(key.subarray(-positionBytes));
+    const hlc = position.u64();
+    const origin = toHex(position.bytes(16));
+    const seq = position.u48();
     const rest = readRest(new ByteReader(value));
     if (rest.seq !== seq) throw new DecodeError(`Expected a record about entry ${seq}, found ${rest.seq}.`);
     return { hlc, origin, ...rest };
@@ -178,7 +178,7 @@ function startKey(kind: number, topic: string): void {
   writer.u8(0);
 }
 
-function writePlace({ hlc, origin, seq }: TopicPlace): void {
+function writePosition({ hlc, origin, seq }: OrderPosition): void {
   writer.u64(hlc);
   writer.hex(origin);
   writer.u48(seq);

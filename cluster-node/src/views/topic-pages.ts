@@ -4,10 +4,10 @@ import type { KeyValueReader } from '../store/key-value.ts';
 import type { EntryLookup } from './entry-lookup.ts';
 import {
   compareMessages,
+  type OrderPosition,
   type PostedMessage,
-  placeOf,
   positionOf,
-  type TopicPlace,
+  toOrderPosition,
   walkBackward,
   walkForward,
 } from './postings.ts';
@@ -71,9 +71,11 @@ export class TopicPages {
     if (isInternalTopic(query.topic)) return { items: [], hasNext: false, hasPrevious: false };
     const forward = query.direction === 'forward';
     const [start, end] = forward ? [query.after, query.before] : [query.before, query.after];
-    const bound = end && placeOf(end);
+    const bound = end && toOrderPosition(end);
     const from =
-      query.progress === undefined ? start && placeOf(start) : unreadFrom(this.#reader, this.#heads, query.progress);
+      query.progress === undefined
+        ? start && toOrderPosition(start)
+        : unreadFrom(this.#reader, this.#heads, query.progress);
     const { limit, progress, filter = {} } = query;
     const inWindow = (message: PostedMessage) =>
       bound === undefined || (forward ? compareMessages(message, bound) < 0 : compareMessages(message, bound) > 0);
@@ -95,7 +97,7 @@ export class TopicPages {
       : { items: items.reverse(), hasNext: behind, hasPrevious: more, ...stopped };
   }
 
-  #walk(query: PageQuery, forward: boolean, start: TopicPlace | undefined): Generator<PostedMessage> {
+  #walk(query: PageQuery, forward: boolean, start: OrderPosition | undefined): Generator<PostedMessage> {
     const { lower, upper } = timeBounds(query.filter ?? {});
     const walk = this.#walkIndex(query, { forward, from: nearer(start, forward ? lower : upper, forward) });
     const far = forward ? upper : lower;

@@ -3,7 +3,7 @@
 import { entryLength, type Segment, segmentFirstHlc } from '../log/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessCorrupted } from '../store/corruption.ts';
-import { type PostingPlace, postingKey, topicKey } from '../store/keys.ts';
+import { type PostingPosition, postingKey, topicKey } from '../store/keys.ts';
 import { type FoundEntry, hasSoundClock, treeOf } from '../store/stored-log.ts';
 import { encodePosting, newestHlc, postedBytes, postedRecords } from './postings.ts';
 import {
@@ -44,42 +44,42 @@ export function postingOfOne(batch: Batch, { entry, segment }: FoundEntry): Post
   return posting;
 }
 
-export function postingPlaceOf(segment: Segment): PostingPlace {
+export function postingPositionOf(segment: Segment): PostingPosition {
   return { hlc: segmentFirstHlc(segment), origin: segment.origin, firstSeq: segment.firstSeq };
 }
 
 /**
  * The key of a stored entry's posting. If the time in its segment's head is corrupted, the entry's own time is used.
  */
-export function postingPlaceOfOne({ entry, segment }: FoundEntry): PostingPlace {
-  const place = postingPlaceOf(segment);
-  return hasSoundClock(segment) ? place : { ...place, hlc: entry.hlc - BigInt(entry.seq - segment.firstSeq) };
+export function postingPositionOfOne({ entry, segment }: FoundEntry): PostingPosition {
+  const position = postingPositionOf(segment);
+  return hasSoundClock(segment) ? position : { ...position, hlc: entry.hlc - BigInt(entry.seq - segment.firstSeq) };
 }
 
-/** Whether the entry at position `record` of the segment at `place` is visible. */
-export function isPosted(batch: Batch, topic: string, place: PostingPlace, record: number): boolean {
-  const posted = batch.get('postings', postingKey(topic, place));
+/** Whether the entry at position `record` of the segment at `position` is visible. */
+export function isPosted(batch: Batch, topic: string, position: PostingPosition, record: number): boolean {
+  const posted = batch.get('postings', postingKey(topic, position));
   return posted !== undefined && postedRecords(posted).includes(record);
 }
 
 /** Adds the posting of a new segment. */
-export function addPosting(batch: Batch, topic: string, place: PostingPlace, posting: Posting): void {
-  batch.put('postings', postingKey(topic, place), encodePosting(posting.bytes, posting.records));
-  countIn(batch, topic, place, posting);
+export function addPosting(batch: Batch, topic: string, position: PostingPosition, posting: Posting): void {
+  batch.put('postings', postingKey(topic, position), encodePosting(posting.bytes, posting.records));
+  countIn(batch, topic, position, posting);
 }
 
 /** Adds entries of a segment that may already have a posting. */
-export function addToPosting(batch: Batch, topic: string, place: PostingPlace, posting: Posting): void {
-  const key = postingKey(topic, place);
+export function addToPosting(batch: Batch, topic: string, position: PostingPosition, posting: Posting): void {
+  const key = postingKey(topic, position);
   const posted = batch.get('postings', key) ?? encodePosting(0, []);
   const records = Uint8Array.of(...postedRecords(posted), ...posting.records).sort();
   batch.put('postings', key, encodePosting(postedBytes(posted) + posting.bytes, records));
-  countIn(batch, topic, place, posting);
+  countIn(batch, topic, position, posting);
 }
 
-/** Removes entries from the posting at `place`. Returns false without changes if one of them is not posted. */
-export function removeFromPosting(batch: Batch, topic: string, place: PostingPlace, posting: Posting): boolean {
-  const key = postingKey(topic, place);
+/** Removes entries from the posting at `position`. Returns false without changes if one of them is not posted. */
+export function removeFromPosting(batch: Batch, topic: string, position: PostingPosition, posting: Posting): boolean {
+  const key = postingKey(topic, position);
   const posted = batch.get('postings', key) ?? encodePosting(0, []);
   const records = postedRecords(posted);
   const left = records.filter((record) => !posting.records.includes(record));
@@ -91,18 +91,18 @@ export function removeFromPosting(batch: Batch, topic: string, place: PostingPla
   const digest = before.digest.slice();
   subtractFromDigest(digest, posting.digest);
   const count = before.count - posting.records.length;
-  const newest = place.hlc + BigInt(posting.records.at(-1) ?? 0);
+  const newest = position.hlc + BigInt(posting.records.at(-1) ?? 0);
   const lastHlc = newest === before.lastHlc ? newestHlc(batch, topic) : before.lastHlc;
   writeTopic(batch, totalsKey, { count, bytes: before.bytes - posting.bytes, digest, lastHlc });
   return true;
 }
 
-function countIn(batch: Batch, topic: string, place: PostingPlace, posting: Posting): void {
+function countIn(batch: Batch, topic: string, position: PostingPosition, posting: Posting): void {
   const totalsKey = topicKey(topic);
   const before = readTopic(batch, topic, totalsKey);
   const digest = before.digest.slice();
   addToDigest(digest, posting.digest);
-  const newest = place.hlc + BigInt(posting.records.at(-1) ?? 0);
+  const newest = position.hlc + BigInt(posting.records.at(-1) ?? 0);
   const lastHlc = newest > before.lastHlc ? newest : before.lastHlc;
   const count = before.count + posting.records.length;
   writeTopic(batch, totalsKey, { count, bytes: before.bytes + posting.bytes, digest, lastHlc });

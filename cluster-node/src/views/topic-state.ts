@@ -11,7 +11,7 @@ import type { LocalEntry } from '../log/archived-record.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessCorrupted } from '../store/corruption.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
-import { compareMessages, type PostedMessage, type TopicPlace } from './postings.ts';
+import { compareMessages, type OrderPosition, type PostedMessage } from './postings.ts';
 import {
   decodeNewest,
   decodePlaced,
@@ -65,10 +65,10 @@ export function removeFromState(batch: Batch, entry: LocalEntry): void {
   if (entry.key !== undefined) removeKeyed(batch, keyOfTopic(entry.topic, entry.key), entry);
 }
 
-export function removeKeyed(batch: Batch, key: KeyOfTopic, place: TopicPlace): void {
+export function removeKeyed(batch: Batch, key: KeyOfTopic, position: OrderPosition): void {
   const newest = readNewest(batch, key);
-  if (newest === undefined || compareMessages(place, newest) !== 0) {
-    batch.delete('meta', olderKey(key, place));
+  if (newest === undefined || compareMessages(position, newest) !== 0) {
+    batch.delete('meta', olderKey(key, position));
     return;
   }
   batch.delete('meta', shownKey(key.topic, newest));
@@ -126,7 +126,7 @@ export function isNewestOfKey(reader: KeyValueReader, entry: LocalEntry): boolea
 export interface Walk {
   readonly forward: boolean;
   /** Exclusive. */
-  readonly from?: TopicPlace | undefined;
+  readonly from?: OrderPosition | undefined;
 }
 
 /** The history of a key: all its visible messages, including messages that delete the key. */
@@ -160,7 +160,7 @@ function clocksOf({ forward, from }: Walk): [bigint, bigint] {
   return forward ? [hlc, maxHlc] : [0n, hlc];
 }
 
-function isAhead(message: TopicPlace, { forward, from }: Walk): boolean {
+function isAhead(message: OrderPosition, { forward, from }: Walk): boolean {
   if (from === undefined) return true;
   const order = compareMessages(message, from);
   return forward ? order > 0 : order < 0;

@@ -17,7 +17,7 @@ import { EntryLookup } from './entry-lookup.ts';
 import { firstSpentKey, spentKeyOf } from './erasure/erased-publishes.ts';
 import type { RequestedErasures } from './erasure/requested-erasures.ts';
 import { type EntriesSince, LogSync } from './log-sync.ts';
-import { compareMessages, type TopicPlace } from './postings.ts';
+import { compareMessages, type OrderPosition } from './postings.ts';
 import { locate } from './reading/locate.ts';
 import { type Clocks, ReadProgress } from './reading/read-progress.ts';
 import type { SegmentCache } from './reading/segment-cache.ts';
@@ -145,8 +145,8 @@ export class Views {
   }
 
   message(id: string): StoredEntry | undefined {
-    const place = this.locate(id);
-    return place === undefined ? undefined : this.entry(place.origin, place.seq);
+    const position = this.locate(id);
+    return position === undefined ? undefined : this.entry(position.origin, position.seq);
   }
 
   /** Finds a message by its id, even if its body has been erased. */
@@ -161,14 +161,14 @@ export class Views {
 
   /** A record that requests the erasure of the message, if this node has one. */
   erasureOf(id: string): StoredEntry | undefined {
-    const place = this.#erasures.recordOf(id);
-    return place && this.#entries.stored(place.origin, place.seq);
+    const position = this.#erasures.recordOf(id);
+    return position && this.#entries.stored(position.origin, position.seq);
   }
 
   /** Whether the id is the id of an internal record, such as a revocation. Proofs show such ids to clients. */
   isRecord(id: string): boolean {
-    const place = this.locate(id);
-    const entry = place && this.#entries.stored(place.origin, place.seq)?.entry;
+    const position = this.locate(id);
+    const entry = position && this.#entries.stored(position.origin, position.seq)?.entry;
     return entry !== undefined && isInternalTopic(entry.topic) && entry.body?.[0] === recordMark;
   }
 
@@ -200,7 +200,7 @@ export class Views {
    * The messages of a key, newest first: the messages before the position `before`, or else all messages. Read them
    * without an `await` in between. Throws `DataCorruption`.
    */
-  *earlierOfKey(key: KeyOfTopic, before?: TopicPlace): Generator<StoredEntry> {
+  *earlierOfKey(key: KeyOfTopic, before?: OrderPosition): Generator<StoredEntry> {
     for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, { forward: false, from: before })) {
       const stored = this.#entries.readable(origin, seq, firstSeq);
       if (stored !== undefined) yield stored;
@@ -240,16 +240,16 @@ export class Views {
    */
   earlierPublish(author: string, key: string, agreedClock: Clock): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);
-    const places = this.#indexes.keys.find(this.#reader, keyHash);
+    const positions = this.#indexes.keys.find(this.#reader, keyHash);
     const erased = this.#erasures.keys.find(this.#reader, keyHash);
-    if (places.length + erased.length === 0) return undefined;
+    if (positions.length + erased.length === 0) return undefined;
     const nowMs = agreedClock.wallMs();
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     const stored = owner && this.#entries.stored(owner.entry.origin, owner.entry.seq);
     if (stored !== undefined && !this.#erasures.has(stored.id))
       return this.entry(stored.entry.origin, stored.entry.seq);
     // A message that waits for its erasure has no note yet.
-    const spent = (stored && spentKeyOf(stored, nowMs)) ?? firstSpentKey(this.#reader, places, keyHash, nowMs);
+    const spent = (stored && spentKeyOf(stored, nowMs)) ?? firstSpentKey(this.#reader, positions, keyHash, nowMs);
     // A node that has never had the message knows its key from the erasure.
     return spent ?? erased.map((one) => one.key).find(({ hlc }) => isStillSpent(hlc, nowMs));
   }

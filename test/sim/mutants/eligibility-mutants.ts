@@ -61,7 +61,7 @@ export const eligibilityMutants: readonly Mutant[] = [
   mutant(
     'keeps its slots while it dates its entries in the future',
     [['wrongClock']],
-    eligibility('datesAheadMs <= 0', 'true'),
+    eligibility('timestampsAheadMs <= 0', 'true'),
   ),
   mutant(
     "judges a condition without the client's own writes",

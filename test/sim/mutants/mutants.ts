@@ -262,8 +262,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${views}/log-sync.ts`,
-        find: '.filter((place) => place >= seq)',
-        replace: '.filter((place) => place >= segment.firstSeq)',
+        find: '.filter((position) => position >= seq)',
+        replace: '.filter((position) => position >= segment.firstSeq)',
       },
     ],
     caughtBy: { faults: ['weather'] },

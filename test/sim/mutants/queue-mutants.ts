@@ -134,8 +134,8 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'gives a worker more messages than the rate limit has left',
     'group-queue.ts',
-    'Math.min(want.count, this.#rateRoom(now))',
-    'this.#rateRoom(now) > 0 ? want.count : 0',
+    'Math.min(want.count, this.#rateAllowance(now))',
+    'this.#rateAllowance(now) > 0 ? want.count : 0',
   ),
   mutant(
     'does not count promised messages for the rate limit',
@@ -200,7 +200,7 @@ export const queueMutants: readonly Mutant[] = [
     patches: [
       {
         file: 'cluster-node/src/retention/eraser.ts',
-        find: 'for (const result of resultPlaces(batch, id)) add(result, isNew);',
+        find: 'for (const result of resultPositions(batch, id)) add(result, isNew);',
         replace: '',
       },
     ],

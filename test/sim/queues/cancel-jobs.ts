@@ -13,11 +13,11 @@ export function cancelOften(world: QueueWorld, group: SimGroup): void {
   const { random, checker } = world;
   world.schedule(random.float() * 300, () => {
     if (world.isCalm) return;
-    const place = checker.newest(group, recentJobs)[random.below(recentJobs)];
+    const position = checker.newest(group, recentJobs)[random.below(recentJobs)];
     for (const node of world.nodes) {
-      if (place === undefined || node.queues?.inFlight(group.name) === undefined) continue;
-      checker.askedToCancel(group.name, place);
-      world.workers.ask(group, node, { type: 'cancel-job', place }, () => {});
+      if (position === undefined || node.queues?.inFlight(group.name) === undefined) continue;
+      checker.askedToCancel(group.name, position);
+      world.workers.ask(group, node, { type: 'cancel-job', position }, () => {});
       if (random.below(40) === 0) cutOff(world, [node], 2_000);
     }
     cancelOften(world, group);

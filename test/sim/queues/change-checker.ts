@@ -1,6 +1,7 @@
+import type { LogPosition } from '@grapevine/cluster-node/log/log-position.ts';
 import type { Delivery } from '@grapevine/cluster-node/queues/core/events.ts';
 import { slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
-import type { GroupRules, Place, QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
+import type { GroupRules, QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { BrokenPromise, nameOf } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';
 
@@ -26,7 +27,7 @@ export class ChangeChecker {
    * Messages that were called settled and not delivered since, with the last epoch whose owner began with them as
    * settled.
    */
-  readonly #settled = new Map<string, { readonly place: Place; epoch: number }>();
+  readonly #settled = new Map<string, { readonly position: LogPosition; epoch: number }>();
   /** When the extended leases end. */
   readonly #extended = new Map<string, number>();
 
@@ -72,22 +73,22 @@ export class ChangeChecker {
     this.#servedIn.set(definition, epoch);
     if (epoch > this.#lastServedEpoch) {
       this.#lastServedEpoch = epoch;
-      for (const known of this.#settled.values()) if (state.isSettled(known.place)) known.epoch = epoch;
+      for (const known of this.#settled.values()) if (state.isSettled(known.position)) known.epoch = epoch;
     }
     for (const delivery of deliveries) this.#delivered(nameOf(delivery), where);
   }
 
-  extended(place: Place, leaseMs: number): void {
+  extended(position: LogPosition, leaseMs: number): void {
     // The clock of the node may be slower or faster than the worker's.
-    if (leaseMs > 0) this.#extended.set(nameOf(place), this.#nowMs() + leaseMs * 0.97);
+    if (leaseMs > 0) this.#extended.set(nameOf(position), this.#nowMs() + leaseMs * 0.97);
   }
 
-  stopped(place: Place): void {
-    this.#extended.delete(nameOf(place));
+  stopped(position: LogPosition): void {
+    this.#extended.delete(nameOf(position));
   }
 
-  settled(place: Place): void {
-    this.#settled.set(nameOf(place), { place, epoch: 0 });
+  settled(position: LogPosition): void {
+    this.#settled.set(nameOf(position), { position, epoch: 0 });
   }
 
   #delivered(name: string, where: string): void {

@@ -1,6 +1,7 @@
+import type { LogPosition } from '@grapevine/cluster-node/log/log-position.ts';
 import type { Delivery } from '@grapevine/cluster-node/queues/core/events.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
-import type { Place, Token } from '@grapevine/cluster-node/queues/core/records/records.ts';
+import type { Token } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import type { QueueNode } from './queue-node.ts';
 import type { SimGroup } from './queue-workers.ts';
 
@@ -41,7 +42,7 @@ export class BrokenPromise extends Error {
 
 interface Tracked {
   readonly message: SimMessage;
-  readonly place: Place;
+  readonly position: LogPosition;
   attempt: number;
   settledMs: number | undefined;
   /** It need not be delivered or settled any more. */
@@ -61,7 +62,7 @@ export class QueueChecker {
   readonly #tracked = new Map<string, Tracked>();
   readonly #lastToken = new Map<string, Token>();
   /** Keys on which a worker works, with the end of its lease. */
-  readonly #busy = new Map<string, { readonly place: Place; readonly untilMs: number }>();
+  readonly #busy = new Map<string, { readonly position: LogPosition; readonly untilMs: number }>();
   /** For each group with a rate limit, the times of its deliveries. */
   readonly #deliveredMs = new Map<string, number[]>();
   readonly counts = { published: 0, deliveries: 0, repeated: 0, settled: 0 };
@@ -71,11 +72,11 @@ export class QueueChecker {
     this.#nowMs = nowMs;
   }
 
-  published(message: SimMessage, place: Place): void {
+  published(message: SimMessage, position: LogPosition): void {
     this.counts.published++;
     // Only runs whose groups are ordered across authors have the keys of end users.
     const key = message.key?.replace(/^~\w+~/, '');
-    this.#tracked.set(nameOf(place), { message: { ...message, key }, place, attempt: 0, settledMs: undefined });
+    this.#tracked.set(nameOf(position), { message: { ...message, key }, position, attempt: 0, settledMs: undefined });
   }
 
   delivered(node: QueueNode, simGroup: SimGroup, delivery: Delivery): void {
@@ -112,46 +113,46 @@ export class QueueChecker {
   }
 
   /** A worker has stopped working on a message, in time or not. */
-  stopped(group: string, place: Place): void {
-    const key = this.#tracked.get(nameOf(place))?.message.key;
+  stopped(group: string, position: LogPosition): void {
+    const key = this.#tracked.get(nameOf(position))?.message.key;
     const busy = this.#busy.get(`${group} ${key}`);
-    if (busy !== undefined && nameOf(busy.place) === nameOf(place)) this.#busy.delete(`${group} ${key}`);
+    if (busy !== undefined && nameOf(busy.position) === nameOf(position)) this.#busy.delete(`${group} ${key}`);
   }
 
-  settled(place: Place): void {
-    const tracked = this.#tracked.get(nameOf(place));
+  settled(position: LogPosition): void {
+    const tracked = this.#tracked.get(nameOf(position));
     if (tracked === undefined || tracked.settledMs !== undefined) return;
     tracked.settledMs = this.#nowMs();
     this.counts.settled++;
   }
 
-  askedToCancel(group: string, place: Place): void {
-    const tracked = this.#tracked.get(nameOf(place));
+  askedToCancel(group: string, position: LogPosition): void {
+    const tracked = this.#tracked.get(nameOf(position));
     if (tracked !== undefined) tracked.mayBeCancelled = true;
-    this.stopped(group, place);
+    this.stopped(group, position);
   }
 
   /** A response has confirmed the cancellation of a job that was not settled. */
-  cancelled(place: Place): void {
-    const tracked = this.#tracked.get(nameOf(place));
+  cancelled(position: LogPosition): void {
+    const tracked = this.#tracked.get(nameOf(position));
     if (tracked !== undefined) tracked.cancelledMs ??= this.#nowMs();
   }
 
   /** The jobs of a group that were published last. */
-  newest(group: SimGroup, count: number): Place[] {
+  newest(group: SimGroup, count: number): LogPosition[] {
     const jobs = this.#present(group.topics).filter(({ message }) => !isSkipped(group, message));
-    return jobs.slice(-count).map(({ place }) => place);
+    return jobs.slice(-count).map(({ position }) => position);
   }
 
-  erased(place: Place): void {
-    const tracked = this.#tracked.get(nameOf(place));
+  erased(position: LogPosition): void {
+    const tracked = this.#tracked.get(nameOf(position));
     if (tracked !== undefined) tracked.isErased = true;
   }
 
   /** Messages of a topic that are on some disk and that some node considers unsettled. */
   unsettled(group: string, topics: readonly string[]): number {
-    return this.#present(topics).filter(({ place }) =>
-      this.#nodes.some(({ queues }) => queues?.state(group)?.isSettled(place) !== true),
+    return this.#present(topics).filter(({ position }) =>
+      this.#nodes.some(({ queues }) => queues?.state(group)?.isSettled(position) !== true),
     ).length;
   }
 
@@ -173,10 +174,10 @@ export class QueueChecker {
 
   #present(topics: readonly string[]): Tracked[] {
     return [...this.#tracked.values()].filter(
-      ({ message, place, isErased }) =>
+      ({ message, position, isErased }) =>
         isErased !== true &&
         topics.includes(message.topic) &&
-        this.#nodes.some(({ disk }) => disk.size(place.origin) > place.seq),
+        this.#nodes.some(({ disk }) => disk.size(position.origin) > position.seq),
     );
   }
 
@@ -194,7 +195,7 @@ export class QueueChecker {
   #requireOrder(
     node: QueueNode,
     simGroup: SimGroup,
-    { message, place, mayBeCancelled }: Tracked,
+    { message, position, mayBeCancelled }: Tracked,
     delivery: Delivery,
     where: string,
   ): void {
@@ -203,20 +204,20 @@ export class QueueChecker {
     const line = `${group} ${message.key}`;
     const busy = this.#busy.get(line);
     // A node cannot respect the key of a message that only the previous owner had.
-    const isKnown = busy !== undefined && node.disk.size(busy.place.origin) > busy.place.seq;
+    const isKnown = busy !== undefined && node.disk.size(busy.position.origin) > busy.position.seq;
     if (isKnown && busy.untilMs > this.#nowMs()) {
-      throw new BrokenPromise('Q4', `${where}, while a worker had ${nameOf(busy.place)} with the same key`);
+      throw new BrokenPromise('Q4', `${where}, while a worker had ${nameOf(busy.position)} with the same key`);
     }
     for (const earlier of this.#tracked.values()) {
       if (earlier.message.key !== message.key || earlier.message.topic !== message.topic) continue;
-      if (earlier.place.origin !== place.origin || earlier.place.seq >= place.seq) continue;
-      if (isSkipped(simGroup, earlier.message) || node.queues?.state(group)?.isSettled(earlier.place) === true)
+      if (earlier.position.origin !== position.origin || earlier.position.seq >= position.seq) continue;
+      if (isSkipped(simGroup, earlier.message) || node.queues?.state(group)?.isSettled(earlier.position) === true)
         continue;
       throw new BrokenPromise('Q4', `${where} before ${earlier.message.id} with the same key`);
     }
     if (mayBeCancelled === true) return;
     // The clock of the node may be slower or faster than the worker's.
-    this.#busy.set(line, { place, untilMs: this.#nowMs() + delivery.leaseMs * 0.97 });
+    this.#busy.set(line, { position, untilMs: this.#nowMs() + delivery.leaseMs * 0.97 });
   }
 }
 
@@ -230,6 +231,6 @@ function byOrigin(a: unknown, b: unknown): number {
   return origin(a) < origin(b) ? -1 : Number(origin(a) > origin(b));
 }
 
-export function nameOf({ origin, seq }: Place): string {
+export function nameOf({ origin, seq }: LogPosition): string {
   return `${origin}:${seq}`;
 }

@@ -1,3 +1,4 @@
+import type { LogPosition } from '@grapevine/cluster-node/log/log-position.ts';
 import type {
   Delivery,
   DeliveryOutcome,
@@ -5,7 +6,6 @@ import type {
   QueueEvent,
   Settlement,
 } from '@grapevine/cluster-node/queues/core/events.ts';
-import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import type { RateLimit } from '@grapevine/shared/contracts/queues/group-settings.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
@@ -48,7 +48,7 @@ export class QueueWorkers {
   readonly #open = new Map<number, (effect: QueueEffect) => void>();
   readonly #sent = new Map<number, { readonly group: SimGroup; readonly event: Request }>();
   /** Requests to cancel a job that was open when they arrived. */
-  readonly #cancelling = new Map<number, Place>();
+  readonly #cancelling = new Map<number, LogPosition>();
   #ticket = 0;
 
   constructor(world: WorkerEnvironment, random: Random) {
@@ -168,8 +168,8 @@ export class QueueWorkers {
       node.loop.run(() => {
         if (event.type === 'replay' || event.type === 'define')
           this.#world.changeCheckers.get(group.name)?.askedToRepeat(node);
-        if (event.type === 'cancel-job' && isOpenAt(node, group, event.place))
-          this.#cancelling.set(ticket, event.place);
+        if (event.type === 'cancel-job' && isOpenAt(node, group, event.position))
+          this.#cancelling.set(ticket, event.position);
         node.step({ ...event, ticket, group: group.name });
       });
     });
@@ -192,8 +192,8 @@ export class QueueWorkers {
   }
 }
 
-function isOpenAt({ disk, queues }: QueueNode, { name, topics }: SimGroup, place: Place): boolean {
-  return disk.find(topics, place) !== undefined && queues?.state(name)?.isSettled(place) !== true;
+function isOpenAt({ disk, queues }: QueueNode, { name, topics }: SimGroup, position: LogPosition): boolean {
+  return disk.find(topics, position) !== undefined && queues?.state(name)?.isSettled(position) !== true;
 }
 
 function report(checker: ChangeChecker, node: QueueNode, request: Request, response: QueueEffect): void {

@@ -1,14 +1,14 @@
+import type { LogPosition } from '@grapevine/cluster-node/log/log-position.ts';
 import type { Ending, JobResult } from '@grapevine/cluster-node/queues/core/jobs/job-result.ts';
 import type { JobState } from '@grapevine/cluster-node/queues/core/jobs/job-states.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
-import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { BrokenPromise, nameOf } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';
 import type { SimGroup } from './queue-workers.ts';
 
 export interface Tracked {
   readonly message: SimMessage;
-  readonly place: Place;
+  readonly position: LogPosition;
   /** What the first reader got. */
   shown: string | undefined;
   isErased: boolean;
@@ -28,10 +28,10 @@ export class ResultChecker {
     this.#nodes = nodes;
   }
 
-  published(message: SimMessage, place: Place): void {
+  published(message: SimMessage, position: LogPosition): void {
     if (message.keepsResult !== true) return;
-    const tracked = { message, place, shown: undefined, isErased: false };
-    this.#tracked.set(nameOf(place), tracked);
+    const tracked = { message, position, shown: undefined, isErased: false };
+    this.#tracked.set(nameOf(position), tracked);
     this.jobs.push(tracked);
   }
 
@@ -56,11 +56,11 @@ export class ResultChecker {
 
   /** Once the nodes agree, each has a result of each job that the group has settled. */
   requireResults(group: SimGroup): void {
-    for (const { message, place, isErased } of this.jobs) {
+    for (const { message, position, isErased } of this.jobs) {
       if (isErased || !isJobOf(group, message)) continue;
       const lacking = this.#nodes.find(
         ({ disk, queues }) =>
-          queues?.state(group.name)?.isSettled(place) === true && disk.resultsOf(group.name, place).length === 0,
+          queues?.state(group.name)?.isSettled(position) === true && disk.resultsOf(group.name, position).length === 0,
       );
       if (lacking !== undefined) throw new BrokenPromise('Q12', `${lacking.name} has no result of ${message.id}`);
     }

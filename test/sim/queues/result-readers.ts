@@ -47,9 +47,9 @@ function read(world: QueueWorld, group: SimGroup, wanted: readonly Tracked[]): v
   for (const node of world.nodes) {
     if (node.queues?.inFlight(group.name) === undefined) continue;
     const { disk } = node;
-    const jobs = wanted.filter(({ place }) => disk.size(place.origin) > place.seq);
-    const wereErased = jobs.map(({ place }) => disk.isErased(place));
-    const queries = jobs.map(({ place }) => ({ ...place, keepsResult: true }));
+    const jobs = wanted.filter(({ position }) => disk.size(position.origin) > position.seq);
+    const wereErased = jobs.map(({ position }) => disk.isErased(position));
+    const queries = jobs.map(({ position }) => ({ ...position, keepsResult: true }));
     world.workers.ask(group, node, { type: 'read-jobs', jobs: queries }, (response) => {
       if (response?.type !== 'jobs' || node.disk !== disk) return;
       for (const [i, job] of jobs.entries()) {
@@ -71,8 +71,8 @@ export function eraseOften(world: QueueWorld, group: SimGroup): void {
     const job = results.jobs.filter(({ message }) => isJobOf(group, message)).at(-1 - random.below(2));
     if (job !== undefined) {
       job.isErased = true;
-      world.checker.erased(job.place);
-      for (const { disk } of nodes) if (disk.size(job.place.origin) > job.place.seq) disk.eraseAt(job.place);
+      world.checker.erased(job.position);
+      for (const { disk } of nodes) if (disk.size(job.position.origin) > job.position.seq) disk.eraseAt(job.position);
     }
     eraseOften(world, group);
   });

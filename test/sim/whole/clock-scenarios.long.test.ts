@@ -43,7 +43,7 @@ test('a write that was accepted before the clock stepped ahead gets no date in t
     suspect.clockAheadMs = 1_800_000;
     const draft = { topic: 'orders', author: 'app', contentType: 'text/plain', headers: {}, body: Buffer.from('x') };
     await node.append([draft]);
-    assert.ok(node.replica.lastDateMs < beforeMs + 2_000);
+    assert.ok(node.replica.lastTimestampMs < beforeMs + 2_000);
   };
   await time.until(play());
 });

@@ -9,7 +9,7 @@ import type { ClusterNode } from '../../node/cluster-node.ts';
 import type { WorkerRequests } from '../../queues/driver/requests/worker-requests.ts';
 import { eraseVersions } from '../../retention/version-eraser.ts';
 import { type Versions, versionsBefore } from '../../views/erasure/erased-versions.ts';
-import type { TopicPlace } from '../../views/postings.ts';
+import type { OrderPosition } from '../../views/postings.ts';
 import { type KeyOfTopic, keyOfTopic } from '../../views/state-records.ts';
 import type { Views } from '../../views/views.ts';
 import type { Handlers } from '../dispatcher.ts';
@@ -46,7 +46,7 @@ export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Han
       }
       const { subject } = identity;
       const own = asAuthor.flatMap((id) => views.message(id)?.entry ?? []);
-      if (own.length > 0) requireRoom(views, subject);
+      if (own.length > 0) requireErasureQuota(views, subject);
       const ofKey = allVersions && (await planForKey(views, ids, subject, asAuthor.length === 0));
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
       if (ofKey) {
@@ -101,7 +101,7 @@ async function eraseEarlier(
       mayHaveJobs ||= isJob;
       return isJob || named.includes(id);
     });
-    await eraseVersions(node, versions, () => requireRoom(views, entry.author));
+    await eraseVersions(node, versions, () => requireErasureQuota(views, entry.author));
     // The record for other nodes covers all earlier messages of the key, so it would erase jobs.
     if (!mayHaveJobs) elsewhere.push(versions);
   }
@@ -120,7 +120,7 @@ async function planForKey(
   const key = keyOfTopic(named.topic, named.key);
   const latest = views.earlierOfKey(key).take(limits.idsPerRead).toArray();
   if (!ofAnyAuthor) await requireSoleAuthor(views, key, author);
-  const before = ({ hlc, origin, seq }: TopicPlace): Versions => ({
+  const before = ({ hlc, origin, seq }: OrderPosition): Versions => ({
     author,
     ofAnyAuthor,
     key,
@@ -140,7 +140,7 @@ async function planForKey(
  */
 async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string): Promise<void> {
   let count = 0;
-  for (let before: TopicPlace | undefined; ; await nextTurn()) {
+  for (let before: OrderPosition | undefined; ; await nextTurn()) {
     const part = views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();
     if (part.some(({ entry }) => entry.author !== author && entry.body?.length !== 0)) {
       const detail =
@@ -149,7 +149,7 @@ async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string):
     }
     if (part.length < limits.idsPerRead) return;
     count += part.length;
-    requireRoom(views, author, count);
+    requireErasureQuota(views, author, count);
     before = part.at(-1)?.entry;
   }
 }
@@ -177,10 +177,10 @@ function mayEraseOwn(views: Views, identity: Identity, id: string): boolean {
  * Throws `FORBIDDEN` at a limit, or if `more` erasures would reach it. Requests that run at the same time, or at
  * several nodes, can exceed a limit.
  */
-function requireRoom(views: Views, author: string, more = 0): void {
+function requireErasureQuota(views: Views, author: string, more = 0): void {
   const { all, own } = views.erasedCounts(author);
-  const hasOwnRoom = own + more < limits.erasedByEndUser;
-  if (hasOwnRoom && all + more < limits.erasedForEndUsers) return;
-  const reason = hasOwnRoom ? `The cluster has erased ${all}` : `This principal has erased ${own}`;
+  const isWithinOwnLimit = own + more < limits.erasedByEndUser;
+  if (isWithinOwnLimit && all + more < limits.erasedForEndUsers) return;
+  const reason = isWithinOwnLimit ? `The cluster has erased ${all}` : `This principal has erased ${own}`;
   throw new GrapevineError('FORBIDDEN', `${reason} messages. Erasing more requires the scope messages:erase.`);
 }

@@ -15,9 +15,9 @@ import type { StoredEntry } from '../../views/stored-entry.ts';
 import type { Views } from '../../views/views.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
-import { awaitPlace, resumeVector } from '../consistency.ts';
+import { awaitPosition, resumeVector } from '../consistency.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
-import { messageProof, type ProvablePlace } from './message-proof.ts';
+import { messageProof, type ProvablePosition } from './message-proof.ts';
 import { countThatFits } from './response-size.ts';
 import { stillWorking } from './still-working.ts';
 
@@ -52,14 +52,14 @@ export function messageHandlers(
       const stored = views.message(id);
       const [message] =
         stored === undefined ? [] : await service.bodies.complete([stored], stillWorking(response, clock));
-      const { origin, seq } = message?.entry ?? requirePlace(views, service.name, id);
+      const { origin, seq } = message?.entry ?? requirePosition(views, service.name, id);
       const proof = messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
       const erasure = message === undefined ? visibleErasure(service.views, identity, id) : undefined;
       const [record] =
         erasure === undefined ? [] : await service.bodies.complete([erasure], stillWorking(response, clock));
       if (record === undefined) return proof;
-      const place = { id: record.id, origin: record.entry.origin, seq: record.entry.seq, entry: record.entry };
-      return { ...proof, erasure: messageProof(service, treeHash, place) };
+      const position = { id: record.id, origin: record.entry.origin, seq: record.entry.seq, entry: record.entry };
+      return { ...proof, erasure: messageProof(service, treeHash, position) };
     },
     async sync({ limit, erasures, newestPerKey, ...query }, { identity, response, clock }) {
       const since = (await resumeVector(service, query.since)) ?? new Map();
@@ -70,7 +70,7 @@ export function messageHandlers(
       const kinds = query.since === undefined ? [] : kindsOf({ newestPerKey, erasures });
       // Views without other topics can skip them by the index.
       const views = readableViews(service.views, access);
-      if (newestPerKey) await awaitPlace(service, since);
+      if (newestPerKey) await awaitPosition(service, since);
       for (let most = limit; ; ) {
         const { items, vector, more } = newestPerKey
           ? views.stateSince(since, topics, most, undefined, isWanted)
@@ -104,18 +104,22 @@ function kindsOf({ newestPerKey, erasures }: Record<'newestPerKey' | 'erasures',
 function requireMessage(views: ReadableViews, node: string, id: string): StoredEntry {
   const stored = views.message(id);
   if (stored !== undefined) return stored;
-  throw erasedError(node, requirePlace(views, node, id), id);
+  throw erasedError(node, requirePosition(views, node, id), id);
 }
 
-function erasedError(node: string, { origin, seq }: Pick<ProvablePlace, 'origin' | 'seq'>, id: string): GrapevineError {
+function erasedError(
+  node: string,
+  { origin, seq }: Pick<ProvablePosition, 'origin' | 'seq'>,
+  id: string,
+): GrapevineError {
   const detail = `Node ${node} has erased message ${id}, entry ${seq} of origin ${origin}.`;
   return new GrapevineError('ERASED', detail);
 }
 
-function requirePlace(views: ReadableViews, node: string, id: string): Pick<ProvablePlace, 'origin' | 'seq'> {
-  const place = views.locate(id);
-  if (place === undefined) throw new GrapevineError('NOT_FOUND', `Node ${node} has no message ${id}.`);
-  return place;
+function requirePosition(views: ReadableViews, node: string, id: string): Pick<ProvablePosition, 'origin' | 'seq'> {
+  const position = views.locate(id);
+  if (position === undefined) throw new GrapevineError('NOT_FOUND', `Node ${node} has no message ${id}.`);
+  return position;
 }
 
 /**

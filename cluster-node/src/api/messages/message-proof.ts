@@ -6,7 +6,7 @@ import type { ClusterNode } from '../../node/cluster-node.ts';
 import { requireLog } from '../cluster/require-log.ts';
 
 /** The position of a message. `entry` is undefined if it has been erased. */
-export interface ProvablePlace {
+export interface ProvablePosition {
   readonly id: string;
   readonly origin: string;
   readonly seq: number;
@@ -17,8 +17,8 @@ export interface ProvablePlace {
  * Returns the proof that a message is in its origin's log, for the newest head that this node has flushed (RFC 6962,
  * section 2.1.1).
  */
-export function messageProof(service: ClusterNode, treeHash: TreeHash, place: ProvablePlace): MessageProof {
-  const { id, origin, seq, entry } = place;
+export function messageProof(service: ClusterNode, treeHash: TreeHash, position: ProvablePosition): MessageProof {
+  const { id, origin, seq, entry } = position;
   const tree = requireLog(service, treeHash, origin, seq + 1);
   const { head } = tree;
   const path = tree.inclusion(seq, Uint8Array.fromHex(id));

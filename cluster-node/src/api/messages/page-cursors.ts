@@ -9,7 +9,7 @@ import {
   type TopicPosition,
 } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
-import { placeOf, positionOf, type TopicPlace } from '../../views/postings.ts';
+import { type OrderPosition, positionOf, toOrderPosition } from '../../views/postings.ts';
 import { type Clocks, ReadProgress } from '../../views/reading/read-progress.ts';
 import type { Page, PageQuery } from '../../views/topic-pages.ts';
 
@@ -36,17 +36,17 @@ export function cursorsOf(
   { direction, progress = ReadProgress.none, after }: PageBounds,
   held: Clocks,
 ): Pick<MessagesResponse, 'watermarks' | 'lateCursors' | 'end'> {
-  const places = items.map(({ entry }): TopicPlace => entry);
-  const end = (direction === 'forward' && stop !== undefined ? placeOf(stop) : undefined) ?? places.at(-1);
-  const last = end ?? (direction === 'forward' && after !== undefined ? progress.place : undefined);
+  const positions = items.map(({ entry }): OrderPosition => entry);
+  const end = (direction === 'forward' && stop !== undefined ? toOrderPosition(stop) : undefined) ?? positions.at(-1);
+  const last = end ?? (direction === 'forward' && after !== undefined ? progress.position : undefined);
   if (last === undefined) return {};
-  const late = places.filter((place) => progress.isBeyond(place));
+  const late = positions.filter((position) => progress.isBeyond(position));
   const common = encodeWatermarks(progress.upTo(last, held));
   return {
-    ...(late.length === places.length ? {} : { watermarks: common }),
+    ...(late.length === positions.length ? {} : { watermarks: common }),
     ...(late.length === 0
       ? {}
-      : { lateCursors: late.map((place) => cursorAt(place, encodeWatermarks(progress.upTo(place, held)))) }),
+      : { lateCursors: late.map((position) => cursorAt(position, encodeWatermarks(progress.upTo(position, held)))) }),
     end: cursorAt(last, common),
   };
 }
@@ -58,12 +58,12 @@ export function progressAt(cursor: string): ReadProgress {
 }
 
 function progressOf(position: TopicPosition, text: string): ReadProgress {
-  if (text === '') return new ReadProgress(placeOf(position));
+  if (text === '') return new ReadProgress(toOrderPosition(position));
   const watermarks = decodeWatermarks(text);
   if (watermarks === undefined) throw notACursor();
-  return new ReadProgress(placeOf(position), watermarks);
+  return new ReadProgress(toOrderPosition(position), watermarks);
 }
 
-function cursorAt(place: TopicPlace, watermarks: string): string {
-  return encodeCursor(positionOf(place)) + watermarks;
+function cursorAt(position: OrderPosition, watermarks: string): string {
+  return encodeCursor(positionOf(position)) + watermarks;
 }

@@ -25,11 +25,11 @@ export function requireInspection(identity: Identity, group: string, topics: rea
 function requireTopics(identity: Identity, group: string, topics: readonly string[]): void {
   if (mayReadAll(identity, topics)) return;
   // The caller knows the name of the group, but must not learn the names of other topics.
-  const lacksOnlyOwn = mayReadAll(
+  const isOnlyOwnForbidden = mayReadAll(
     identity,
     topics.filter((topic) => topic !== group),
   );
-  const needed = lacksOnlyOwn ? `messages:read:${group}` : 'messages:read:TOPIC for each';
+  const needed = isOnlyOwnForbidden ? `messages:read:${group}` : 'messages:read:TOPIC for each';
   throw new GrapevineError(
     'FORBIDDEN',
     `This caller may not read all topics of the group ${group}: it needs ${needed}.`,

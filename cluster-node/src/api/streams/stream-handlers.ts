@@ -5,7 +5,7 @@ import type { ClusterNode } from '../../node/cluster-node.ts';
 import type { Relay } from '../../relay/relay.ts';
 import { requireAllTopics } from '../authorize.ts';
 import type { SegmentStreams } from '../cluster/segment-streams.ts';
-import { awaitPlace, resumeVector } from '../consistency.ts';
+import { awaitPosition, resumeVector } from '../consistency.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
 import type { ChangeHub } from './change-hub.ts';
 import type { StreamHub } from './stream-hub.ts';
@@ -25,7 +25,7 @@ export function streamHandlers(service: ClusterNode, streams: Streams): Handlers
       const name = topic === undefined ? undefined : requireTopicName(topic);
       const from = (await resumeVector(service, since)) ?? service.views.vector();
       const access = topicAccess(identity, 'messages:read');
-      if (newestPerKey) await awaitPlace(service, from);
+      if (newestPerKey) await awaitPosition(service, from);
       streams.messages.open(response, { topic: name, access, ofErasures: erasures, newestPerKey }, from);
       if (request.method === 'HEAD') response.end();
       return responded;

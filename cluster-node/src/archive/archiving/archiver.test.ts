@@ -326,7 +326,7 @@ for (const [what, changeOf] of Object.entries({
 })) {
   test(`a corrupted ${what} is reported, and the bodies of other blocks are still removed`, async () => {
     const corruption = [];
-    const { log, disk, own, run } = await openNode({ onCorruption: (one) => corruption.push(one.place.seq) });
+    const { log, disk, own, run } = await openNode({ onCorruption: (one) => corruption.push(one.position.seq) });
     const segments = [0, 256].map((first) => own.segment(messagesFrom(first, 256)));
     await log.commit(segments);
     await disk.write([changeOf(segments[0].segment)]);

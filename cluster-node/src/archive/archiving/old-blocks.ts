@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { segmentFirstHlc } from '../../log/segment.ts';
 import { blockEntries, blockStart } from '../../store/archive-blocks.ts';
-import { lacksBodies } from '../../store/archived-segment.ts';
+import { isMissingBodies } from '../../store/archived-segment.ts';
 import { type DataCorruption, unlessCorrupted } from '../../store/corruption.ts';
 import { readHeads, sizeOf } from '../../store/head-record.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
@@ -83,7 +83,7 @@ export class OldBlocks {
       const start = blockStart(firstSeq);
       this.#next.set(origin, firstSeq);
       if (start + blockEntries > size) return true;
-      if (!lacksBodies(bytes)) return this.#add(origin, start, firstSeq, bytes);
+      if (!isMissingBodies(bytes)) return this.#add(origin, start, firstSeq, bytes);
       left -= 1;
       if (left === 0) return false;
     }

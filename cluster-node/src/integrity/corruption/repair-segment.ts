@@ -10,7 +10,7 @@ import { decodeSegment, isAllErased, isPrunedRange, type PrunedRange, type Segme
 import { frontierAt, withSegment } from '../../replication/core/commits/grow-tree.ts';
 import { postpone } from '../../retention/progress.ts';
 import { archivedNamedBy } from '../../store/archive-blocks.ts';
-import { lacksBodies, withRecords } from '../../store/archived-segment.ts';
+import { isMissingBodies, withRecords } from '../../store/archived-segment.ts';
 import type { Batch } from '../../store/batch.ts';
 import { corrupted, readStored, unlessCorrupted } from '../../store/corruption.ts';
 import { noteErasure } from '../../store/erasure-notes/erased-blocks.ts';
@@ -31,7 +31,7 @@ import { forgetErased } from '../../views/erasure/erasure.ts';
 import { projectReturned } from '../../views/projection.ts';
 import { checkSegmentViews, repairSegmentViews } from '../../views/segment-views.ts';
 import { provenPrunedRange, settlePrunedRange } from '../../views/stored-pruned-ranges.ts';
-import { isPosted, postingPlaceOf } from '../../views/topic-postings.ts';
+import { isPosted, postingPositionOf } from '../../views/topic-postings.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
 
 /**
@@ -63,7 +63,7 @@ export function repairSegment(
   const copy = readSegment(origin, firstSeq, bytes, checks.hash);
   const found = hasEverPruned(batch) ? withoutErasedHere(batch, copy) : copy;
   const { head } = found.segment;
-  if (lacksBodies(bytes)) throw refused(record, 'it has no bodies');
+  if (isMissingBodies(bytes)) throw refused(record, 'it has no bodies');
   if (head.size > record.endSeq) throw refused(record, `it reaches to ${head.size}`);
   if (!checks.verifier.verify(head)) throw refused(record, 'the signature of its head is not valid');
   const grown = withSegment(checks.hash, frontierAt(checks.hash, treeOf(batch, origin), firstSeq), found);
@@ -88,9 +88,9 @@ export function repairSegment(
  * erasure, whose record is gone. If the messages should be here, the comparison with the other members fetches them.
  */
 function withoutErasedHere(data: Batch, copy: FoundSegment): FoundSegment {
-  const place = postingPlaceOf(copy.segment);
+  const position = postingPositionOf(copy.segment);
   const isListed = (entry: LocalEntry, i: number): boolean =>
-    isInternalTopic(entry.topic) || isHidden(data, entry) || isPosted(data, entry.topic, place, i);
+    isInternalTopic(entry.topic) || isHidden(data, entry) || isPosted(data, entry.topic, position, i);
   const entries = copy.entries.map((entry, i) => (entry !== undefined && isListed(entry, i) ? entry : undefined));
   const records = copy.segment.records.map(
     (record, i): SegmentRecord => (entries[i] ? record : { kind: 'erased', leafHash: hashAt(copy.leafHashes, i) }),

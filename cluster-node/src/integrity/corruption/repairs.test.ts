@@ -165,7 +165,7 @@ describe('a repair that an operator requests', () => {
       await isReleased;
       yield* segmentsOf(peer.log)(origin, seq);
     };
-    const repairs = createRepairs(store.log, source, { answerMs: 20 });
+    const repairs = createRepairs(store.log, source, { responseMs: 20 });
     const report = await repair(repairs);
     const [found] = originsOf(report, alice);
     assert.equal(report.complete, false);
@@ -207,7 +207,7 @@ describe('a repair that an operator requests', () => {
     };
     const clock = new ManualClock();
     const { log: logger, lines } = recordingLog();
-    const repairs = createRepairs(store.log, source, { clock, logger, answerMs: 20 });
+    const repairs = createRepairs(store.log, source, { clock, logger, responseMs: 20 });
     for (let i = 0; i < 2; i++) {
       const partial = repair(repairs);
       clock.advance(20);

@@ -15,7 +15,7 @@ export interface RepairsParts extends RepairParts {
   readonly clock: Clock;
   readonly logger: Logger;
   /** Milliseconds after which `repair` returns a partial report; `repairResponseMs` when absent. */
-  readonly answerMs?: number;
+  readonly responseMs?: number;
 }
 
 interface Repair {
@@ -38,18 +38,18 @@ export class Repairs {
   }
 
   /**
-   * Checks and repairs immediately. Returns a partial report if the repair takes longer than `answerMs`. The repair
+   * Checks and repairs immediately. Returns a partial report if the repair takes longer than `responseMs`. The repair
    * then continues in the background, and the same request waits for that repair again; only a dry run stops. Throws
    * `REPAIR_UNDER_WAY` while another repair is running.
    */
   async repair(request: RepairRequest): Promise<RepairReport> {
-    const { clock, answerMs = repairResponseMs } = this.#parts;
+    const { clock, responseMs = repairResponseMs } = this.#parts;
     const responded = new AbortController();
     const repair = this.#continuedBy(request) ?? this.#start(request, responded.signal);
     repair.awaitedUntilMs = 0;
     try {
-      await Promise.race([repair.ended, pause(answerMs, responded.signal, clock)]);
-      if (!repair.task.complete) repair.awaitedUntilMs = clock.monotonicMs() + answerMs;
+      await Promise.race([repair.ended, pause(responseMs, responded.signal, clock)]);
+      if (!repair.task.complete) repair.awaitedUntilMs = clock.monotonicMs() + responseMs;
       return this.#reportOf(request, repair.task);
     } finally {
       responded.abort();

@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import type { Task } from '../../background/scheduler.ts';
 import type { LogPosition } from '../../log/log-position.ts';
 import { maxSegmentRecords } from '../../log/segment.ts';
-import type { CorruptedPlace, DataCorruption } from '../../store/corruption.ts';
+import type { CorruptedPosition, DataCorruption } from '../../store/corruption.ts';
 import { readHeads } from '../../store/head-record.ts';
 import { indexNumbers } from '../../store/indexes/indexes.ts';
 import { isManifestReadable } from '../../store/indexes/repair-manifest.ts';
@@ -88,7 +88,7 @@ export class Scrubber implements Task {
   readonly counts: Repairer['counts'];
   readonly #parts: ScrubberParts;
   #isStopped = false;
-  readonly #suspects = new Map<string, CorruptedPlace>();
+  readonly #suspects = new Map<string, CorruptedPosition>();
   /** When each log was last checked in full because of a report. */
   readonly #examinedAtMs = new Map<string, number>();
   /** How often each log was replaced by another branch. A check that began before a replacement is discarded. */
@@ -129,14 +129,14 @@ export class Scrubber implements Task {
   }
 
   /** Reports corruption that a reader found. It is checked next, unless it is already known. */
-  suspect({ message, place }: DataCorruption): void {
-    if (place === undefined) this.#suspectIndexes();
-    if (place === undefined || this.#suspects.size >= maxSuspects) return;
-    if (place.seq !== undefined && isQuarantined(this.#parts.store.flushed, place.origin, place.seq)) return;
-    const key = `${place.origin}/${place.seq ?? ''}`;
+  suspect({ message, position }: DataCorruption): void {
+    if (position === undefined) this.#suspectIndexes();
+    if (position === undefined || this.#suspects.size >= maxSuspects) return;
+    if (position.seq !== undefined && isQuarantined(this.#parts.store.flushed, position.origin, position.seq)) return;
+    const key = `${position.origin}/${position.seq ?? ''}`;
     if (this.#suspects.has(key)) return;
-    this.#parts.logger.warn({ ...place, reason: message }, 'a read found corrupted data');
-    this.#suspects.set(key, place);
+    this.#parts.logger.warn({ ...position, reason: message }, 'a read found corrupted data');
+    this.#suspects.set(key, position);
     this.#wake.resolve();
   }
 
@@ -276,9 +276,9 @@ export class Scrubber implements Task {
       this.#hasUnreadableIndex = false;
     }
     while (this.#suspects.size > 0 && !this.#isStopped) {
-      const [[key, place] = []] = this.#suspects;
-      if (key === undefined || place === undefined) break;
-      await this.#examine(place);
+      const [[key, position] = []] = this.#suspects;
+      if (key === undefined || position === undefined) break;
+      await this.#examine(position);
       this.#suspects.delete(key);
     }
     if (this.counts.quarantined > 0 && this.#parts.clock.monotonicMs() >= this.#retryAtMs)
@@ -286,7 +286,7 @@ export class Scrubber implements Task {
   }
 
   /** Checks the segment that contains a position. If that shows no corruption, checks the whole log. */
-  async #examine({ origin, seq }: CorruptedPlace): Promise<void> {
+  async #examine({ origin, seq }: CorruptedPosition): Promise<void> {
     if (seq !== undefined) {
       const scrub = this.#scrubOf(origin, this.#segmentStart({ origin, seq }));
       const before = this.counts.found + this.counts.treeNodes;

@@ -14,7 +14,7 @@ import { eraseEntries } from '../../views/erasure/erasure.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../../views/state-records.ts';
 import { pruneSegments } from '../../views/stored-pruned-ranges.ts';
-import { postingPlaceOf } from '../../views/topic-postings.ts';
+import { postingPositionOf } from '../../views/topic-postings.ts';
 import { checkData } from '../fsck/fsck.ts';
 import { Problems } from '../fsck/problems.ts';
 import { Repairer } from './repairer.ts';
@@ -125,7 +125,7 @@ describe('the scrub of views', () => {
   it('removes a posting that leads to pruned entries', async () => {
     const { segment } = segments[3];
     const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
-    const key = postingKey('news', postingPlaceOf(segment));
+    const key = postingKey('news', postingPositionOf(segment));
     const value = store.disk.get('postings', key);
     await store.log.maintain((batch, indexes) => {
       const seqs = segment.records.map((_, i) => segment.firstSeq + i);

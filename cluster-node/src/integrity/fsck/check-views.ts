@@ -138,7 +138,7 @@ function describe(finding: ViewFinding, origin: string, firstSeq: number): strin
   switch (finding.kind) {
     case 'index': {
       const what = finding.index === 'ids' ? 'id' : 'idempotency key';
-      return `Entry ${origin}/${finding.place.seq}: not found by its ${what}.`;
+      return `Entry ${origin}/${finding.position.seq}: not found by its ${what}.`;
     }
     case 'mark': {
       const expected = finding.isHidden ? 'hidden' : 'shown';

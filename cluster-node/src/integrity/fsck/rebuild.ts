@@ -29,7 +29,7 @@ import {
   tilesOf,
   topicOfPosting,
 } from '../../store/keys.ts';
-import { unsignedPlace } from '../../store/old-formats/unsigned-record.ts';
+import { unsignedLocation } from '../../store/old-formats/unsigned-record.ts';
 import type { EntryRange } from '../../store/quarantine.ts';
 import {
   completeViews,
@@ -76,7 +76,7 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   for (const table of ['quarantine', 'forks', 'retention'] as const) {
     await copy(target, table, everything, (range) => source.range(table, range));
   }
-  const records = [unsignedPlace.key, corruptionHistoryKey].map((key) => ({ from: key, to: successor(key) }));
+  const records = [unsignedLocation.key, corruptionHistoryKey].map((key) => ({ from: key, to: successor(key) }));
   for (const notes of [archiveNotes, pruningNotes, remainsNotes, spentNotes, ...records]) {
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
@@ -274,13 +274,16 @@ class ViewsRebuild {
 
   /** Copies a posting if its entries are unreadable. Returns how many entries it has, or 0. */
   #keepPosting(key: Uint8Array, value: Uint8Array): number {
-    const { topic, place } = readStored('Posting', () => ({ topic: topicOfPosting(key), place: postingOfKey(key) }));
-    if (!this.#isUnread(place)) return 0;
-    const tree = treeOf(this.#target, place.origin);
+    const { topic, position } = readStored('Posting', () => ({
+      topic: topicOfPosting(key),
+      position: postingOfKey(key),
+    }));
+    if (!this.#isUnread(position)) return 0;
+    const tree = treeOf(this.#target, position.origin);
     const posting = new Posting();
-    for (const record of postedRecords(value)) posting.add(record, tree.node(0, place.firstSeq + record), 0);
+    for (const record of postedRecords(value)) posting.add(record, tree.node(0, position.firstSeq + record), 0);
     posting.bytes = postedBytes(value);
-    addPosting(this.#batch, topic, place, posting);
+    addPosting(this.#batch, topic, position, posting);
     return posting.records.length;
   }
 

@@ -19,15 +19,15 @@ export class MemoryNetwork {
 
   /** Opens a transport at `address`; port 0 selects a free port. Throws `PORT_TAKEN` if the address is in use. */
   open(address: Address): Transport {
-    const place: Address = { host: address.host, port: address.port === 0 ? this.#nextPort++ : address.port };
-    const key = keyOf(place);
-    if (this.#ports.has(key)) throw new GrapevineError('PORT_TAKEN', `Port ${place.port} on ${place.host} is in use.`);
+    const bound: Address = { host: address.host, port: address.port === 0 ? this.#nextPort++ : address.port };
+    const key = keyOf(bound);
+    if (this.#ports.has(key)) throw new GrapevineError('PORT_TAKEN', `Port ${bound.port} on ${bound.host} is in use.`);
     this.#ports.set(key, () => {});
     let open = true;
     return {
-      address: place,
+      address: bound,
       send: (to, bytes) => {
-        if (open) this.#send(place, to, bytes);
+        if (open) this.#send(bound, to, bytes);
       },
       onDatagram: (listener) => {
         if (open) this.#ports.set(key, listener);

@@ -166,7 +166,7 @@ function requireInside({ range, vector }: PullRequest): void {
  * `count`, and only datagram 0 has a vector.
  */
 function writePullResponse(message: PullResponse): void {
-  requirePlace(message);
+  requireValidIndex(message);
   writer.u8(pullResponseType);
   writer.u32(message.requestId);
   writer.u16(message.index);
@@ -188,11 +188,11 @@ function readPullResponse(reader: ByteReader): PullResponse {
     pieces: readPieces(reader),
     members: readMembers(reader),
   };
-  requirePlace(message);
+  requireValidIndex(message);
   return message;
 }
 
-function requirePlace({ index, count, vector }: PullResponse): void {
+function requireValidIndex({ index, count, vector }: PullResponse): void {
   if (index >= count) throw new DecodeError(`Expected an index below the count ${count}, found ${index}.`);
   if (index > 0 && vector.length > 0) {
     throw new DecodeError(`Expected a vector in datagram 0 only, found ${vector.length} origins in datagram ${index}.`);

@@ -26,13 +26,13 @@ export class ReplayWindow {
   /** Marks a counter as received. `isNew` must be true for it. */
   add(counter: number): void {
     if (counter > this.#newest) this.#advance(counter);
-    const place = counter % replayWindowSize;
-    this.#seen[wordOf(place)] = (this.#seen[wordOf(place)] ?? 0) | bitOf(place);
+    const position = counter % replayWindowSize;
+    this.#seen[wordOf(position)] = (this.#seen[wordOf(position)] ?? 0) | bitOf(position);
   }
 
   #has(counter: number): boolean {
-    const place = counter % replayWindowSize;
-    return ((this.#seen[wordOf(place)] ?? 0) & bitOf(place)) !== 0;
+    const position = counter % replayWindowSize;
+    return ((this.#seen[wordOf(position)] ?? 0) & bitOf(position)) !== 0;
   }
 
   /** Clears the bits of skipped counters, which still contain the state from one window earlier. */
@@ -41,8 +41,8 @@ export class ReplayWindow {
       this.#seen.fill(0);
     } else {
       for (let counter = this.#newest + 1; counter <= to; counter++) {
-        const place = counter % replayWindowSize;
-        this.#seen[wordOf(place)] = (this.#seen[wordOf(place)] ?? 0) & ~bitOf(place);
+        const position = counter % replayWindowSize;
+        this.#seen[wordOf(position)] = (this.#seen[wordOf(position)] ?? 0) & ~bitOf(position);
       }
     }
     this.#newest = to;
@@ -50,10 +50,10 @@ export class ReplayWindow {
 }
 
 // Counters have 48 bits, so use `%` instead of 32-bit operators until they are reduced to a bit position.
-function wordOf(place: number): number {
-  return (place / wordBits) | 0;
+function wordOf(position: number): number {
+  return (position / wordBits) | 0;
 }
 
-function bitOf(place: number): number {
-  return 1 << (place & (wordBits - 1));
+function bitOf(position: number): number {
+  return 1 << (position & (wordBits - 1));
 }

@@ -11,7 +11,7 @@ function nodeWith(...messages) {
   node.disk.corrupted.add(0);
   /** Returns the index and the attempt of each delivery. */
   const lease = () => node.lease(10).map(({ seq, attempt }) => [seq - first, attempt]);
-  return { node, lease, place: { origin: 'a', seq: first } };
+  return { node, lease, position: { origin: 'a', seq: first } };
 }
 
 describe('a corrupted message', () => {
@@ -38,8 +38,8 @@ describe('a corrupted message', () => {
   });
 
   it('is delivered once after its repair, although a request for it alone could not read it', () => {
-    const { node, lease, place } = nodeWith({});
-    const [job] = node.request({ type: 'lease-job', ticket: node.nextTicket(), group: 'jobs', place }).deliveries;
+    const { node, lease, position } = nodeWith({});
+    const [job] = node.request({ type: 'lease-job', ticket: node.nextTicket(), group: 'jobs', position }).deliveries;
     node.settle(job, { kind: 'unreadable' });
     node.disk.corrupted.clear();
     node.wait(5_000);
@@ -47,18 +47,21 @@ describe('a corrupted message', () => {
   });
 
   it('is settled if it turns out to be erased', () => {
-    const { node, lease, place } = nodeWith({});
+    const { node, lease, position } = nodeWith({});
     assert.deepEqual(lease(), []);
     node.disk.find = () => undefined;
     node.wait(5_000);
-    assert.deepEqual([lease(), node.queues.state('jobs').isSettled(place)], [[], true]);
+    assert.deepEqual([lease(), node.queues.state('jobs').isSettled(position)], [[], true]);
   });
 
   it('is neither settled with a receipt of the previous owner, nor expired', () => {
-    const { node, place } = nodeWith({ repetition: { cron: '0 8 * * *', timezone: 'UTC' } });
-    assert.equal(node.settle({ ...place, token: { epoch: 0, counter: 1 }, attempt: 1 }), 'late');
-    assert.equal(node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places: [place] }).count, 0);
-    assert.equal(node.queues.state('jobs').isSettled(place), false);
+    const { node, position } = nodeWith({ repetition: { cron: '0 8 * * *', timezone: 'UTC' } });
+    assert.equal(node.settle({ ...position, token: { epoch: 0, counter: 1 }, attempt: 1 }), 'late');
+    assert.equal(
+      node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions: [position] }).count,
+      0,
+    );
+    assert.equal(node.queues.state('jobs').isSettled(position), false);
   });
 });
 
@@ -67,13 +70,13 @@ describe('a corrupted message of an ordered group', () => {
     const made = nodeWith({ key: 'ada' }, { key: 'ada' }, { key: 'bob' }, {});
     assert.equal(made.node.define({ isOrdered: true }), 'defined');
     const [keyless, ...others] = made.node.lease(10);
-    assert.deepEqual([keyless.seq - made.place.seq, others, made.node.settle(keyless)], [3, [], 'settled']);
+    assert.deepEqual([keyless.seq - made.position.seq, others, made.node.settle(keyless)], [3, [], 'settled']);
     return made;
   }
 
   it('keeps later messages with a key waiting until its own key is known', () => {
-    const { node, lease, place } = orderedNode();
-    const why = node.queues.explain('jobs', { ...place, seq: place.seq + 2 }, node.now);
+    const { node, lease, position } = orderedNode();
+    const why = node.queues.explain('jobs', { ...position, seq: position.seq + 2 }, node.now);
     assert.deepEqual(why, { kind: 'repair', untilMs: node.now.wallMs + 120_000 });
     node.wait(10_000);
     assert.deepEqual(lease(), []);
@@ -97,12 +100,12 @@ describe('a corrupted message of an ordered group', () => {
   });
 
   it('lets them pass once it is erased', () => {
-    const { node, lease, place } = orderedNode();
+    const { node, lease, position } = orderedNode();
     const { find, read } = node.disk;
-    node.disk.find = (topics, at) => (at.seq === place.seq ? undefined : find.call(node.disk, topics, at));
+    node.disk.find = (topics, at) => (at.seq === position.seq ? undefined : find.call(node.disk, topics, at));
     node.disk.read = (...args) => {
       const { positions, reached } = read.apply(node.disk, args);
-      return { positions: positions.filter(({ seq }) => seq !== place.seq), reached };
+      return { positions: positions.filter(({ seq }) => seq !== position.seq), reached };
     };
     node.wait(5_000);
     assert.deepEqual(lease(), [
@@ -130,7 +133,7 @@ describe('a corrupted message in a backlog that does not fit into memory', () =>
 
   for (const job of [{ priority: 0 }, { priority: 2 }, { deliverAtMs: 1 }]) {
     it(`is delivered after its repair, if it has ${JSON.stringify(job)}`, () => {
-      const { node, place } = nodeWith(...many({}), job, ...many({}).slice(2_000));
+      const { node, position } = nodeWith(...many({}), job, ...many({}).slice(2_000));
       node.disk.corrupted.clear();
       node.disk.corrupted.add(3_100);
       node.define({ isPaused: true });
@@ -138,21 +141,21 @@ describe('a corrupted message in a backlog that does not fit into memory', () =>
       node.disk.corrupted.clear();
       node.wait(5_000);
       node.define({ isPaused: false });
-      assert.equal(work(node, place.seq).filter((index) => index === 3_100).length, 1);
+      assert.equal(work(node, position.seq).filter((index) => index === 3_100).length, 1);
     });
   }
 
   it('keeps its place among the messages of a busy key', () => {
-    const { node, place } = nodeWith(...many({ key: 'ada' }));
+    const { node, position } = nodeWith(...many({ key: 'ada' }));
     node.disk.corrupted.clear();
     node.define({ isOrdered: true, isPaused: true });
     node.leaseAll('jobs');
     node.define({ isPaused: false });
     node.disk.corrupted.add(1_030);
-    const before = work(node, place.seq, 1_040);
+    const before = work(node, position.seq, 1_040);
     node.disk.corrupted.clear();
     node.wait(5_000);
-    assert.deepEqual([before.at(-1), work(node, place.seq, 2)], [1_029, [1_030, 1_031]]);
+    assert.deepEqual([before.at(-1), work(node, position.seq, 2)], [1_029, [1_030, 1_031]]);
   });
 });
 
@@ -168,12 +171,12 @@ it('a message that cannot be read for its worker comes again later, as the same 
 
 describe('a message that cannot be read for its dead letter', () => {
   function threeJobs() {
-    const { node, place } = nodeWith({}, {}, {});
+    const { node, position } = nodeWith({}, {}, {});
     node.disk.corrupted.clear();
-    const places = [0, 1, 2].map((i) => ({ ...place, seq: place.seq + i }));
-    const settled = () => places.map((one) => node.queues.state('jobs').isSettled(one));
+    const positions = [0, 1, 2].map((i) => ({ ...position, seq: position.seq + i }));
+    const settled = () => positions.map((one) => node.queues.state('jobs').isSettled(one));
     const ask = (type, more) => node.request({ type, ticket: node.nextTicket(), group: 'jobs', ...more });
-    return { node, places, settled, ask };
+    return { node, positions, settled, ask };
   }
 
   it('does not hold up the leases that end together with its own', () => {
@@ -199,10 +202,10 @@ describe('a message that cannot be read for its dead letter', () => {
   });
 
   it('does not keep others from expiring', () => {
-    const { node, places, settled, ask } = threeJobs();
+    const { node, positions, settled, ask } = threeJobs();
     node.disk.archived.add(0);
-    assert.deepEqual([ask('expire', { places }).count, settled()], [2, [false, true, true]]);
+    assert.deepEqual([ask('expire', { positions }).count, settled()], [2, [false, true, true]]);
     node.disk.archived.clear();
-    assert.equal(ask('expire', { places }).count, 1);
+    assert.equal(ask('expire', { positions }).count, 1);
   });
 });

@@ -1,4 +1,5 @@
 import type { EntryDraft } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
 import type { Endorsement } from '../../replication/core/gossip/peer-knowledge.ts';
 import type { WriteKind } from '../../store/disk/reserve-shares.ts';
@@ -7,10 +8,10 @@ import type { JobQuery, JobState } from './jobs/job-states.ts';
 import type { VoteRequest, VoteResponse } from './ownership/voter.ts';
 import type { ConditionalPublish, Decided } from './plans/conditions.ts';
 import type { StoredPlan } from './plans/plan.ts';
-import type { GroupRules, Place, PlacedRecord, QueueRecord, Token } from './records/records.ts';
+import type { GroupRules, PlacedRecord, QueueRecord, Token } from './records/records.ts';
 
 /** A message that a worker gets. The worker has it for `leaseMs` from its request on, unless it extends the lease. */
-export interface Delivery extends Place {
+export interface Delivery extends LogPosition {
   readonly token: Token;
   /** The number of this attempt, from 1. */
   readonly attempt: number;
@@ -57,7 +58,7 @@ export interface Settlement {
 export type SettlementResult = 'settled' | 'late';
 
 /** A message that moves to the dead-letter topic of its group. */
-export interface DeadLetter extends Place {
+export interface DeadLetter extends LogPosition {
   readonly group: string;
   readonly reason: string;
   /** Failed attempts. */
@@ -90,7 +91,7 @@ export type QueueEvent =
   /** Another branch has replaced the end of a forked log, which may be shorter now. */
   | { readonly type: 'log-replaced'; readonly origin: string; readonly size: number }
   /** These messages were erased. */
-  | { readonly type: 'erased'; readonly messages: readonly (Place & { readonly topic: string })[] }
+  | { readonly type: 'erased'; readonly messages: readonly (LogPosition & { readonly topic: string })[] }
   /** The entries of a `write` or `append` effect were not written. */
   | { readonly type: 'write-failed'; readonly writeId: number }
   /** A voter has flushed this many entries of this node's own log. */
@@ -141,9 +142,9 @@ type GroupOrder =
   /** Asks for the states of jobs. The result is a `jobs` effect. */
   | { readonly type: 'read-jobs'; readonly jobs: readonly JobQuery[] }
   /** Ends a job permanently, whether it waits or a worker has it. */
-  | { readonly type: 'cancel-job'; readonly place: Place }
+  | { readonly type: 'cancel-job'; readonly position: LogPosition }
   /** Like `lease`, for one job and without waiting. */
-  | { readonly type: 'lease-job'; readonly place: Place; readonly call?: string | undefined }
+  | { readonly type: 'lease-job'; readonly position: LogPosition; readonly call?: string | undefined }
   /** Changes the rules that are given. A new group skips the messages that were published before `skipBeforeMs`. */
   | {
       readonly type: 'define';
@@ -160,7 +161,7 @@ type GroupOrder =
    */
   | { readonly type: 'replay'; readonly fromMs: number }
   /** Retention is about to erase these messages, although the group has not settled them. */
-  | { readonly type: 'expire'; readonly places: readonly Place[] };
+  | { readonly type: 'expire'; readonly positions: readonly LogPosition[] };
 
 /**
  * Why a request is refused.

@@ -24,7 +24,7 @@ describe('a group with a filter', () => {
       const jobs = node.leaseAll('jobs');
       assert.deepEqual(idsOf(node, jobs), [1, 3]);
       for (const job of jobs) node.settle(job);
-      assert.ok(node.disk.messages().every(({ place }) => !node.queues.known.groups.isNeeded('jobs', place)));
+      assert.ok(node.disk.messages().every(({ position }) => !node.queues.known.groups.isNeeded('jobs', position)));
     }
   });
 
@@ -52,10 +52,10 @@ describe('a group with a filter', () => {
   it('makes no dead letter of a skipped message that expires', () => {
     const node = filtered();
     node.publish(bob, ada);
-    const places = node.disk.messages().map(({ place }) => place);
-    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+    const positions = node.disk.messages().map(({ position }) => position);
+    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions });
     assert.deepEqual(idsOf(node, node.deadLetters), [1]);
-    assert.ok(places.every((place) => !node.queues.known.groups.isNeeded('jobs', place)));
+    assert.ok(positions.every((position) => !node.queues.known.groups.isNeeded('jobs', position)));
   });
 
   it('keeps it while other settings change, and loses it with new topics', () => {

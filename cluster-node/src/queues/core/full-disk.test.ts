@@ -33,7 +33,7 @@ describe('a group whose disk is full up to its reserve', () => {
     const [first, second] = node.lease(2);
     assert.equal(ask('extend', { receipts: [first] }).type, 'extended');
     assert.equal(node.settle(first), 'settled');
-    assert.equal(ask('cancel-job', { place: second }).type, 'job-cancelled');
+    assert.equal(ask('cancel-job', { position: second }).type, 'job-cancelled');
   });
 
   it('writes nothing for changes, but can be removed', () => {
@@ -48,11 +48,11 @@ describe('a group whose disk is full up to its reserve', () => {
   it('counts no attempts meanwhile, and lets a job expire whose lease has ended', () => {
     const { node, ask } = fullNode({ maxAttempts: 1 });
     node.noRoomFor = ['new', 'work'];
-    const places = node.lease(2);
-    assert.equal(ask('expire', { places }).count, 0);
+    const positions = node.lease(2);
+    assert.equal(ask('expire', { positions }).count, 0);
     node.wait(40_000);
     assert.deepEqual(node.deadLetters, []);
-    assert.equal(ask('expire', { places }).count, 2);
+    assert.equal(ask('expire', { positions }).count, 2);
     assert.deepEqual(
       node.deadLetters.map(({ reason, attempts }) => `${reason} ${attempts}`),
       ['expired 0', 'expired 0'],
@@ -63,8 +63,8 @@ describe('a group whose disk is full up to its reserve', () => {
 
 describe('an ordered group with a long backlog keeps its order after the disk has refused', () => {
   for (const [type, about] of [
-    ['cancel-job', (place) => ({ place })],
-    ['expire', (place) => ({ places: [place] })],
+    ['cancel-job', (position) => ({ position })],
+    ['expire', (position) => ({ positions: [position] })],
   ]) {
     it(`the request ${type}`, () => {
       const node = new SingleNode();

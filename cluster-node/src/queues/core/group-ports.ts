@@ -1,6 +1,7 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { WriteKind } from '../../store/disk/reserve-shares.ts';
-import type { PlaceMap } from './collections/place-map.ts';
+import type { PositionMap } from './collections/position-map.ts';
 import type { DeliveryRates } from './delivery/delivery-rates.ts';
 import type { Effects } from './effects.ts';
 import type { DeadLetter } from './events.ts';
@@ -8,7 +9,7 @@ import type { JobResult, ResultPorts } from './jobs/job-result.ts';
 import type { MessageReader } from './message.ts';
 import type { Confirmed } from './ownership/confirmations.ts';
 import type { Inheritance } from './ownership/inheritance.ts';
-import type { GroupRecord, Place } from './records/records.ts';
+import type { GroupRecord } from './records/records.ts';
 
 export interface LeaseOptions {
   /** How long a worker has a message without an extension, in milliseconds, unless its group says otherwise. */
@@ -29,17 +30,17 @@ export interface GroupPorts extends ResultPorts {
   readonly epoch: number;
   readonly inherited: Inheritance;
   /** Monotonic time at which this owner first read each corrupted message. */
-  readonly corruptionFoundMs: PlaceMap<number>;
+  readonly corruptionFoundMs: PositionMap<number>;
   readonly rates: DeliveryRates;
   /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
-  readonly isGone: (place: Place, runMs: number) => boolean;
+  readonly isGone: (position: LogPosition, runMs: number) => boolean;
   /**
    * Whether a dead letter of the message can be written in this step. False while the message is corrupted, or its body
    * has to be fetched from the archive.
    */
-  readonly canCopy: (place: Place) => boolean;
+  readonly canCopy: (position: LogPosition) => boolean;
   /** Whether this node has every message that a majority had when a message was published: see `MajoritySync`. */
-  readonly hasPredecessorsOf: (place: Place) => boolean;
+  readonly hasPredecessorsOf: (position: LogPosition) => boolean;
   /** Whether a replay of the group is being written. */
   readonly isReplaying: () => boolean;
   /** Without `kind`, the records decide as which kind the write is charged to the disk's reserve. */

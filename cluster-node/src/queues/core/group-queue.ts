@@ -1,3 +1,4 @@
+import type { LogPosition } from '../../log/log-position.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import { InFlight } from './delivery/in-flight.ts';
 import { WorkerReports } from './delivery/worker-reports.ts';
@@ -6,7 +7,7 @@ import type { GroupPorts } from './group-ports.ts';
 import type { GroupState } from './groups/group-state.ts';
 import type { Message } from './message.ts';
 import { holdOf, leaseRecords } from './records/lease-records.ts';
-import type { GroupRecord, GroupRules, Place, Token } from './records/records.ts';
+import type { GroupRecord, GroupRules, Token } from './records/records.ts';
 import { Backlog } from './waiting/backlog.ts';
 import { WaitingMessages } from './waiting/waiting-messages.ts';
 import type { WaitingReason } from './waiting/waiting-reason.ts';
@@ -137,7 +138,7 @@ export class GroupQueue {
     const limitedUntilMs = this.ports.rates.waitsUntilMs(this.state, now.monotonicMs);
     if (limitedUntilMs !== undefined) return Math.min(atMs, limitedUntilMs);
     // If promised messages use up the rate limit, no timer is needed: their confirmation advances the queue.
-    return this.#rateRoom(now) <= 0 ? atMs : Math.min(atMs, this.backlog.nextDueMs(now));
+    return this.#rateAllowance(now) <= 0 ? atMs : Math.min(atMs, this.backlog.nextDueMs(now));
   }
 
   /** Leases a waiting message, whatever it waits for. */
@@ -153,9 +154,9 @@ export class GroupQueue {
   }
 
   /** Returns why a message is not delivered now, or undefined if it is settled or does not belong to the group. */
-  explain(place: Place, now: Now): WaitingReason | undefined {
-    if (this.state.isSettled(place)) return undefined;
-    const message = this.backlog.find(place);
+  explain(position: LogPosition, now: Now): WaitingReason | undefined {
+    if (this.state.isSettled(position)) return undefined;
+    const message = this.backlog.find(position);
     if (message === undefined) return undefined;
     if (this.backlog.get(message.position) === undefined) return { kind: 'backlog' };
     if (message.state === 'deciding') return { kind: 'recording' };
@@ -192,7 +193,7 @@ export class GroupQueue {
    * How many messages the rate limit allows now. Promised messages are subtracted here, because the limit counts them
    * only once their worker gets them.
    */
-  #rateRoom({ monotonicMs }: Now): number {
+  #rateAllowance({ monotonicMs }: Now): number {
     const room = this.ports.rates.room(this.state, monotonicMs);
     if (room === Number.POSITIVE_INFINITY) return room;
     return this.#promised.values().reduce((left, { length }) => left - length, room);
@@ -201,7 +202,7 @@ export class GroupQueue {
   #deliver(now: Now): void {
     for (let want = this.#wants[0]; want !== undefined; want = this.#wants[0]) {
       const messages: Message[] = [];
-      const count = Math.min(want.count, this.#rateRoom(now));
+      const count = Math.min(want.count, this.#rateAllowance(now));
       while (messages.length < count) {
         const message = this.waiting.take(now);
         if (message === undefined) break;

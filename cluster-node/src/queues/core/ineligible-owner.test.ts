@@ -18,7 +18,7 @@ test('an owner that becomes ineligible sends its workers away and decides nothin
   const responses = [
     node.response(waiting),
     send(node, { type: 'lease', count: 1, timeoutMs: 0 }),
-    send(node, { type: 'expire', places: [job] }),
+    send(node, { type: 'expire', positions: [job] }),
     send(node, { type: 'publish-if', key: 'name', author: 'bob', idempotencyKey: '1', newest: null }),
   ];
   assert.deepEqual(

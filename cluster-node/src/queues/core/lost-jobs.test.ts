@@ -47,10 +47,10 @@ describe('a call whose response has reached no worker', () => {
 
   it('does not get the job that it names either', () => {
     const node = new SingleNode();
-    const place = { origin: 'a', seq: node.disk.size('a') };
+    const position = { origin: 'a', seq: node.disk.size('a') };
     node.publish({});
     send(node, { type: 'abandon', calls: [call] });
-    assert.deepEqual([send(node, { type: 'lease-job', place, call }).why, attempts(node)], ['abandoned', [1]]);
+    assert.deepEqual([send(node, { type: 'lease-job', position, call }).why, attempts(node)], ['abandoned', [1]]);
   });
 
   it('returns its job at the next owner too', () => {

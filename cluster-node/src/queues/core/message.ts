@@ -1,13 +1,14 @@
 import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
-import type { LogRanges, Place, Token } from './records/records.ts';
+import type { LogPosition } from '../../log/log-position.ts';
+import type { LogRanges, Token } from './records/records.ts';
 
 /** 0 is delivered first, 1 is usual. */
 export type Priority = 0 | 1 | 2;
 
 /** What the queue needs to know of a stored message. Its body stays on disk. */
-export interface MessagePosition extends Place {
+export interface MessagePosition extends LogPosition {
   /** Its position in topic order. */
   readonly hlc: bigint;
   readonly key: string | undefined;
@@ -59,7 +60,7 @@ export interface MessageReader {
     topics: readonly string[],
     after: Vector,
     limit: number,
-    settledUntil: (place: Place) => number,
+    settledUntil: (position: LogPosition) => number,
     filter?: MessageFilter,
   ): { readonly positions: readonly MessagePosition[]; readonly reached: Vector };
   /** The first time of a repetition after a wall-clock time; infinite if there is none. */
@@ -70,9 +71,9 @@ export interface MessageReader {
    * Returns the message at a position, if that message is in one of these topics. A corrupted message may be of any
    * topic. Unlike `read`, it also finds a hidden copy.
    */
-  find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined;
+  find(topics: readonly string[], position: LogPosition, filter?: MessageFilter): MessagePosition | undefined;
   /** Returns the hidden copies of any topic in these ranges, in ascending order within each log. */
-  hiddenIn(logs: readonly LogRanges[]): Place[];
+  hiddenIn(logs: readonly LogRanges[]): LogPosition[];
 }
 
 export interface Lease {

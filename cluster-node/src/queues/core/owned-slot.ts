@@ -1,6 +1,7 @@
+import type { LogPosition } from '../../log/log-position.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { Agenda } from './agenda.ts';
-import { PlaceMap } from './collections/place-map.ts';
+import { PositionMap } from './collections/position-map.ts';
 import type { AbandonedCalls } from './delivery/abandoned-calls.ts';
 import { DeliveryRates } from './delivery/delivery-rates.ts';
 import type { DeadLetter, GroupRequest } from './events.ts';
@@ -25,7 +26,7 @@ import { Inheritance } from './ownership/inheritance.ts';
 import { slotOf } from './ownership/slots.ts';
 import { Checkpoints } from './records/checkpoints.ts';
 import type { KnownRecords } from './records/known-records.ts';
-import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records/records.ts';
+import type { Claim, GroupRecord, QueueRecord, Token } from './records/records.ts';
 import { settlementOf } from './records/settlement.ts';
 import { writeKindOf } from './records/write-kind.ts';
 
@@ -38,7 +39,7 @@ export interface SlotPorts
   readonly pending: PendingChanges;
   readonly abandoned: AbandonedCalls;
   readonly checkpointEvery: number;
-  readonly isGone: (group: string, place: Place, runMs: number) => boolean;
+  readonly isGone: (group: string, position: LogPosition, runMs: number) => boolean;
   readonly mayDeliver: (group: string, nowMs: number) => boolean;
   /** Returns a number that is higher than all earlier numbers. */
   readonly nextCounter: () => number;
@@ -57,7 +58,7 @@ export class OwnedSlot {
   readonly #changes: ChangeWriter;
   readonly #rates: DeliveryRates;
   readonly #jobs = new JobStates();
-  readonly #corruptionFoundMs = new PlaceMap<number>();
+  readonly #corruptionFoundMs = new PositionMap<number>();
   readonly #nextToken = (): Token => ({ epoch: this.claim.epoch, counter: this.#ports.nextCounter() });
   /** Monotonic time at which the leases that earlier owners did not write down have ended, and a record can say so. */
   #accountAtMs: number;
@@ -109,12 +110,13 @@ export class OwnedSlot {
    * find it any more. So if the message has failed before, it is settled here. Its failure would otherwise be counted,
    * and repeated in checkpoints, forever.
    */
-  erased(group: string, place: Place, now: Now): void {
+  erased(group: string, position: LogPosition, now: Now): void {
     if (this.#changes.isBlocked(group)) return;
     const queue = this.#queues.get(group);
     const state = this.#ports.known.groups.find(group);
-    if (queue?.backlog.get(place) !== undefined) queue.waiting.erased(place, now);
-    else if (state?.failure(place) !== undefined) this.#write(state, [settlementOf(state, [place])], [], () => {});
+    if (queue?.backlog.get(position) !== undefined) queue.waiting.erased(position, now);
+    else if (state?.failure(position) !== undefined)
+      this.#write(state, [settlementOf(state, [position])], [], () => {});
   }
 
   /** There may be new messages that the group can deliver. */
@@ -196,7 +198,7 @@ export class OwnedSlot {
         break;
       case 'expire':
         // Without the right to deliver, the workers of another owner may have completed these jobs.
-        if (mayDeliver(group, now.monotonicMs)) queue.waiting.expire(ticket, request.places, now);
+        if (mayDeliver(group, now.monotonicMs)) queue.waiting.expire(ticket, request.positions, now);
         else effects.refuse(ticket, 'no-quorum');
         break;
       case 'read-jobs':
@@ -281,7 +283,7 @@ export class OwnedSlot {
       corruptionFoundMs: this.#corruptionFoundMs,
       rates: this.#rates,
       nextToken: this.#nextToken,
-      isGone: (place, runMs) => isGone(group, place, runMs),
+      isGone: (position, runMs) => isGone(group, position, runMs),
       isReplaying: () => pending.isReplaying(group),
       write: (records, deadLetters, confirmed, kind) => {
         const advance: Confirmed = (confirmation, now) => {

@@ -168,17 +168,17 @@ it('asking for the owner of a group takes none of the room for groups with worke
 
 it('an owner without its right lets no job expire, because the next owner may have completed it', () => {
   const node = new SingleNode();
-  const places = [{ origin: 'a', seq: node.disk.size('a') }];
+  const positions = [{ origin: 'a', seq: node.disk.size('a') }];
   node.publish({});
   node.now = { ...node.now, monotonicMs: node.now.monotonicMs + 5_000 };
-  const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+  const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions });
   assert.deepEqual([expire().why, node.deadLetters], ['no-quorum', []]);
   assert.equal(expire().count, 1, 'the sole voter has agreed again');
 });
 
 describe('a job that expires before the next owner has read it', () => {
-  const expire = (node, place) =>
-    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places: [place] }).count;
+  const expire = (node, position) =>
+    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions: [position] }).count;
 
   it('stays with its worker, and keeps its key', () => {
     const node = new SingleNode();

@@ -2,6 +2,7 @@ import type { MessageFilter } from '@grapevine/shared/contracts/messages/message
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { compareMessages } from '../../views/postings.ts';
 import type { CompleteEntry } from '../../views/stored-entry.ts';
 import { isSkippedBy } from './groups/job-filter.ts';
@@ -11,7 +12,7 @@ import type { KeyReader } from './plans/conditions.ts';
 import type { StoredPlan } from './plans/plan.ts';
 import { planIn } from './plans/plan-bytes.ts';
 import { decodeRecord } from './records/record-bytes.ts';
-import type { LogRanges, Place, PlacedRecord, QueueRecord } from './records/records.ts';
+import type { LogRanges, PlacedRecord, QueueRecord } from './records/records.ts';
 import { isAt } from './waiting/job-copies.ts';
 
 export interface SimMessage {
@@ -147,7 +148,7 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     return message !== undefined && this.corrupted.has(message.id) ? 'damaged' : message;
   }
 
-  canCopy({ origin, seq }: Place): boolean {
+  canCopy({ origin, seq }: LogPosition): boolean {
     const entry = this.#logs.get(origin)?.[seq];
     return entry?.kind !== 'message' || !(this.corrupted.has(entry.id) || this.archived.has(entry.id));
   }
@@ -160,17 +161,17 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
   /** Erases records, as retention does with the internal topic. Returns how many. */
   erase(isObsolete: (record: PlacedRecord) => boolean): number {
     const obsolete = this.records(new Map()).filter(isObsolete);
-    for (const place of obsolete) this.eraseAt(place);
+    for (const position of obsolete) this.eraseAt(position);
     return obsolete.length;
   }
 
-  eraseAt({ origin, seq }: Place): void {
+  eraseAt({ origin, seq }: LogPosition): void {
     this.#logs.get(origin)?.splice(seq, 1, { kind: 'erased' });
   }
 
-  messages(): { readonly place: Place; readonly message: SimMessage }[] {
+  messages(): { readonly position: LogPosition; readonly message: SimMessage }[] {
     return Array.from(this.#logs, ([origin, log]) =>
-      log.flatMap((entry, seq) => (entry.kind === 'message' ? [{ place: { origin, seq }, message: entry }] : [])),
+      log.flatMap((entry, seq) => (entry.kind === 'message' ? [{ position: { origin, seq }, message: entry }] : [])),
     ).flat();
   }
 
@@ -191,11 +192,11 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
 
   nextRunMs = nextRunMs;
 
-  isErased({ origin, seq }: Place): boolean {
+  isErased({ origin, seq }: LogPosition): boolean {
     return this.#logs.get(origin)?.[seq]?.kind === 'erased';
   }
 
-  resultsOf(group: string, { origin, seq }: Place): JobResult[] {
+  resultsOf(group: string, { origin, seq }: LogPosition): JobResult[] {
     const isWanted = (entry: SimEntry): entry is JobResult =>
       entry.kind === 'result' && entry.seq === seq && entry.origin === origin && entry.group === group;
     return [...this.#logs.values()].flatMap((log) => log.filter(isWanted));
@@ -209,36 +210,40 @@ export class QueueDisk implements MessageReader, ResultReader, KeyReader {
     return new Map(Array.from(this.#logs, ([origin, log]) => [origin, log.findLastIndex(isEarlier) + 1]));
   }
 
-  find(topics: readonly string[], place: Place, filter?: MessageFilter): MessagePosition | undefined {
-    const position = this.#describe(topics, place, filter);
-    const copies = this.#copiesAt(place)
-      .filter((copy) => !isAt(copy, place))
+  find(topics: readonly string[], position: LogPosition, filter?: MessageFilter): MessagePosition | undefined {
+    const found = this.#describe(topics, position, filter);
+    const copies = this.#copiesAt(position)
+      .filter((copy) => !isAt(copy, position))
       .flatMap((copy) => this.#describe(topics, copy, filter) ?? []);
-    return position === undefined || copies.length === 0 ? position : { ...position, copies };
+    return found === undefined || copies.length === 0 ? found : { ...found, copies };
   }
 
-  hiddenIn(logs: readonly LogRanges[]): Place[] {
-    const places = logs.flatMap(({ origin, ranges }) =>
+  hiddenIn(logs: readonly LogRanges[]): LogPosition[] {
+    const positions = logs.flatMap(({ origin, ranges }) =>
       ranges.flatMap(([from, end]) => Array.from({ length: end - from }, (_, i) => ({ origin, seq: from + i }))),
     );
-    return places.filter((place) => this.#isHidden(place));
+    return positions.filter((position) => this.#isHidden(position));
   }
 
   /** In topic order. Empty for a message without an idempotency key. */
-  #copiesAt({ origin, seq }: Place): Place[] {
+  #copiesAt({ origin, seq }: LogPosition): LogPosition[] {
     const entry = this.#logs.get(origin)?.[seq];
     if (entry?.kind !== 'message' || entry.idempotencyKey === undefined) return [];
     return this.messages()
       .filter(({ message }) => message.idempotencyKey === entry.idempotencyKey)
-      .map(({ place, message }) => ({ ...place, hlc: message.hlc }))
+      .map(({ position, message }) => ({ ...position, hlc: message.hlc }))
       .sort(compareMessages);
   }
 
-  #isHidden(place: Place): boolean {
-    return !isAt(this.#copiesAt(place)[0] ?? place, place);
+  #isHidden(position: LogPosition): boolean {
+    return !isAt(this.#copiesAt(position)[0] ?? position, position);
   }
 
-  #describe(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
+  #describe(
+    topics: readonly string[],
+    { origin, seq }: LogPosition,
+    filter?: MessageFilter,
+  ): MessagePosition | undefined {
     const log = this.#logs.get(origin) ?? [];
     const isOurs = (entry: SimEntry | undefined): entry is SimMessage =>
       entry?.kind === 'message' && topics.includes(entry.topic);

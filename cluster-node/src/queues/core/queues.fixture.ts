@@ -174,7 +174,7 @@ export class SingleNode {
         usualMs: () => this.now.wallMs,
         random: new SeededRandom(1),
         isGone: () => false,
-        canCopy: (place) => this.disk.canCopy(place),
+        canCopy: (position) => this.disk.canCopy(position),
       },
     );
   }

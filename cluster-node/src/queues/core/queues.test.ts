@@ -168,8 +168,8 @@ describe('a work queue', () => {
     assert.equal(node.settle(rejected, { kind: 'reject', reason: 'no such customer' }), 'settled');
     const [leased] = node.lease();
     assert.ok(leased !== undefined && node.queues.known.groups.isNeeded('jobs', leased));
-    const places = [first, first + 1, first + 2].map((seq) => ({ origin: 'a', seq }));
-    const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+    const positions = [first, first + 1, first + 2].map((seq) => ({ origin: 'a', seq }));
+    const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions });
     node.refusals = 1;
     assert.deepEqual(expire(), { type: 'expired', ticket: node.lastTicket, count: 0 });
     assert.deepEqual(expire(), { type: 'expired', ticket: node.lastTicket, count: 1 });
@@ -187,10 +187,10 @@ describe('a work queue', () => {
   it('ends a repeated message when it expires, with one dead letter', () => {
     const repetition = { cron: '0 8 * * *', timezone: 'UTC' };
     const { node, first } = nodeWith({ repetition, deliverAtMs: 1 });
-    const places = [{ origin: 'a', seq: first }];
-    const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places })?.count;
+    const positions = [{ origin: 'a', seq: first }];
+    const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions })?.count;
     assert.deepEqual([expire(), expire(), node.deadLetters.length], [1, 0, 1]);
-    assert.ok(node.queues.state('jobs')?.isSettled(places[0]));
+    assert.ok(node.queues.state('jobs')?.isSettled(positions[0]));
   });
 
   it('delivers urgent messages first, and scheduled ones when their time has come', () => {
@@ -332,7 +332,7 @@ describe('a work queue', () => {
 
   it('ends when it is removed, and starts as a new group when it is defined again', () => {
     const { node, first } = nodeWith({}, {}, {});
-    const place = { origin: 'a', seq: first + 2 };
+    const position = { origin: 'a', seq: first + 2 };
     const remove = (group = 'jobs') => node.request({ type: 'remove', ticket: node.nextTicket(), group });
     const refusal = (response: ReturnType<typeof remove>) => response?.type === 'refused' && response.why;
     assert.equal(refusal(remove('billing')), 'no-group');
@@ -347,7 +347,7 @@ describe('a work queue', () => {
     assert.equal(remove()?.type, 'removed', 'a repeated request has the same result');
     assert.deepEqual(node.queues.groups(), ['jobs']);
     assert.ok(node.response(waiting) !== undefined, 'workers do not wait any longer');
-    assert.equal(node.queues.known.groups.isNeeded('jobs', place), false, 'retention can erase its messages');
+    assert.equal(node.queues.known.groups.isNeeded('jobs', position), false, 'retention can erase its messages');
     assert.equal(
       refusal(node.request({ type: 'lease', ticket: node.nextTicket(), group: 'jobs', count: 1, timeoutMs: 0 })),
       'no-group',
@@ -356,7 +356,7 @@ describe('a work queue', () => {
 
     assert.equal(node.define({}), 'defined');
     assert.equal(node.queues.state('jobs')?.rules.maxAttempts, 5);
-    assert.ok(node.queues.known.groups.isNeeded('jobs', place));
+    assert.ok(node.queues.known.groups.isNeeded('jobs', position));
     assert.deepEqual(seqs(node.lease(10)), [first, first + 1, first + 2]);
 
     remove();
@@ -544,8 +544,8 @@ describe('a work queue', () => {
 
   it('skips messages for another group', () => {
     const { node, first } = nodeWith({ onlyGroup: 'billing' }, { onlyGroup: 'jobs' }, {}, { onlyGroup: 'billing' });
-    const places = [{ origin: 'a', seq: first + 3 }];
-    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+    const positions = [{ origin: 'a', seq: first + 3 }];
+    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', positions });
     assert.deepEqual(node.deadLetters, []);
     const deliveries = node.lease(10);
     assert.deepEqual(seqs(deliveries), [first + 1, first + 2]);
@@ -602,10 +602,10 @@ describe('an ordered work queue', () => {
       for (const delivery of next) if (delivery !== undefined) node.settle(delivery, { kind: 'done' }, 'billing');
       next = node.leaseAll('billing');
     }
-    const places = seen.map((delivery) => delivery?.seq ?? 0).filter((seq) => (seq - first) % 3_000 !== 2_999);
+    const positions = seen.map((delivery) => delivery?.seq ?? 0).filter((seq) => (seq - first) % 3_000 !== 2_999);
     assert.deepEqual(
-      places,
-      places.toSorted((a, b) => a - b),
+      positions,
+      positions.toSorted((a, b) => a - b),
     );
     assert.equal(seen.length, count);
   });

@@ -1,4 +1,5 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { majorityOf } from '../../replication/core/members/majority.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import { Agenda } from './agenda.ts';
@@ -22,7 +23,7 @@ import { OwnedPlans } from './plans/owned-plans.ts';
 import type { RoundPorts } from './plans/rounds.ts';
 import { unlessIneligible } from './plans/unless-ineligible.ts';
 import { KnownRecords } from './records/known-records.ts';
-import type { Claim, Place, QueueRecord } from './records/records.ts';
+import type { Claim, QueueRecord } from './records/records.ts';
 import type { WaitingReason } from './waiting/waiting-reason.ts';
 
 export interface QueuesOptions extends OwnershipOptions, LeaseOptions {
@@ -37,7 +38,7 @@ export interface QueuesPorts extends Pick<RoundPorts, 'keys' | 'usualMs'> {
   readonly results: ResultReader;
   readonly random: Random;
   /** Whether a message was erased, or is not repeated any more for this group. Reads from the disk. */
-  readonly isGone: (group: string, place: Place, runMs: number) => boolean;
+  readonly isGone: (group: string, position: LogPosition, runMs: number) => boolean;
   readonly canCopy: GroupPorts['canCopy'];
 }
 
@@ -92,7 +93,7 @@ export class Queues {
       options,
       checkpointEvery,
       mayDeliver,
-      hasPredecessorsOf: (place) => this.#sync.hasPredecessorsOf(place),
+      hasPredecessorsOf: (position) => this.#sync.hasPredecessorsOf(position),
       known: this.known,
       agenda: this.#agenda,
       pending: this.#pending,
@@ -181,13 +182,13 @@ export class Queues {
   }
 
   /** Returns why a message is not delivered now. Only the owner of the group knows; other nodes return undefined. */
-  explain(group: string, place: Place, now: Now): WaitingReason | undefined {
-    return this.#queueOf(group)?.explain(place, now);
+  explain(group: string, position: LogPosition, now: Now): WaitingReason | undefined {
+    return this.#queueOf(group)?.explain(position, now);
   }
 
   /** Whether a worker has the message. Only the owner of the group knows. */
-  isWorkedOn(group: string, place: Place): boolean {
-    const message = this.#queueOf(group)?.backlog.get(place);
+  isWorkedOn(group: string, position: LogPosition): boolean {
+    const message = this.#queueOf(group)?.backlog.get(position);
     return message?.lease !== undefined && message.state !== 'waiting' && message.lease.isOver !== true;
   }
 
@@ -218,8 +219,9 @@ export class Queues {
         this.#logReplaced(event, now);
         return true;
       case 'erased':
-        for (const { topic, ...place } of event.messages) {
-          for (const group of this.known.groups.needing(topic, place)) this.#slotOf(group)?.erased(group, place, now);
+        for (const { topic, ...position } of event.messages) {
+          for (const group of this.known.groups.needing(topic, position))
+            this.#slotOf(group)?.erased(group, position, now);
         }
         break;
       case 'write-failed':
@@ -346,14 +348,14 @@ export class Queues {
     const { type, ticket, group } = request;
     const slot = slotOf(group);
     const owned = this.#servedSlot(slot);
-    const needsRoom = owned?.queues.has(group) !== true;
+    const needsCapacity = owned?.queues.has(group) !== true;
     // During a replay, the records of an extension would still name the previous replay, and so be void.
     if (type === 'extend' && request.receipts.length > 0 && this.#pending.isReplaying(group))
       this.#effects.refuse(ticket, 'no-owner');
     // End users can read, and must not take the capacity that the groups of workers need.
-    else if (type === 'read-jobs' && needsRoom && this.#agenda.isHalfFull) this.#effects.refuse(ticket, 'too-many');
+    else if (type === 'read-jobs' && needsCapacity && this.#agenda.isHalfFull) this.#effects.refuse(ticket, 'too-many');
     else if (owned === undefined || this.#hasSuccessor(owned.claim, request, now)) this.#redirect(ticket, slot);
-    else if (needsRoom && this.#agenda.isFull) this.#effects.refuse(ticket, 'too-many');
+    else if (needsCapacity && this.#agenda.isFull) this.#effects.refuse(ticket, 'too-many');
     else owned.serve(request, now);
   }
 

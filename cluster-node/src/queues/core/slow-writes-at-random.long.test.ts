@@ -111,7 +111,7 @@ function run(seed) {
     [4, () => send({ type: 'define', rules: rules(), skipBeforeMs: pick([undefined, undefined, 1]) })],
     [1, () => send({ type: 'remove' })],
     [2, () => send({ type: 'replay', fromMs: node.now.wallMs - random.below(300_000) })],
-    [2, () => send({ type: 'expire', places: receipts() })],
+    [2, () => send({ type: 'expire', positions: receipts() })],
     [14, () => slow.wait(random.below(3_000))],
     [2, () => slow.wait(random.below(130_000))],
     [3, changeDisk],
@@ -133,8 +133,8 @@ function run(seed) {
       if (settlements.length > 0) send({ type: 'settle', settlements });
     }
   };
-  const jobs = node.disk.messages().map(({ place }) => place);
-  const unsettled = () => jobs.filter((place) => !node.queues.state(group)?.isSettled(place));
+  const jobs = node.disk.messages().map(({ position }) => position);
+  const unsettled = () => jobs.filter((position) => !node.queues.state(group)?.isSettled(position));
   work(400_000);
   send({ type: 'define', rules: { isPaused: false, maxInFlight: 100 } });
   for (let i = 0; i === 0 || (i < 30 && unsettled().length > 0); i++) work(40_000);

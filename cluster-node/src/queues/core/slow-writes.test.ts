@@ -35,7 +35,7 @@ describe('while records are being written', () => {
     node.publish({ topic: 'new' }, {});
     node.lease();
     const define = send(node, { type: 'define', rules: { topics: ['new'], isPaused: false } });
-    const messages = [{ topic: 'jobs', ...node.disk.messages()[1].place }];
+    const messages = [{ topic: 'jobs', ...node.disk.messages()[1].position }];
     node.carryOut([...define, ...node.queues.step({ type: 'erased', messages }, node.now)]);
     assert.equal(node.lease(10).length, 1);
   });
@@ -80,7 +80,7 @@ describe('when the disk refuses the records', () => {
     const { node, receipt } = nodeWithLeasedJob();
     node.settle(receipt, { kind: 'release' });
     node.refusals = 1;
-    node.carryOut(send(node, { type: 'expire', places: [receipt] }));
+    node.carryOut(send(node, { type: 'expire', positions: [receipt] }));
     assert.equal(node.queues.inFlight('jobs'), 0);
     assert.partialDeepStrictEqual(node.lease(), [{ attempt: 1 }]);
   });
@@ -89,12 +89,12 @@ describe('when the disk refuses the records', () => {
     const node = new SingleNode();
     node.define({ isOrdered: true });
     node.publish({ key: 'ada' }, { key: 'ada' });
-    const [{ place }] = node.disk.messages();
-    const expire = send(node, { type: 'expire', places: [place] });
+    const [{ position }] = node.disk.messages();
+    const expire = send(node, { type: 'expire', positions: [position] });
     assert.deepEqual(node.lease(), []);
     node.refusals = 1;
     node.carryOut(expire);
-    assert.partialDeepStrictEqual(node.lease(), [place]);
+    assert.partialDeepStrictEqual(node.lease(), [position]);
   });
 
   it('of a change of the topics, a job that was erased meanwhile does not block its key', () => {
@@ -103,9 +103,9 @@ describe('when the disk refuses the records', () => {
     node.publish({ key: 'ada', deliverAtMs: node.now.wallMs + 86_400_000 }, { key: 'ada' });
     node.lease();
     const define = send(node, { type: 'define', rules: { topics: ['new'] } });
-    const [{ place }] = node.disk.messages();
-    node.disk.eraseAt(place);
-    node.step({ type: 'erased', messages: [{ topic: 'jobs', ...place }] });
+    const [{ position }] = node.disk.messages();
+    node.disk.eraseAt(position);
+    node.step({ type: 'erased', messages: [{ topic: 'jobs', ...position }] });
     node.refusals = 1;
     node.carryOut(define);
     assert.equal(node.lease().length, 1);
@@ -129,7 +129,7 @@ describe('when the disk refuses the records', () => {
     node.wait(4_500);
     assert.equal(node.refusals, 5);
     node.wait(6_000);
-    assert.ok(node.queues.state('jobs').isSettled(node.disk.messages()[0].place));
+    assert.ok(node.queues.state('jobs').isSettled(node.disk.messages()[0].position));
   });
 });
 
@@ -165,8 +165,8 @@ describe('a record that the previous owner wrote, but could not pass on in time'
   it('replays its jobs', () => {
     const { node, receipt } = nodeWithLeasedJob();
     node.settle(receipt);
-    const places = [{ origin: receipt.origin, ranges: [[0, receipt.seq + 1]] }];
-    arriveLate(node, node.queues.state('jobs').replayRecords(token, places));
+    const positions = [{ origin: receipt.origin, ranges: [[0, receipt.seq + 1]] }];
+    arriveLate(node, node.queues.state('jobs').replayRecords(token, positions));
     assert.equal(node.lease(10).length, 1);
   });
 

@@ -2,11 +2,11 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { archiveFailure, isArchiveFailure } from '../../archive/archive-failure.ts';
 import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import { DataCorruption } from '../../store/corruption.ts';
 import { type CompleteEntry, isComplete } from '../../views/stored-entry.ts';
 import type { Views } from '../../views/views.ts';
 import type { DeadLetter } from '../core/events.ts';
-import type { Place } from '../core/records/records.ts';
 import { deadLetterDraft } from './dead-letters.ts';
 
 /** How long fetched bodies wait for the next try, in milliseconds. That try usually comes after a second. */
@@ -40,7 +40,7 @@ export class DeadLetterDrafts {
   }
 
   /** Whether `draftsOf` can read a message now. If not, starts to fetch its body, or reports its corruption. */
-  canCopy({ origin, seq }: Place): boolean {
+  canCopy({ origin, seq }: LogPosition): boolean {
     try {
       const stored = this.#views.entry(origin, seq);
       if (stored === undefined || isComplete(stored) || this.#fetched.has(stored.id)) return true;

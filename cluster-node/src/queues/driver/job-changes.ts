@@ -2,8 +2,9 @@ import type { JobChangesResponse } from '@grapevine/shared/contracts/queues/job-
 import { agingBy, type Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { LRUCache } from 'lru-cache';
+import type { LogPosition } from '../../log/log-position.ts';
 import { slotOf } from '../core/ownership/slots.ts';
-import type { LogRanges, Place, QueueRecord } from '../core/records/records.ts';
+import type { LogRanges, QueueRecord } from '../core/records/records.ts';
 
 /** A group with watched jobs is forgotten after a minute without a request. A request waits for at most 25 s. */
 const followed = { max: 10_000, ttl: 60_000, updateAgeOnGet: true } as const;
@@ -32,7 +33,7 @@ class GroupChanges {
     this.reset();
   }
 
-  watch({ origin, seq }: Place, id: string): void {
+  watch({ origin, seq }: LogPosition, id: string): void {
     const log = this.#watched.getOrInsertComputed(origin, () => new Map());
     log.getOrInsertComputed(seq, () => new Set()).add(id);
     if (log.size > maxWatched) this.reset();
@@ -124,11 +125,11 @@ export class JobChanges {
   }
 
   /** Reports the next change of the job at a position under this id. Call it before the job is read. */
-  watch(group: string, job: Place, id: string): void {
+  watch(group: string, job: LogPosition, id: string): void {
     this.#groups.peek(group)?.watch(job, id);
   }
 
-  noteJobs(group: string, jobs: readonly Place[]): void {
+  noteJobs(group: string, jobs: readonly LogPosition[]): void {
     const changes = this.#groups.peek(group);
     if (changes !== undefined) for (const { origin, seq } of jobs) changes.note({ origin, ranges: [[seq, seq + 1]] });
   }
@@ -144,7 +145,7 @@ export class JobChanges {
     }
   }
 
-  noteErased(jobs: readonly Place[]): void {
+  noteErased(jobs: readonly LogPosition[]): void {
     for (const group of this.#groups.keys()) this.noteJobs(group, jobs);
   }
 }

@@ -191,16 +191,16 @@ async function driverWithAwaitedJobs(t) {
   });
   await until('it has read the records', () => driver.hasStarted);
   /** Returns a function that tells the outcome, if there is one yet. */
-  const awaitCopiesOf = (...jobs) => {
-    const outcome = driver.awaitCopiesOf(jobs);
+  const awaitReplicasOf = (...jobs) => {
+    const outcome = driver.awaitReplicasOf(jobs);
     return () => Promise.race([outcome, eventLoopRound('waiting')]);
   };
-  return { driver, other, awaitCopiesOf, own: (seq) => ({ origin: origin.id, seq }) };
+  return { driver, other, awaitReplicasOf, own: (seq) => ({ origin: origin.id, seq }) };
 }
 
 test('jobs of its own log are kept from workers until a majority has the last of them', async (t) => {
-  const { driver, other, awaitCopiesOf, own } = await driverWithAwaitedJobs(t);
-  const [earlier, later] = [awaitCopiesOf(own(1_000)), awaitCopiesOf(own(1_200), own(5))];
+  const { driver, other, awaitReplicasOf, own } = await driverWithAwaitedJobs(t);
+  const [earlier, later] = [awaitReplicasOf(own(1_000)), awaitReplicasOf(own(1_200), own(5))];
   const outcomesAt = async (held) => {
     other.held = held;
     driver.review();
@@ -212,13 +212,13 @@ test('jobs of its own log are kept from workers until a majority has the last of
 });
 
 test('no job waits for copies that a majority has, whose publisher wants none, or that is of another log', async (t) => {
-  const { awaitCopiesOf, own } = await driverWithAwaitedJobs(t);
-  assert.equal(await awaitCopiesOf(own(999), own(1_500), { origin: job.origin, seq: 1_200 })(), true);
+  const { awaitReplicasOf, own } = await driverWithAwaitedJobs(t);
+  assert.equal(await awaitReplicasOf(own(999), own(1_500), { origin: job.origin, seq: 1_200 })(), true);
 });
 
 test('the wait for the copies of a job ends after two seconds', async (t) => {
-  const { driver, awaitCopiesOf, own } = await driverWithAwaitedJobs(t);
-  const outcome = awaitCopiesOf(own(1_000));
+  const { driver, awaitReplicasOf, own } = await driverWithAwaitedJobs(t);
+  const outcome = awaitReplicasOf(own(1_000));
   driver.clock.advance(1_999);
   assert.equal(await outcome(), 'waiting');
   driver.clock.advance(1);

@@ -9,6 +9,7 @@ import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import type { Bodies } from '../../archive/bodies.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
+import type { LogPosition } from '../../log/log-position.ts';
 import type { MemberDigest } from '../../network/wire/messages.ts';
 import { hasHashOnlyEntries } from '../../reconciliation/comparison/hash-only-entries.ts';
 import type { ClockWindow } from '../../replication/core/commits/clock-window.ts';
@@ -30,7 +31,7 @@ import { planIn } from '../core/plans/plan-bytes.ts';
 import { refusalDrafts } from '../core/plans/refusals.ts';
 import { Queues, type QueuesPorts } from '../core/queues.ts';
 import { decodeRecord, encodeRecord } from '../core/records/record-bytes.ts';
-import type { Place, PlacedRecord } from '../core/records/records.ts';
+import type { PlacedRecord } from '../core/records/records.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 import { JobChanges } from './job-changes.ts';
 import { MajorityWait } from './majority-wait.ts';
@@ -399,7 +400,7 @@ export class QueueDriver {
    * and the next owner would deliver that copy under another id. The wait ends when the voters' agreement to this owner
    * would have lapsed.
    */
-  awaitCopiesOf(jobs: readonly Place[]): Promise<boolean> {
+  awaitReplicasOf(jobs: readonly LogPosition[]): Promise<boolean> {
     const { options, node } = this.#parts;
     const awaited = jobs.filter(({ origin, seq }) => origin === options.origin && seq < node.awaitedSize());
     return this.#majorityWait.until(Math.max(0, ...awaited.map(({ seq }) => seq + 1)), voteMs);
@@ -510,8 +511,8 @@ export class QueueDriver {
         keys,
         usualMs,
         random,
-        isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs),
-        canCopy: (place) => this.#deadLetters.canCopy(place),
+        isGone: (group, position, runMs) => isGone(this.#parts, group, position, runMs),
+        canCopy: (position) => this.#deadLetters.canCopy(position),
       },
     );
   }
@@ -604,8 +605,8 @@ export class QueueDriver {
       entries.flatMap((entry) => (entry === undefined ? [] : erasedBy(entry))),
     );
     const messages = erased.flatMap(({ id, topic }) => {
-      const place = unlessCorrupted(() => this.#parts.views.locate(id));
-      return place === undefined ? [] : [{ ...place, topic }];
+      const position = unlessCorrupted(() => this.#parts.views.locate(id));
+      return position === undefined ? [] : [{ ...position, topic }];
     });
     this.#step({ type: 'erased', messages });
     this.jobChanges.noteErased(messages);

@@ -1,7 +1,7 @@
 import { majorityOf } from '../../replication/core/members/majority.ts';
 
 /** How long requests to a voter fail before it is treated as unreachable: as long as the agreement of a voter lasts. */
-const patienceMs = 2_000;
+const unreachableAfterMs = 2_000;
 
 /**
  * The voters that one voter considers unable to take part. A voter names itself if it cannot write, or reaches too few
@@ -56,7 +56,7 @@ export class VoterDoubts {
   /** `isAble`: whether this node is a voter, can write to its disk and gets the messages of the other nodes. */
   ownDoubts(isAble: boolean, nowMs: number): Doubts {
     const unreachable = this.#voters.filter(
-      (voter) => nowMs >= (this.#failingSinceMs.get(voter) ?? nowMs) + patienceMs,
+      (voter) => nowMs >= (this.#failingSinceMs.get(voter) ?? nowMs) + unreachableAfterMs,
     );
     const isCutOff = this.#voters.length - unreachable.length < majorityOf(this.#voters.length);
     return isAble && !isCutOff ? unreachable : [this.#name, ...unreachable];

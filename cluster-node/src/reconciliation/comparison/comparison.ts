@@ -27,7 +27,7 @@ import { askToVerify } from './verification.ts';
 export interface ComparisonParts
   extends Omit<StaleMessageParts, 'clock'>,
     Pick<OvertakenParts, 'archive'>,
-    Pick<HashOnlySearchParts, 'pause' | 'requireRoom' | 'onFetched'> {
+    Pick<HashOnlySearchParts, 'pause' | 'requireSpace' | 'onFetched'> {
   /** Undefined if this node does not prune. */
   readonly pruneAfterSeconds: number | undefined;
   readonly members: Members;

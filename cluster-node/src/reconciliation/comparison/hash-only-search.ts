@@ -16,7 +16,7 @@ export interface HashOnlySearchParts extends WalkParts, FillParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly members: Pick<Members, 'newStatusPoll' | 'peerNamed'>;
   /** Throws `DISK_FULL` if the disk has no free space for more messages. */
-  readonly requireRoom: () => void;
+  readonly requireSpace: () => void;
   /** Called after messages have come back from the member `peer`. */
   readonly onFetched: (messages: number, peer: string) => void;
 }
@@ -74,8 +74,8 @@ export class HashOnlySearch {
       hashOnlyEntriesIn(part).filter((seq) => verdictOnHashOnlyEntry(poll.votesOn(seq)) !== 'confirm'),
     );
     const bySource = Map.groupBy(open, (seq) => {
-      const witnesses = poll.votesOn(seq).filter(keepsMessage).filter(isAuthoritative);
-      return witnesses[this.#rounds % witnesses.length]?.name;
+      const sources = poll.votesOn(seq).filter(keepsMessage).filter(isAuthoritative);
+      return sources[this.#rounds % sources.length]?.name;
     });
     for (const [name, seqs] of bySource) {
       if (name !== undefined) for (const seq of await this.#fetch(name, origin, seqs, openCases)) open.delete(seq);
@@ -107,7 +107,7 @@ export class HashOnlySearch {
   /** Fetches some segments from a member. Returns none if the request fails, or if this node's disk is full. */
   async #copiesFrom(name: string, origin: string, from: number): Promise<Segment[]> {
     try {
-      this.#parts.requireRoom();
+      this.#parts.requireSpace();
       const copies = (await this.#parts.members.peerNamed(name)?.segmentsFrom(origin, from)) ?? [];
       return copies.map(decodeReceived).filter((copy) => copy.origin === origin);
     } catch (error) {

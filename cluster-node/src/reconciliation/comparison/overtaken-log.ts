@@ -84,8 +84,8 @@ export async function pruneOvertakenEnd(
     // 2. The messages must be set aside. If the log has forked inside the pruned range, this node may have the only
     //    copies.
     const archived = archivedNamedBy(store.flushed, step, prunedRange);
-    const lacksBodies = await mayBeInArchive(parts, prunedRange, segments);
-    const isSaved = !lacksBodies && (await staleMessages.saveAll(kept.filter(isComplete)));
+    const isMissingBodies = await mayBeInArchive(parts, prunedRange, segments);
+    const isSaved = !isMissingBodies && (await staleMessages.saveAll(kept.filter(isComplete)));
     if (!isSaved) return openCases.addDisputed(votes, Math.max(1, kept.length));
 
     // 3. The messages are erased, and their segments are pruned.

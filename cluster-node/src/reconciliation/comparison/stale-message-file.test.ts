@@ -12,7 +12,7 @@ import { StaleMessageFile } from './stale-message-file.ts';
 test('the file takes at most half of the room for new messages, and routine messages a quarter', async () => {
   using directory = mkdtempDisposableSync(join(tmpdir(), 'grapevine-'));
   const path = join(directory.path, 'set-aside/erased-elsewhere-1.jsonl');
-  const reserve = { fileRoomBytes: 100_000 };
+  const reserve = { fileSpaceBytes: 100_000 };
   const file = new StaleMessageFile(
     { directory: diskDirectory(directory.path), reserve, logger: createLogger({ name: 't', level: 'silent' }) },
     1,
@@ -21,7 +21,7 @@ test('the file takes at most half of the room for new messages, and routine mess
   const linesWhenFull = async (kind) => {
     for (let i = 0; i < 20; i++) {
       await file.append([{ id: '0'.repeat(64), entry }], kind);
-      reserve.fileRoomBytes = 100_000 - readFileSync(path).length;
+      reserve.fileSpaceBytes = 100_000 - readFileSync(path).length;
     }
     return readFileSync(path, 'utf8').trim().split('\n').length;
   };

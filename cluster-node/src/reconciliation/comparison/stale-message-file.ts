@@ -7,7 +7,7 @@ import type { StaleMessageKind } from './stale-messages.ts';
 
 export interface StaleMessageFileParts {
   readonly directory: DataDirectory;
-  readonly reserve: Pick<DiskReserve, 'fileRoomBytes'>;
+  readonly reserve: Pick<DiskReserve, 'fileSpaceBytes'>;
   readonly logger: Logger;
 }
 
@@ -37,7 +37,7 @@ export class StaleMessageFile {
     const count = { messages: messages.length };
     // There can be very many `routine` messages, so they get only a quarter of the space. The other kinds need the
     // rest.
-    const maxBytes = (this.#bytes + reserve.fileRoomBytes) / (kind === 'routine' ? 4 : 2);
+    const maxBytes = (this.#bytes + reserve.fileSpaceBytes) / (kind === 'routine' ? 4 : 2);
     if (this.#bytes + bytes > maxBytes) {
       if (kind !== 'only-copy') logger.warn(count, 'no room to set messages aside that the other nodes have erased');
       return false;

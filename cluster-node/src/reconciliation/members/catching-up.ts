@@ -10,7 +10,7 @@ export interface CatchingUpParts {
   readonly settings: { readonly voters: readonly string[] };
   readonly store: Pick<LogStore, 'flushed'>;
   readonly views: Pick<Views, 'vector' | 'expand'>;
-  readonly replica: Pick<Replica, 'membership' | 'lackingOf'>;
+  readonly replica: Pick<Replica, 'membership' | 'undeliveredBy'>;
 }
 
 /**
@@ -72,7 +72,7 @@ export class CatchingUp {
     if (this.#lagByGossip === 'over') return;
     const { replica } = this.#parts;
     const reachable = replica.membership.reachable();
-    const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.lackingOf(origin)));
+    const ahead = reachable.filter(({ origin }) => !covers(this.#ownVector(), replica.undeliveredBy(origin)));
     if (ahead.length > 0) this.#lagByGossip = 'lasting';
     else if (this.#lagByGossip === 'lasting' && reachable.length > 0) this.#lagByGossip = 'over';
     this.#ahead = ahead.map(({ name }) => name);

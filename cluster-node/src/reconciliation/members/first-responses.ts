@@ -6,7 +6,7 @@ import type { PeerStatus } from './status-poll.ts';
  * For how long this node waits for the first response of a member that gossips, in milliseconds. A starting member
  * gossips a moment before it serves requests.
  */
-const patienceMs = 2_000;
+const maxWaitMs = 2_000;
 
 /** Tracks whether this node has heard from each member since its start, and has copied what the member had then. */
 export class FirstResponses {
@@ -29,7 +29,7 @@ export class FirstResponses {
     }
     for (const { name, hasToldTime, vector } of statuses) {
       const waitedMs = reachable.includes(name) ? nowMs - this.#askedMs.getOrInsert(name, askedMs) : 0;
-      if (hasToldTime || waitedMs >= patienceMs) this.#askedMs.set(name, Number.NEGATIVE_INFINITY);
+      if (hasToldTime || waitedMs >= maxWaitMs) this.#askedMs.set(name, Number.NEGATIVE_INFINITY);
       if (vector !== undefined && !this.#copied.has(name)) noteVector(this.#owed, name, vector);
     }
   }

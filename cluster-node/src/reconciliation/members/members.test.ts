@@ -49,7 +49,7 @@ async function startOneOfTwo(log) {
     forgetAfterMs: 3_600_000,
     store: log,
     views: log.views,
-    replica: { membership, hasJoined: true, lackingOf: () => other.lacking },
+    replica: { membership, hasJoined: true, undeliveredBy: () => other.lacking },
     clock,
     peerNamed: () => other.peer,
   });

@@ -16,7 +16,7 @@ export interface MembersParts
   extends SharedSettingsParts,
     Pick<StatusPollParts, 'peerNamed' | 'views' | 'hash' | 'onCorruption'> {
   readonly forgetAfterMs: number;
-  readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'lackingOf'>;
+  readonly replica: Pick<Replica, 'membership' | 'hasJoined' | 'undeliveredBy'>;
   /** The clock of this machine. */
   readonly clock: Clock;
 }
@@ -180,8 +180,8 @@ export class Members {
     this.#first.note(statuses, reachable, askedMs, clock.monotonicMs());
     compareClocks(statuses);
     this.settings.note(statuses, hasJoined);
-    const lacksResponse = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
-    this.#schedule.noteStatusPoll(lacksResponse);
+    const isResponseMissing = statuses.some(({ name, hasToldTime }) => !hasToldTime && reachable.includes(name));
+    this.#schedule.noteStatusPoll(isResponseMissing);
   }
 
   #awaitsResponse(): boolean {

@@ -46,7 +46,7 @@ export class OwnClock {
    * The earliest timestamp that the other members would not contradict. Undefined unless the local clock is behind
    * their clocks.
    */
-  get earliestDateMs(): number | undefined {
+  get earliestTimestampMs(): number | undefined {
     return (this.wrongByMs ?? 0) < 0 ? this.rightMs - maxDifferenceMs : undefined;
   }
 

@@ -40,9 +40,9 @@ export class StatusPollSchedule {
     this.#dueMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** `lacksResponse`: whether a reachable member has not responded. */
-  noteStatusPoll(lacksResponse: boolean): void {
-    this.#dueMs = this.#clock.monotonicMs() + (lacksResponse ? backoffMs(retryMs, this.#retries) : statusPollMs);
-    this.#retries = lacksResponse ? this.#retries + 1 : 0;
+  /** `isResponseMissing`: whether a reachable member has not responded. */
+  noteStatusPoll(isResponseMissing: boolean): void {
+    this.#dueMs = this.#clock.monotonicMs() + (isResponseMissing ? backoffMs(retryMs, this.#retries) : statusPollMs);
+    this.#retries = isResponseMissing ? this.#retries + 1 : 0;
   }
 }

@@ -9,7 +9,7 @@ import type { Placement, PublishOrder } from './commits/writer.ts';
 export interface HoldersOrder {
   readonly ticket: number;
   /** At least one position. */
-  readonly places: readonly LogPosition[];
+  readonly positions: readonly LogPosition[];
   /** The newest clock value of these messages. All of them have idempotency keys. */
   readonly hlc: bigint;
   readonly acks: number;

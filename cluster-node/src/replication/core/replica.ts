@@ -76,7 +76,7 @@ export class Replica {
   readonly #pipeline: CommitPipeline;
   readonly #acks = new AckTracker();
   readonly #cluster: Cluster = {
-    holders: (place) => this.#holders(place),
+    holders: (position) => this.#holders(position),
     isMajority: (nodes) =>
       isMajority(nodes, this.membership.recordsByOrigin().filter(({ state }) => state !== 'left').length),
     settledOrder: () => this.#gossip.settledOrder(),
@@ -168,7 +168,7 @@ export class Replica {
    * Returns the sizes of logs of which the member with this origin has reported more entries than this node has. If the
    * member is gone, no other member can send these entries.
    */
-  lackingOf(origin: string): ReadonlyMap<string, number> {
+  undeliveredBy(origin: string): ReadonlyMap<string, number> {
     return this.#gossip.knowledge.undelivered(origin, this.flushed.vector);
   }
 
@@ -239,7 +239,7 @@ export class Replica {
   }
 
   /** The earliest timestamp that a new entry of this node can get, in milliseconds since 1970. */
-  get lastDateMs(): number {
+  get lastTimestampMs(): number {
     return hlcMs(this.#clock.last);
   }
 
@@ -477,9 +477,9 @@ export class Replica {
     this.#reject(this.#writer.takeOutOfTime(), 'out-of-time', outOfTime);
   }
 
-  #awaitHolders({ ticket, places, hlc, acks, timeoutMs }: HoldersOrder, now: Now): void {
+  #awaitHolders({ ticket, positions, hlc, acks, timeoutMs }: HoldersOrder, now: Now): void {
     const deadlineMs = now.monotonicMs + timeoutMs;
-    this.#acks.add({ ticket, placements: [], last: places, acks, deadlineMs, keyedHlc: hlc });
+    this.#acks.add({ ticket, placements: [], last: positions, acks, deadlineMs, keyedHlc: hlc });
     this.#followAwaited();
   }
 

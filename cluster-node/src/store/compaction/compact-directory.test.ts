@@ -68,10 +68,10 @@ test('the file shrinks, and keeps its records, mode, origin and votes, but no er
 
   // A later erasure finds all copies of a text.
   await withDatabase(path, async (database) => {
-    const places = Array.from(database.range('segments', everything), ([key]) => ({ table: 'segments', key }));
-    await database.write(places.map((place) => ({ ...place, value: Uint8Array.of(1) })));
+    const positions = Array.from(database.range('segments', everything), ([key]) => ({ table: 'segments', key }));
+    await database.write(positions.map((position) => ({ ...position, value: Uint8Array.of(1) })));
     await database.wipe(
-      places.filter((_, i) => i % 200 === 0),
+      positions.filter((_, i) => i % 200 === 0),
       (write) => write(),
       new AbortController().signal,
     );

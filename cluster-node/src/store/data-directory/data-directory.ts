@@ -1,4 +1,4 @@
-import type { DiskSpace } from '../disk/disk-room.ts';
+import type { DiskSpace } from '../disk/write-space.ts';
 
 /**
  * A node's directory, apart from the database in it. Names are relative to the directory. Changes are on disk when a

@@ -1,6 +1,6 @@
 import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from '@prometheus-io/client';
-import type { DiskSpace } from './disk-room.ts';
+import type { DiskSpace } from './write-space.ts';
 
 /**
  * Exposes the space in the file system of the data directory. Each scrape starts the measurement that the next scrape

@@ -16,10 +16,10 @@ async function reserveWith(total, free, reusable, configured = undefined) {
 
 test('refuses messages when only the reserve is left, and accepts them when pages have become free', async () => {
   const { reserve, space } = await reserveWith(1_000, 50, 0);
-  assert.throws(() => reserve.requireRoom(), { code: 'DISK_FULL', message: /node\.reserveBytes/ });
+  assert.throws(() => reserve.requireSpace(), { code: 'DISK_FULL', message: /node\.reserveBytes/ });
   space.reusableBytes = mebibyte;
   await reserve.measure();
-  reserve.requireRoom();
+  reserve.requireSpace();
   assert.equal(reserve.roomBytes, mebibyte);
 });
 
@@ -39,7 +39,7 @@ test('the reserve follows the size of the disk within bounds, and free pages cou
 
 test('each kind of write stops at its share of the reserve, and upkeep never does', async () => {
   const kinds = ['new', 'work', 'freeing', 'revocation', 'upkeep'];
-  for (const [free, refused, stopsCopies] of [
+  for (const [free, refused, stopsReplication] of [
     [17, 0, false],
     [16, 1, false],
     [8, 2, false],
@@ -50,7 +50,7 @@ test('each kind of write stops at its share of the reserve, and upkeep never doe
     const { reserve } = await reserveWith(100, free, 0);
     for (const kind of kinds.slice(0, refused)) assert.throws(() => reserve.admit(kind, [1]), { code: 'DISK_FULL' });
     for (const kind of kinds.slice(refused)) reserve.admit(kind, [1])();
-    assert.equal(reserve.stopsCopies(0), stopsCopies, `${free} MiB`);
+    assert.equal(reserve.stopsReplication(0), stopsReplication, `${free} MiB`);
   }
 });
 
@@ -70,42 +70,42 @@ test('writes count from their admission until a measurement includes them', asyn
 
 test('a file needs room outside the database', async () => {
   const { reserve } = await reserveWith(100, 10, 60);
-  assert.equal(reserve.fileRoomBytes, 6 * mebibyte);
+  assert.equal(reserve.fileSpaceBytes, 6 * mebibyte);
 });
 
 test('a node whose file fills the disk still copies when it has begun to refuse messages', async () => {
   const { reserve } = await reserveWith(1_000, 1.5, 240);
   assert.throws(() => reserve.admit('new', [1]), { code: 'DISK_FULL' });
-  assert.equal(reserve.stopsCopies(0), false, 'the erasures that make room arrive as copies');
-  assert.equal((await reserveWith(1_000, 1.5, 120)).reserve.stopsCopies(0), true);
+  assert.equal(reserve.stopsReplication(0), false, 'the erasures that make room arrive as copies');
+  assert.equal((await reserveWith(1_000, 1.5, 120)).reserve.stopsReplication(0), true);
 });
 
 test('missing messages may be fetched into the free pages of a file that fills the disk', async () => {
-  (await reserveWith(100, 2, 60)).reserve.requireRoom();
+  (await reserveWith(100, 2, 60)).reserve.requireSpace();
 });
 
 test('copies that are on their way to the store count, also against the free pages that large values need', async () => {
   const { reserve } = await reserveWith(1_000, 0, 128);
-  assert.equal(reserve.stopsCopies(2 * mebibyte), false);
-  assert.equal(reserve.stopsCopies(3 * mebibyte), true);
+  assert.equal(reserve.stopsReplication(2 * mebibyte), false);
+  assert.equal(reserve.stopsReplication(3 * mebibyte), true);
 });
 
 test('free pages that were of no use for a write do not count until more are free', async () => {
   const { reserve, space } = await reserveWith(1_000, 0, 400);
   reserve.recovered();
-  assert.equal(reserve.stopsCopies(0), true);
+  assert.equal(reserve.stopsReplication(0), true);
   await reserve.measure();
   assert.equal(reserve.roomBytes, 0);
   space.reusableBytes += 20 * mebibyte;
   await reserve.measure();
-  reserve.requireRoom();
-  assert.equal(reserve.stopsCopies(0), false);
+  reserve.requireSpace();
+  assert.equal(reserve.stopsReplication(0), false);
 });
 
 test('a failure that had another cause than space changes nothing', async () => {
   const { reserve } = await reserveWith(1_000, 2, 400);
   reserve.recovered();
-  reserve.requireRoom();
+  reserve.requireSpace();
 });
 
 test('scattered pages that writes have used since do not count against those that become free later', async () => {
@@ -115,5 +115,5 @@ test('scattered pages that writes have used since do not count against those tha
     space.reusableBytes = reusable * mebibyte;
     await reserve.measure();
   }
-  reserve.requireRoom();
+  reserve.requireSpace();
 });

@@ -1,8 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
 import type { WrittenSpace } from '../journal/unapplied-writes.ts';
-import { type DiskSpace, overheadBytes, spaceFor } from './disk-room.ts';
 import { reserveShares, type WriteKind } from './reserve-shares.ts';
+import { type DiskSpace, overheadBytes, spaceFor } from './write-space.ts';
 
 const mebibyte = 1024 * 1024;
 /** The last eighth of the reserve, which only upkeep may use, must hold one transaction of retention. */
@@ -74,7 +74,7 @@ export class DiskReserve {
       reserveBytes: this.#configuredBytes ?? reserveOf(space.totalBytes),
     };
     this.#measured = measured;
-    this.roomBytes = measured && (roomIn(measured, 'new') > 0 ? Math.floor(roomAbove(measured, 0)) : 0);
+    this.roomBytes = measured && (spaceIn(measured, 'new') > 0 ? Math.floor(spaceAbove(measured, 0)) : 0);
     if (wasFull === (this.roomBytes === 0)) return;
     if (wasFull) this.#ports.logger.info('the disk has room for new messages again');
     else this.#ports.logger.error(space, 'the disk is full up to its reserve: new messages are refused');
@@ -93,16 +93,16 @@ export class DiskReserve {
   }
 
   /** Throws `DISK_FULL` if only the reserve is left. */
-  requireRoom(): void {
-    if (this.#roomFor('new') <= 0) throw diskFull('new');
+  requireSpace(): void {
+    if (this.#spaceLeftFor('new') <= 0) throw diskFull('new');
   }
 
   /** Bytes that a file beside the database may take; infinite if that is unknown. */
-  get fileRoomBytes(): number {
+  get fileSpaceBytes(): number {
     const measured = this.#measured;
     if (measured === undefined) return Number.POSITIVE_INFINITY;
     // Files cannot use the free pages of the database, and the database needs some space outside them.
-    return Math.min(this.#roomFor('new'), measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy));
+    return Math.min(this.#spaceLeftFor('new'), measured.freeBytes - measured.reserveBytes * (1 - reserveShares.copy));
   }
 
   /**
@@ -112,8 +112,8 @@ export class DiskReserve {
   admit(kind: WriteKind, lengths: readonly number[]): () => void {
     const bytes = lengths.reduce((sum, length) => sum + spaceFor(length), 0);
     const lastBytes = kind === 'new' ? lastWriteShare * (this.#measured?.reserveBytes ?? 0) : 0;
-    const room = this.#roomFor(kind);
-    if (room <= 0 || room + lastBytes < bytes) throw diskFull(kind);
+    const available = this.#spaceLeftFor(kind);
+    if (available <= 0 || available + lastBytes < bytes) throw diskFull(kind);
     this.#admittedBytes += bytes;
     return () => {
       this.#admittedBytes -= bytes;
@@ -125,16 +125,18 @@ export class DiskReserve {
    * store. False if the disk has no space for any transaction at all: the store then refuses all writes, and reports
    * that as its failure.
    */
-  stopsCopies(unwrittenBytes: number): boolean {
+  stopsReplication(unwrittenBytes: number): boolean {
     const measured = this.#measured;
-    return this.#roomFor('copy') <= unwrittenBytes && measured !== undefined && roomAbove(measured, 1) >= overheadBytes;
+    return (
+      this.#spaceLeftFor('copy') <= unwrittenBytes && measured !== undefined && spaceAbove(measured, 1) >= overheadBytes
+    );
   }
 
-  #roomFor(kind: WriteKind): number {
+  #spaceLeftFor(kind: WriteKind): number {
     const measured = this.#measured;
     if (measured === undefined || kind === 'upkeep') return Number.POSITIVE_INFINITY;
     const pendingBytes = this.#ports.written.writtenBytes - measured.appliedBytes + this.#admittedBytes;
-    return roomIn(measured, kind) - pendingBytes;
+    return spaceIn(measured, kind) - pendingBytes;
   }
 }
 
@@ -143,20 +145,20 @@ function reserveOf(totalBytes: number): number {
 }
 
 /** The space for writes that may use this share of the reserve. */
-function roomAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, share: number): number {
+function spaceAbove({ freeBytes, reusableBytes, reserveBytes }: Measurement, share: number): number {
   return freeBytes + reusableBytes - reserveBytes * (1 - share);
 }
 
-function roomIn(space: Measurement, kind: WriteKind): number {
-  const room = roomAbove(space, reserveShares[kind]);
-  if (kind !== 'new' && kind !== 'copy') return room;
+function spaceIn(space: Measurement, kind: WriteKind): number {
+  const available = spaceAbove(space, reserveShares[kind]);
+  if (kind !== 'new' && kind !== 'copy') return available;
   // Large values need consecutive free pages. Unless the fraction `part` of the database's file is free, there may be
   // no such pages, and the file grows. The same fraction of the reserve then has to be free outside the file. For
   // segments of other nodes the fraction is smaller, because these segments bring the erasures.
   const part = kind === 'new' ? 1 / 4 : 1 / 8;
   const { freeBytes, reusableBytes, usedBytes, reserveBytes, scatteredBytes } = space;
   const inside = reusableBytes - Math.max(part * (reusableBytes + usedBytes), scatteredBytes + part * reserveBytes);
-  return Math.min(room, Math.max(inside, freeBytes - part * reserveBytes));
+  return Math.min(available, Math.max(inside, freeBytes - part * reserveBytes));
 }
 
 function diskFull(kind: WriteKind): GrapevineError {

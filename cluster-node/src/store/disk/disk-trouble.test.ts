@@ -4,15 +4,15 @@ import { constants } from 'node:os';
 import { test } from 'node:test';
 import { getSystemErrorMessage, getSystemErrorName } from 'node:util';
 import { diskTrouble, unusable } from './disk-trouble.ts';
-import { requireRoom } from './file-system-space.ts';
+import { requireSpace } from './file-system-space.ts';
 
 test('free pages of the database count as room for a transaction', async () => {
-  assert.ok((await requireRoom(import.meta.dirname, 2 ** 60, () => 2 ** 61)) < 0);
+  assert.ok((await requireSpace(import.meta.dirname, 2 ** 60, () => 2 ** 61)) < 0);
 });
 
 test('errors of the disk show clients no path', async () => {
   const directory = import.meta.dirname;
-  const full = await requireRoom(directory, 2 ** 60).catch(diskTrouble);
+  const full = await requireSpace(directory, 2 ** 60).catch(diskTrouble);
   assert.match(String(full), /until there is free space: its disk has [^/]*$/);
   const failed = await rename(`${directory}/missing`, `${directory}/other`).catch(diskTrouble);
   assert.match(String(failed), /because one failed: ENOENT: no such file or directory, rename$/);

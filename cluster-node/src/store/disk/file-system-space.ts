@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { DiskSpace } from './disk-room.ts';
+import type { DiskSpace } from './write-space.ts';
 
 /**
  * Returns the space in the file system of `directory`. Undefined if the file system does not report its space, like
@@ -21,7 +21,11 @@ export async function diskSpace(directory: string): Promise<DiskSpace | undefine
  * `directory`, and in the free pages of the database, which `reusableBytes` returns. Resolves with the free space that
  * is left for the changes of the next transaction if this transaction reuses no page; infinite if the space is unknown.
  */
-export async function requireRoom(directory: string, needed: number, reusableBytes = (): number => 0): Promise<number> {
+export async function requireSpace(
+  directory: string,
+  needed: number,
+  reusableBytes = (): number => 0,
+): Promise<number> {
   const free = (await diskSpace(directory))?.freeBytes ?? Number.POSITIVE_INFINITY;
   const usable = free >= needed ? free : free + reusableBytes();
   if (usable >= needed) return free - needed;

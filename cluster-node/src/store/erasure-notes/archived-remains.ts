@@ -84,10 +84,10 @@ export function noteStayingBodies(batch: Batch, object: ArchivedObject): void {
 }
 
 /** Records that the erasure of a message was requested, even if the message has expired before. */
-export function noteUrgent(batch: Batch, place: LogPosition): void {
+export function noteUrgent(batch: Batch, position: LogPosition): void {
   if (!usesArchive(batch)) return;
-  const kind = urgentAt(batch, place)?.mayBeLarge ? 'both' : 'requested';
-  batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[kind]);
+  const kind = urgentAt(batch, position)?.mayBeLarge ? 'both' : 'requested';
+  batch.put('meta', keyOf(urgentPrefix, position), urgentKinds[kind]);
 }
 
 /**
@@ -96,26 +96,30 @@ export function noteUrgent(batch: Batch, place: LogPosition): void {
  */
 export function notePruned(batch: Batch, segment: Segment): void {
   if (isPrunedRange(segment) || !usesArchive(batch)) return;
-  const place = { origin: segment.origin, seq: segment.firstSeq };
-  const start = blockStart(place.seq);
+  const position = { origin: segment.origin, seq: segment.firstSeq };
+  const start = blockStart(position.seq);
   const endSeq = segment.head.size;
-  const names = urgentAt(batch, place)?.mayBeLarge === true ? [largeName(segment)] : [];
-  let firstSeq = place.seq;
+  const names = urgentAt(batch, position)?.mayBeLarge === true ? [largeName(segment)] : [];
+  let firstSeq = position.seq;
   if (endSeq >= start + blockEntries) {
     names.push(blockNameOf(segment));
     // The last segment of the previous block may reach into this block.
-    const first = unlessCorrupted(() => segmentAt(batch, place.origin, start));
+    const first = unlessCorrupted(() => segmentAt(batch, position.origin, start));
     firstSeq = first !== undefined && first.firstSeq < start ? first.head.size : start;
   }
   if (names.length === 0) return;
-  batch.put('meta', keyOf(prunedPrefix, place), Buffer.from(JSON.stringify({ version: 1, names, firstSeq, endSeq })));
+  batch.put(
+    'meta',
+    keyOf(prunedPrefix, position),
+    Buffer.from(JSON.stringify({ version: 1, names, firstSeq, endSeq })),
+  );
 }
 
 /** A corrupted note has no names. */
 export function* prunedNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<PrunedNote> {
-  for (const [place, value] of notes(reader, prunedPrefix, after)) {
+  for (const [position, value] of notes(reader, prunedPrefix, after)) {
     const { data } = prunedSchema.safeParse(jsonOrUndefined(Buffer.from(value).toString()));
-    yield { ...place, ...(data ?? { names: [], firstSeq: place.seq, endSeq: place.seq }) };
+    yield { ...position, ...(data ?? { names: [], firstSeq: position.seq, endSeq: position.seq }) };
   }
 }
 
@@ -124,8 +128,8 @@ export function forgetPruned(batch: Batch, note: LogPosition): void {
 }
 
 /** Whether the archive may still have a message whose erasure was requested. */
-export function isRequested(reader: KeyValueReader, place: LogPosition): boolean {
-  return urgentAt(reader, place)?.isRequested === true;
+export function isRequested(reader: KeyValueReader, position: LogPosition): boolean {
+  return urgentAt(reader, position)?.isRequested === true;
 }
 
 /** Whether an erased entry of `segment` has only expired, and its block waits for the next cleaning of the archive. */
@@ -140,12 +144,12 @@ export function waitsForRemoval(reader: KeyValueReader, { origin }: Segment, seq
 }
 
 export function* urgentNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<UrgentNote> {
-  for (const [place, value] of notes(reader, urgentPrefix, after)) yield decodeUrgent(place, value);
+  for (const [position, value] of notes(reader, urgentPrefix, after)) yield decodeUrgent(position, value);
 }
 
 export function* expiryNotes(reader: KeyValueReader, after: LogPosition | undefined): Generator<ExpiryNote> {
-  for (const [place, [looks = 0, isQuiet]] of notes(reader, expiryPrefix, after)) {
-    yield { ...place, looks, isQuiet: isQuiet === 1 };
+  for (const [position, [looks = 0, isQuiet]] of notes(reader, expiryPrefix, after)) {
+    yield { ...position, looks, isQuiet: isQuiet === 1 };
   }
 }
 
@@ -196,20 +200,20 @@ export function usesArchive(batch: Batch): boolean {
   return batch.get('meta', mark) !== undefined;
 }
 
-function noteErased(batch: Batch, place: LogPosition, hasOwnObject: boolean): void {
+function noteErased(batch: Batch, position: LogPosition, hasOwnObject: boolean): void {
   // A large message shares its object with no other message, so waiting would save no request.
   if (hasOwnObject) {
-    batch.put('meta', keyOf(urgentPrefix, place), urgentKinds[isRequested(batch, place) ? 'both' : 'large']);
+    batch.put('meta', keyOf(urgentPrefix, position), urgentKinds[isRequested(batch, position) ? 'both' : 'large']);
     return;
   }
-  const key = keyOf(expiryPrefix, { ...place, seq: blockStart(place.seq) });
+  const key = keyOf(expiryPrefix, { ...position, seq: blockStart(position.seq) });
   const [looks = 0, isQuiet] = batch.get('meta', key) ?? [];
   if (isQuiet !== 0) batch.put('meta', key, Uint8Array.of(looks, 0));
 }
 
-function urgentAt(reader: KeyValueReader, place: LogPosition): UrgentNote | undefined {
-  const value = reader.get('meta', keyOf(urgentPrefix, place));
-  return value && decodeUrgent(place, value);
+function urgentAt(reader: KeyValueReader, position: LogPosition): UrgentNote | undefined {
+  const value = reader.get('meta', keyOf(urgentPrefix, position));
+  return value && decodeUrgent(position, value);
 }
 
 function decodeUrgent({ origin, seq }: LogPosition, value: Uint8Array): UrgentNote {
@@ -223,8 +227,8 @@ function* notes(
 ): Generator<[LogPosition, Uint8Array]> {
   const from = after === undefined ? prefix : successor(keyOf(prefix, after));
   for (const [key, value] of reader.range('meta', { from, to: afterPrefix(prefix) })) {
-    const place = key.subarray(prefix.length);
-    yield [{ origin: toHex(place.subarray(0, originLength)), seq: seqOfKey(place) }, value];
+    const position = key.subarray(prefix.length);
+    yield [{ origin: toHex(position.subarray(0, originLength)), seq: seqOfKey(position) }, value];
   }
 }
 

@@ -4,7 +4,7 @@ import type { PrunedRange } from '../../log/segment.ts';
 import { hashIn, locate } from '../../log/tiles.ts';
 import type { Batch } from '../batch.ts';
 import { type Indexes, indexNumbers, keysIndex, recentMessages } from '../indexes/indexes.ts';
-import type { StoredPlace } from '../indexes/place-record.ts';
+import type { IndexedPosition } from '../indexes/position-record.ts';
 import { readManifest } from '../indexes/run-manifest.ts';
 import { recordsPerChunk } from '../indexes/run-search.ts';
 import { continueFullMerge, isInFullMerge, startFullMerge } from '../indexes/sorted-runs.ts';
@@ -33,8 +33,8 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
   const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
   if (unfinished !== undefined) {
     const isUnpruned = isUnprunedIn(batch);
-    const isNeeded = (place: StoredPlace): boolean =>
-      isUnpruned(place) || (unfinished === keysIndex && isSpent(batch, place));
+    const isNeeded = (position: IndexedPosition): boolean =>
+      isUnpruned(position) || (unfinished === keysIndex && isSpent(batch, position));
     continueFullMerge(batch, unfinished, recentMessages, isNeeded);
     // The filters in memory follow the runs after each flush.
     if (!isInFullMerge(batch, unfinished)) indexes.flush(batch);
@@ -51,7 +51,7 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
  * An entry can be pruned while its idempotency key is still spent. Only the index leads to the note of that key, so the
  * index record must stay.
  */
-function isSpent(reader: KeyValueReader, { ordinal, seq }: StoredPlace): boolean {
+function isSpent(reader: KeyValueReader, { ordinal, seq }: IndexedPosition): boolean {
   const origin = reader.get('origins', ordinalKey(ordinal))?.toHex();
   return origin !== undefined && spentKeyAt(reader, origin, seq) !== undefined;
 }
@@ -67,7 +67,7 @@ function isDue(reader: KeyValueReader): boolean {
  * Returns a function that tells whether an entry is not pruned. It remembers pruned ranges, so it is valid only while
  * the data of `reader` does not change. An entry whose position cannot be read is treated as not pruned.
  */
-function isUnprunedIn(reader: KeyValueReader): (place: StoredPlace) => boolean {
+function isUnprunedIn(reader: KeyValueReader): (position: IndexedPosition) => boolean {
   const lastPrunedRanges = new Map<number, PrunedRange>();
   return ({ ordinal, seq }) => {
     const last = lastPrunedRanges.get(ordinal);

@@ -51,8 +51,12 @@ export function nextDueBlock(reader: KeyValueReader, after?: LooseBlock): LooseB
   const from = after === undefined ? due : keyOf(due, { ...after, firstSeq: after.firstSeq + 1 });
   const [pair] = reader.range('meta', { from, to: afterPrefix(due) });
   if (pair === undefined) return undefined;
-  const place = pair[0].subarray(due.length);
-  return { origin: toHex(place.subarray(0, originLength)), firstSeq: seqOfKey(place), bytes: decodeNote(pair[1]) };
+  const position = pair[0].subarray(due.length);
+  return {
+    origin: toHex(position.subarray(0, originLength)),
+    firstSeq: seqOfKey(position),
+    bytes: decodeNote(pair[1]),
+  };
 }
 
 export function segmentsOf({ origin, firstSeq }: LooseBlock): KeyRange {

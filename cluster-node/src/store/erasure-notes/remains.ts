@@ -36,6 +36,6 @@ export function remains(reader: KeyValueReader): TableKey[] {
   ]);
 }
 
-export function forgetRemains(batch: Batch, places: readonly TableKey[]): void {
-  for (const { key } of places) batch.delete('meta', Buffer.concat([prefix, key]));
+export function forgetRemains(batch: Batch, locations: readonly TableKey[]): void {
+  for (const { key } of locations) batch.delete('meta', Buffer.concat([prefix, key]));
 }

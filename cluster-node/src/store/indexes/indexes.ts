@@ -9,7 +9,7 @@ import type { KeyValueReader } from '../key-value.ts';
 import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
 import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
 import { maxOrigins, Ordinals } from './ordinals.ts';
-import { PlaceIndex } from './place-index.ts';
+import { PositionIndex } from './position-index.ts';
 import { isManifestKey } from './run-manifest.ts';
 import { spentKeysFrom } from './spent-keys.ts';
 
@@ -28,8 +28,8 @@ export const indexNumbers = [idsIndex, keysIndex];
 
 /** The two indexes from hashes to log positions: by message id, and by author and idempotency key. */
 export class Indexes {
-  readonly ids = new PlaceIndex(idsIndex, recentMessages, { mostlyNew: false });
-  readonly keys = new PlaceIndex(keysIndex, recentMessages, { mostlyNew: true });
+  readonly ids = new PositionIndex(idsIndex, recentMessages, { mostlyNew: false });
+  readonly keys = new PositionIndex(keysIndex, recentMessages, { mostlyNew: true });
   /** A position in the indexes names its origin by one of these numbers. */
   readonly ordinals = new Ordinals();
   #recent = 0;

@@ -1,11 +1,11 @@
 import { Batch } from '../batch.ts';
 import { unlessCorrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
-import { compareAt, placeOf, prefixBytes, recordBytes, type StoredPlace } from './place-record.ts';
+import { compareAt, type IndexedPosition, positionInRecord, prefixBytes, recordBytes } from './position-record.ts';
 import { mergedRecords } from './sorted-runs.ts';
 
 /** Log positions in one array. The pruned ranges of a log must take no memory. */
-const placesPerPage = 1_024;
+const positionsPerPage = 1_024;
 /** 256 MiB, for 67 million messages. Callers search the runs for any additional messages. */
 const maxPages = 65_536;
 
@@ -27,9 +27,9 @@ export class InverseIndex {
   }
 
   /** Whether a search of the runs for `hash` finds this position and no other position. False if that is unknown. */
-  hasOnly(hash: Uint8Array, { ordinal, seq }: StoredPlace): boolean {
-    const page = this.#pages.get(ordinal)?.get(Math.floor(seq / placesPerPage));
-    const checksum = page?.[seq % placesPerPage];
+  hasOnly(hash: Uint8Array, { ordinal, seq }: IndexedPosition): boolean {
+    const page = this.#pages.get(ordinal)?.get(Math.floor(seq / positionsPerPage));
+    const checksum = page?.[seq % positionsPerPage];
     return checksum !== 0 && checksum === checksumOf(hash);
   }
 
@@ -42,24 +42,24 @@ export class InverseIndex {
       // The inputs and the output of a merge that is under way have some records in common.
       if (order === 0) continue;
       if (previous !== undefined && compareAt(previous, 0, record, 0, prefixBytes) === 0) {
-        this.#set(placeOf(previous), 0);
+        this.#set(positionInRecord(previous), 0);
       } else {
-        this.#set(placeOf(record), checksumOf(record));
+        this.#set(positionInRecord(record), checksumOf(record));
       }
       previous = record;
     }
     return true;
   }
 
-  #set({ ordinal, seq }: StoredPlace, checksum: number): void {
+  #set({ ordinal, seq }: IndexedPosition, checksum: number): void {
     const pages = this.#pages.get(ordinal) ?? this.#pages.getOrInsert(ordinal, new Map());
-    const number = Math.floor(seq / placesPerPage);
+    const number = Math.floor(seq / positionsPerPage);
     if (!pages.has(number) && this.#pageCount < maxPages) {
-      pages.set(number, new Uint32Array(placesPerPage));
+      pages.set(number, new Uint32Array(positionsPerPage));
       this.#pageCount += 1;
     }
     const page = pages.get(number);
-    if (page !== undefined) page[seq % placesPerPage] = checksum;
+    if (page !== undefined) page[seq % positionsPerPage] = checksum;
   }
 }
 

@@ -1,4 +1,11 @@
-import { compareAt, copyRecord, prefixBytes, recordBytes, type StoredPlace, writeRecord } from './place-record.ts';
+import {
+  compareAt,
+  copyRecord,
+  type IndexedPosition,
+  prefixBytes,
+  recordBytes,
+  writeRecord,
+} from './position-record.ts';
 
 /** Keeps at least half of the slots free, so that searches for a free slot stay short. */
 const slotsPerRecord = 2;
@@ -21,10 +28,10 @@ export class Memtable {
   }
 
   /** Adds the record of `hash`. Throws `RangeError` if the table is full. */
-  add(hash: Uint8Array, place: StoredPlace): void {
+  add(hash: Uint8Array, position: IndexedPosition): void {
     const at = this.#size * recordBytes;
     if (at >= this.#records.length) throw new RangeError(`A memtable of ${this.#size} records is full.`);
-    writeRecord(this.#records, at, hash, place);
+    writeRecord(this.#records, at, hash, position);
     this.#size += 1;
     let slot = this.#firstSlot(hash);
     while (this.#slots[slot] !== 0) slot = this.#nextSlot(slot);
@@ -53,16 +60,17 @@ export class Memtable {
     for (let slot = 0; slot < this.#slots.length; slot++) {
       const number = (this.#slots[slot] ?? 0) - 1;
       if (number === -1) continue;
-      let place = count++;
+      let position = count++;
       // Insertion sort. It hardly moves anything, because most records are in their first slot or close to it.
       for (
         ;
-        place > 0 && compareAt(sorted, (place - 1) * recordBytes, this.#records, number * recordBytes, recordBytes) > 0;
-        place--
+        position > 0 &&
+        compareAt(sorted, (position - 1) * recordBytes, this.#records, number * recordBytes, recordBytes) > 0;
+        position--
       ) {
-        copyRecord(to, place - 1, to, place);
+        copyRecord(to, position - 1, to, position);
       }
-      copyRecord(from, number, to, place);
+      copyRecord(from, number, to, position);
     }
     return sorted;
   }

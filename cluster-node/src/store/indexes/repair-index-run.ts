@@ -1,7 +1,7 @@
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { chunkKey } from '../keys.ts';
-import { compareAt, recordBytes } from './place-record.ts';
+import { compareAt, recordBytes } from './position-record.ts';
 import { readManifest, type SortedRun } from './run-manifest.ts';
 
 /**

@@ -8,8 +8,8 @@ import { chunkKey, metaKey } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { recentMessages } from './indexes.ts';
 import { Memtable } from './memtable.ts';
-import { PlaceIndex } from './place-index.ts';
-import { placeOf, prefixBytes } from './place-record.ts';
+import { PositionIndex } from './position-index.ts';
+import { positionInRecord, prefixBytes } from './position-record.ts';
 import { RunFilters } from './run-filters.ts';
 import { readManifest } from './run-manifest.ts';
 import { findInRuns } from './run-search.ts';
@@ -41,7 +41,7 @@ test('filters never hide a record, whenever they are extended during merges', as
     for (let steps = random.below(4); steps > 0; steps--) filters.extend(data);
     for (let i = 0; i < 200; i++) {
       const seq = random.below(size);
-      const found = findInRuns(data, index, hashOf(seq), filters).map((record) => placeOf(record).seq);
+      const found = findInRuns(data, index, hashOf(seq), filters).map((record) => positionInRecord(record).seq);
       assert.ok(found.includes(seq), `${seq} of ${size}`);
       assert.equal(filters.excludesAll(hashOf(seq)), false, `${seq} of ${size}`);
     }
@@ -72,7 +72,7 @@ test('complete filters exclude nearly every run that does not have a record', as
 test('the filters keep up with transactions that each flush twice, as in an import or a rebuild', async (t) => {
   const data = new MemoryKeyValue();
   const random = new SeededRandom(1);
-  const keys = new PlaceIndex(index, recentMessages, { mostlyNew: true });
+  const keys = new PositionIndex(index, recentMessages, { mostlyNew: true });
   const get = t.mock.method(data, 'get');
   for (let flush = 0, seq = 0; flush < 20; ) {
     const batch = new Batch(data);

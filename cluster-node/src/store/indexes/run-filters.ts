@@ -1,6 +1,6 @@
 import { unlessCorrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
-import { prefixBytes, recordBytes } from './place-record.ts';
+import { prefixBytes, recordBytes } from './position-record.ts';
 import { fullMergeLevel, readManifest, type SortedRun } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 

@@ -1,7 +1,7 @@
 import { corrupted } from '../corruption.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { chunkKey } from '../keys.ts';
-import { compareAt, matchesIn, prefixBytes, recordBytes } from './place-record.ts';
+import { compareAt, matchesIn, prefixBytes, recordBytes } from './position-record.ts';
 import { readManifest, type SortedRun } from './run-manifest.ts';
 
 /**

@@ -6,7 +6,7 @@ import { Batch } from '../batch.ts';
 import { chunkKey, everything } from '../keys.ts';
 import { MemoryKeyValue } from '../memory-key-value.fixture.ts';
 import { Memtable } from './memtable.ts';
-import { placeOf, recordBytes, type StoredPlace } from './place-record.ts';
+import { type IndexedPosition, positionInRecord, recordBytes } from './position-record.ts';
 import { repairIndexRun } from './repair-index-run.ts';
 import { isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { readManifest } from './run-manifest.ts';
@@ -19,9 +19,9 @@ function hashOf(seq: number): Uint8Array {
   return hash('sha256', String(seq), 'buffer');
 }
 
-function runOf(places: readonly { readonly hash: Uint8Array; readonly place: StoredPlace }[]): Uint8Array {
+function runOf(positions: readonly { readonly hash: Uint8Array; readonly position: IndexedPosition }[]): Uint8Array {
   const memtable = new Memtable(4096);
-  for (const { hash: bytes, place } of places) memtable.add(bytes, place);
+  for (const { hash: bytes, position } of positions) memtable.add(bytes, position);
   return memtable.sorted();
 }
 
@@ -48,10 +48,14 @@ describe('sorted runs', () => {
     const data = new MemoryKeyValue();
     const perRun = 600;
     let seq = 0;
-    const found = (wanted: number) => findInRuns(data, index, hashOf(wanted)).map((record) => placeOf(record).seq);
+    const found = (wanted: number) =>
+      findInRuns(data, index, hashOf(wanted)).map((record) => positionInRecord(record).seq);
     for (let flush = 0; flush < 45; flush++) {
-      const places = Array.from({ length: perRun }, () => ({ hash: hashOf(seq), place: { ordinal: 1, seq: seq++ } }));
-      await write(data, (batch) => addRun(batch, index, runOf(places)));
+      const positions = Array.from({ length: perRun }, () => ({
+        hash: hashOf(seq),
+        position: { ordinal: 1, seq: seq++ },
+      }));
+      await write(data, (batch) => addRun(batch, index, runOf(positions)));
       await write(data, (batch) => mergeRuns(batch, index, perRun));
       for (let wanted = flush % 7; wanted < seq; wanted += 97) assert.ok(found(wanted).includes(wanted));
     }
@@ -76,8 +80,11 @@ describe('sorted runs', () => {
     const data = new MemoryKeyValue();
     let seq = 0;
     for (let run = 0; run < 4; run++) {
-      const places = Array.from({ length: 4000 }, () => ({ hash: hashOf(seq), place: { ordinal: 0, seq: seq++ } }));
-      await write(data, (batch) => addRun(batch, index, runOf(places)));
+      const positions = Array.from({ length: 4000 }, () => ({
+        hash: hashOf(seq),
+        position: { ordinal: 0, seq: seq++ },
+      }));
+      await write(data, (batch) => addRun(batch, index, runOf(positions)));
     }
     let steps = 0;
     for (; chunksIn(data).size > 1; steps++) {
@@ -100,12 +107,12 @@ describe('sorted runs', () => {
     const data = new MemoryKeyValue();
     const same = new Uint8Array(32).fill(0x55);
     for (let run = 0; run < 5; run++) {
-      const places = Array.from({ length: 600 }, (_, i) => ({ hash: same, place: { ordinal: run, seq: i } }));
+      const positions = Array.from({ length: 600 }, (_, i) => ({ hash: same, position: { ordinal: run, seq: i } }));
       const others = Array.from({ length: 300 }, (_, i) => ({
         hash: hashOf(run * 300 + i),
-        place: { ordinal: 9, seq: i },
+        position: { ordinal: 9, seq: i },
       }));
-      await write(data, (batch) => addRun(batch, index, runOf([...places, ...others])));
+      await write(data, (batch) => addRun(batch, index, runOf([...positions, ...others])));
       await write(data, (batch) => mergeRuns(batch, index, 254));
       const records = new Set(findInRuns(data, index, same).map(toHex));
       assert.equal(records.size, (run + 1) * 600);
@@ -115,7 +122,7 @@ describe('sorted runs', () => {
   test('accept new runs for as long as a corrupted chunk blocks merging, and catch up after its repair', () => {
     const batch = new Batch(new MemoryKeyValue());
     const flush = (seq: number): void => {
-      addRun(batch, index, runOf([{ hash: hashOf(seq), place: { ordinal: 1, seq } }]));
+      addRun(batch, index, runOf([{ hash: hashOf(seq), position: { ordinal: 1, seq } }]));
       mergeRuns(batch, index, 254);
     };
     flush(0);
@@ -131,8 +138,11 @@ describe('sorted runs', () => {
     const batch = new Batch(new MemoryKeyValue());
     let seq = 0;
     for (let flush = 1; flush <= 40; flush++) {
-      const places = Array.from({ length: 600 }, () => ({ hash: hashOf(seq), place: { ordinal: 1, seq: seq++ } }));
-      addRun(batch, index, runOf(places));
+      const positions = Array.from({ length: 600 }, () => ({
+        hash: hashOf(seq),
+        position: { ordinal: 1, seq: seq++ },
+      }));
+      addRun(batch, index, runOf(positions));
       mergeRuns(batch, index, 254);
       if (flush % 15 === 0) startFullMerge(batch, index);
       assert.ok(isManifestSound(batch, index));
@@ -145,7 +155,7 @@ describe('sorted runs', () => {
 
   test('of different indexes are separate', async () => {
     const data = new MemoryKeyValue();
-    await write(data, (batch) => addRun(batch, 1, runOf([{ hash: hashOf(1), place: { ordinal: 1, seq: 1 } }])));
+    await write(data, (batch) => addRun(batch, 1, runOf([{ hash: hashOf(1), position: { ordinal: 1, seq: 1 } }])));
     assert.equal(findInRuns(data, 1, hashOf(1)).length, 1);
     assert.deepEqual(findInRuns(data, 2, hashOf(1)), []);
   });

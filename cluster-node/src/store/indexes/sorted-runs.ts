@@ -21,11 +21,11 @@ import {
   afterAllRecords,
   compareAt,
   copyRecord,
-  placeOf,
+  type IndexedPosition,
+  positionInRecord,
   recordBytes,
   roughOrderOf,
-  type StoredPlace,
-} from './place-record.ts';
+} from './position-record.ts';
 import { fullMergeLevel, type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
@@ -86,7 +86,7 @@ export function continueFullMerge(
   batch: Batch,
   index: number,
   newRunRecords: number,
-  isNeeded: (place: StoredPlace) => boolean,
+  isNeeded: (position: IndexedPosition) => boolean,
 ): void {
   const manifest = readManifest(batch, index);
   const output = manifest.runs.find(({ level, into }) => level === fullMergeLevel && into === 0);
@@ -98,7 +98,7 @@ export function continueFullMerge(
     // The inputs and the output of a merge that was under way have some records in common.
     const isNew = !equalBytes(record, previous);
     previous = record;
-    return isNew && isNeeded(placeOf(record));
+    return isNew && isNeeded(positionInRecord(record));
   };
   // A step that keeps no record has to use up a chunk, or the next step would read the same records.
   const { replaced } = mergeStep(batch, index, inputs, output, (inputs.length + 1) * recordsPerChunk, keeps);

@@ -2,8 +2,8 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Batch } from '../batch.ts';
 import { corrupted, readStored } from '../corruption.ts';
-import { mostSpace } from '../disk/disk-room.ts';
 import { diskTrouble } from '../disk/disk-trouble.ts';
+import { mostSpace } from '../disk/write-space.ts';
 import type {
   Change,
   Database,
@@ -166,11 +166,11 @@ export class JournaledKeyValue implements KeyValueStore {
   }
 
   /**
-   * Overwrites what deleted and replaced values left in the journal and the database, such as erased texts. `places`
+   * Overwrites what deleted and replaced values left in the journal and the database, such as erased texts. `locations`
    * are the tables and keys of these values. Reads and writes continue meanwhile. After a crash, call it again. Rejects
    * with the reason of `stop`.
    */
-  async wipe(places: readonly TableKey[], stop: AbortSignal): Promise<void> {
+  async wipe(locations: readonly TableKey[], stop: AbortSignal): Promise<void> {
     for (const name of journalNames) {
       // Transfer most changes here, so that writes wait only for the rest of them below.
       await this.#apply();
@@ -178,7 +178,7 @@ export class JournaledKeyValue implements KeyValueStore {
       await wiped;
       stop.throwIfAborted();
     }
-    await this.#database.wipe(places, (write) => this.#betweenTransfers(write), stop);
+    await this.#database.wipe(locations, (write) => this.#betweenTransfers(write), stop);
   }
 
   /** Frees the space that values of a short range left in the database when shorter values replaced them. */
@@ -240,8 +240,8 @@ export class JournaledKeyValue implements KeyValueStore {
   /** Assigns a write its position in the journal. `visible` settles once it is on disk and readable. */
   async #place(changes: readonly Change[], length: number): Promise<{ readonly visible: Promise<void> }> {
     if (this.#trouble !== undefined) throw this.#trouble;
-    const mayLackSpace = this.#unapplied.mostBytes + mostSpace(changes) > this.#database.spareBytes;
-    if (length > maxPayloadBytes || mayLackSpace) {
+    const mayRunOutOfSpace = this.#unapplied.mostBytes + mostSpace(changes) > this.#database.spareBytes;
+    if (length > maxPayloadBytes || mayRunOutOfSpace) {
       await this.#writeThrough(changes);
       return { visible: Promise.resolve() };
     }

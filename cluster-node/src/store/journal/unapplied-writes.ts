@@ -1,4 +1,4 @@
-import { mostSpace, usualSpace } from '../disk/disk-room.ts';
+import { mostSpace, usualSpace } from '../disk/write-space.ts';
 import type { Change } from '../key-value.ts';
 
 /** The space that the writes since the start take. */

@@ -5,9 +5,9 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { makeDirectory } from '@grapevine/shared/files/make-directory.ts';
 import type { Database as LmdbDatabase, RangeOptions, RootDatabase } from 'lmdb';
 import { z } from 'zod';
-import { marginBytes, overheadBytes, transactionSpace, usualSpace } from '../disk/disk-room.ts';
 import { diskTrouble } from '../disk/disk-trouble.ts';
-import { diskSpace, requireRoom } from '../disk/file-system-space.ts';
+import { diskSpace, requireSpace } from '../disk/file-system-space.ts';
+import { marginBytes, overheadBytes, transactionSpace, usualSpace } from '../disk/write-space.ts';
 import {
   type Change,
   type KeyRange,
@@ -83,7 +83,7 @@ export class LmdbKeyValue implements RawDatabase {
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
-    if (this.#lacks(table)) return undefined;
+    if (this.#isTableMissing(table)) return undefined;
     try {
       // LMDB lends a value only until the next read. A pooled copy that is cached would keep its whole pool alive.
       const lent = this.#database(table).getBinaryFast(key);
@@ -98,7 +98,7 @@ export class LmdbKeyValue implements RawDatabase {
    * neither reused nor wiped, so a caller that abandons the iterator must not be able to leave a cursor open.
    */
   *range(table: Table, { from, to, reverse = false, expected = 1 }: KeyRange): Generator<KeyValue> {
-    if (this.#lacks(table)) return;
+    if (this.#isTableMissing(table)) return;
     let bounds: Bounds = reverse
       ? { start: to, exclusiveStart: true, end: from, inclusiveEnd: true, reverse }
       : { start: from, end: to };
@@ -129,14 +129,14 @@ export class LmdbKeyValue implements RawDatabase {
   }
 
   count(table: Table): number {
-    return this.#lacks(table) ? 0 : entryCountSchema.parse(this.#database(table).getStats()).entryCount;
+    return this.#isTableMissing(table) ? 0 : entryCountSchema.parse(this.#database(table).getStats()).entryCount;
   }
 
   async rewrite(table: Table, keeps: (record: KeyValue) => boolean): Promise<void> {
     const bytes = this.scan(table)
       .filter(keeps)
       .reduce((sum, [key, value]) => sum + usualSpace([{ table, key, value }]), 0);
-    await requireRoom(this.#directory, bytes + overheadBytes, () => this.reusableBytes);
+    await requireSpace(this.#directory, bytes + overheadBytes, () => this.reusableBytes);
     const database = this.#database(table);
     const transaction = database.useReadTransaction();
     try {
@@ -180,7 +180,7 @@ export class LmdbKeyValue implements RawDatabase {
   /** Reads only LMDB's counters, so it takes the same time for any amount of data. Throws while it is closed. */
   sizes(): DatabaseSizes {
     const bytesOf = (table: Table): number =>
-      this.#lacks(table) ? 0 : this.#pages.bytes * pagesOf(treeSchema.parse(this.#database(table).getStats()));
+      this.#isTableMissing(table) ? 0 : this.#pages.bytes * pagesOf(treeSchema.parse(this.#database(table).getStats()));
     const byTable = new Map(tables.map((table) => [table, bytesOf(table)]));
     return { usedBytes: this.usedBytes, reusableBytes: this.reusableBytes, byTable };
   }
@@ -191,15 +191,15 @@ export class LmdbKeyValue implements RawDatabase {
     this.#open();
   }
 
-  wipe(places: readonly TableKey[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
+  wipe(locations: readonly TableKey[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
     const file = {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#directory)).size),
       keys: this.#keys.bind(this),
       // Wiping occupies all free pages of the file, so they do not count as free space.
-      spareBytes: () => requireRoom(this.#directory, overheadBytes + marginBytes),
+      spareBytes: () => requireSpace(this.#directory, overheadBytes + marginBytes),
       write: (changes: readonly Change[]) => this.#enqueue(() => changes),
     };
-    return wipePages(file, places, inTurn, stop);
+    return wipePages(file, locations, inTurn, stop);
   }
 
   async pack(table: Table, range: KeyRange, inTurn: InTurn): Promise<void> {
@@ -208,7 +208,7 @@ export class LmdbKeyValue implements RawDatabase {
       let changes: Change[];
       try {
         changes = packingChanges(this.#packedFile(), table, range);
-        await this.#requireRoom(changes);
+        await this.#requireSpace(changes);
       } catch (error) {
         // Throwing inside `inTurn` would be treated as a failed write, after which the store refuses publishes for a
         // while.
@@ -248,7 +248,7 @@ export class LmdbKeyValue implements RawDatabase {
     // data.
     this.#requireFile();
     // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
-    const freeBytes = await this.#requireRoom(changes);
+    const freeBytes = await this.#requireSpace(changes);
     // The margin counts twice, because this transaction may have been allowed to use one margin; see
     // `transactionSpace`.
     this.spareBytes = freeBytes - 2 * marginBytes;
@@ -282,8 +282,8 @@ export class LmdbKeyValue implements RawDatabase {
     }
   }
 
-  #requireRoom(changes: readonly Change[]): Promise<number> {
-    return requireRoom(this.#directory, transactionSpace(changes), () => this.reusableBytes);
+  #requireSpace(changes: readonly Change[]): Promise<number> {
+    return requireSpace(this.#directory, transactionSpace(changes), () => this.reusableBytes);
   }
 
   /** Calls `changes` after all earlier writes, and applies exactly the changes that it returns. */
@@ -319,7 +319,7 @@ export class LmdbKeyValue implements RawDatabase {
   }
 
   /** The data of an earlier release can be missing a table until the database is opened for writing. */
-  #lacks(table: Table): boolean {
+  #isTableMissing(table: Table): boolean {
     return this.#options.readOnly && this.#env !== undefined && !this.#databases.has(table);
   }
 

@@ -27,7 +27,7 @@ export function withReadersInMemory<Opened>(
     const { dev, ino } = statSync(dirname(dataFile), { bigint: true });
     const prefix = `grapevine-${dev}-${ino}-`;
     directory = made.adopt(mkdtempSync(join(memory, prefix)), (path) => rmSync(path, { recursive: true }));
-    removeStaleMessages(directory, prefix);
+    removeAbandonedDirectories(directory, prefix);
     // If there is no free space, this write fails, whereas LMDB's write to the mapped file would end the process.
     writeFileSync(join(directory, 'lock.mdb'), new Uint8Array(tableBytes));
     symlinkSync(resolve(dataFile), join(directory, 'data.mdb'));
@@ -41,7 +41,7 @@ export function withReadersInMemory<Opened>(
  * Removes the directories that crashed processes have left in memory. A corrupted database can crash the process while
  * it is being opened, and a supervisor repeats that forever.
  */
-function removeStaleMessages(current: string, prefix: string): void {
+function removeAbandonedDirectories(current: string, prefix: string): void {
   const memory = dirname(current);
   for (const name of readdirSync(memory).filter((name) => name.startsWith(prefix))) {
     const path = join(memory, name);

@@ -46,7 +46,7 @@ export type InTurn = (write: () => Promise<void>) => Promise<void>;
  */
 const neighbours = 256;
 /** Deleted values whose neighbours one transaction changes. That takes a few milliseconds. */
-const placesPerStep = 16;
+const locationsPerStep = 16;
 /** Fillers that one transaction adds. These 2 MiB take about as long to write as a transfer from the journal. */
 const fillersPerStep = 512;
 /** Fillers that one transaction deletes, which writes much less. */
@@ -69,7 +69,7 @@ const fillers = allFillers.from;
 /** Rejects with the reason of `stop`. The next call then removes the fillers. */
 export async function wipePages(
   file: PagedFile,
-  places: readonly TableKey[],
+  locations: readonly TableKey[],
   inTurn: InTurn,
   stop: AbortSignal,
 ): Promise<void> {
@@ -78,8 +78,8 @@ export async function wipePages(
     await inTurn(() => file.write(changes()));
   };
   await deleteFillers(file, step);
-  for (let i = 0; i < places.length; i += placesPerStep) {
-    await step(() => changesAround(file, places.slice(i, i + placesPerStep)));
+  for (let i = 0; i < locations.length; i += locationsPerStep) {
+    await step(() => changesAround(file, locations.slice(i, i + locationsPerStep)));
   }
   try {
     await fillFreePages(file, inTurn, stop);
@@ -91,16 +91,16 @@ export async function wipePages(
 }
 
 /** Adds and removes a value after each neighbouring key, which changes its page and nothing else. */
-function changesAround(file: PagedFile, places: readonly TableKey[]): Change[] {
+function changesAround(file: PagedFile, locations: readonly TableKey[]): Change[] {
   const near = new Map<string, TableKey>();
-  for (const { table, key } of places) {
+  for (const { table, key } of locations) {
     const before = file.keys(table, { from: firstKey, to: successor(key), reverse: true }, neighbours);
     const after = file.keys(table, { from: key, to: lastKey }, neighbours);
     for (const one of [...before, ...after]) near.set(`${table} ${toHex(one)}`, { table, key: successor(one) });
   }
-  return [...near.values()].flatMap((place) => [
-    { ...place, value: new Uint8Array(0) },
-    { ...place, value: undefined },
+  return [...near.values()].flatMap((position) => [
+    { ...position, value: new Uint8Array(0) },
+    { ...position, value: undefined },
   ]);
 }
 

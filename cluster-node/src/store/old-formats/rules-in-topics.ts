@@ -23,7 +23,7 @@ type AddedRules = Omit<z.output<typeof addedRulesSchema>, keyof StoredRules>;
 
 /** Every rule that this form can store. */
 interface StorableRules extends StoredRules, Readonly<AddedRules> {
-  /** Stored as `noRoom`. */
+  /** Stored as `noneInFlight`. */
   readonly isOrderedAcrossAuthors?: boolean | undefined;
 }
 
@@ -31,7 +31,7 @@ interface StorableRules extends StoredRules, Readonly<AddedRules> {
 const prefix = '.grapevine/rules/';
 
 /** The stored `maxInFlight` of a group that is ordered across authors. No request can choose it. */
-const noRoom = 0;
+const noneInFlight = 0;
 
 const addedRulesSchema = z.object({
   filter: messageFilterSchema.optional(),
@@ -40,12 +40,12 @@ const addedRulesSchema = z.object({
   keepsResults: z.boolean().optional(),
   /** The true value, if the group is stored as paused. */
   isPaused: z.boolean().exactOptional(),
-  /** The true value, if the group is stored with `noRoom`. */
+  /** The true value, if the group is stored with `noneInFlight`. */
   maxInFlight: z.int().exactOptional(),
 });
 
 export function fromStoredRules(stored: StoredRules): StorableRules {
-  if (stored.maxInFlight !== noRoom) return withAddedRules(stored);
+  if (stored.maxInFlight !== noneInFlight) return withAddedRules(stored);
   // Definitions that a node of release 0.3.0 has written again are missing the true `maxInFlight`.
   return withAddedRules({
     ...stored,

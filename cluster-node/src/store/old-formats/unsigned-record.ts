@@ -5,10 +5,10 @@ import { readStored } from '../corruption.ts';
 import type { KeyValueReader, TableKey } from '../key-value.ts';
 import { metaKey } from '../keys.ts';
 
-export const unsignedPlace = { table: 'meta', key: metaKey('unsigned') } satisfies TableKey;
+export const unsignedLocation = { table: 'meta', key: metaKey('unsigned') } satisfies TableKey;
 
 /** Returns the entries that a crash has left unsigned, if any. Throws `DataCorruption`. */
 export function readUnsigned(reader: KeyValueReader): Entry[] {
-  const bytes = reader.get(unsignedPlace.table, unsignedPlace.key);
+  const bytes = reader.get(unsignedLocation.table, unsignedLocation.key);
   return bytes === undefined ? [] : readStored('Unsigned segment', () => unsignedEntries(bytes));
 }

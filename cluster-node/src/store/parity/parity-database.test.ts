@@ -96,8 +96,8 @@ function flipInHeader(directory, key, offset, mask) {
   const stored = Buffer.concat([Uint8Array.of(0, 0, key.length, 0), key]);
   const file = openSync(dataFile(directory), 'r+');
   for (let at = bytes.indexOf(stored); at !== -1; at = bytes.indexOf(stored, at + 1)) {
-    const place = at + stored.length - key.length + offset;
-    writeSync(file, Uint8Array.of(bytes[place] ^ mask), 0, 1, place);
+    const position = at + stored.length - key.length + offset;
+    writeSync(file, Uint8Array.of(bytes[position] ^ mask), 0, 1, position);
   }
   closeSync(file);
 }
@@ -168,9 +168,9 @@ test('a corrupted position of the journal is corrected at the start, and reporte
   raw.overwrite('meta', positionKey, [positionKey, Uint8Array.of(1)]);
   const database = new ParityDatabase(raw);
   assert.deepEqual(database.get('meta', positionKey), model.get('meta', positionKey));
-  const places = [];
-  database.onCorruption((place) => places.push(place));
-  assert.deepEqual(places, ['meta/00']);
+  const positions = [];
+  database.onCorruption((position) => positions.push(position));
+  assert.deepEqual(positions, ['meta/00']);
 });
 
 test('reads and writes go on while the disk has no room for a repair', async (t) => {

@@ -21,7 +21,7 @@ export interface ParityCheck {
    * Tells `listener` where corruption is found, including corruption found before this call. The next write repairs the
    * corruption on the disk.
    */
-  onCorruption(listener: (place: string) => void): void;
+  onCorruption(listener: (location: string) => void): void;
   /** Segments have no parity, so only the order of their keys can be checked. The next write restores that order. */
   checkSegmentOrder(): SegmentOrder;
 }
@@ -50,7 +50,7 @@ export class ParityDatabase implements Database, ParityCheck {
   #loss: DataCorruption | undefined;
   /** What was found before there was a listener. */
   readonly #untold = new Set<string>();
-  #tell = (place: string): void => void this.#untold.add(place);
+  #tell = (location: string): void => void this.#untold.add(location);
   /** Settles with the newest write; undefined if none is under way. */
   #written: Promise<void> | undefined;
 
@@ -114,9 +114,9 @@ export class ParityDatabase implements Database, ParityCheck {
     return this.#segmentOrder;
   }
 
-  onCorruption(listener: (place: string) => void): void {
+  onCorruption(listener: (location: string) => void): void {
     this.#tell = listener;
-    for (const place of this.#untold) listener(place);
+    for (const location of this.#untold) listener(location);
     this.#untold.clear();
   }
 

@@ -9,7 +9,7 @@ import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
 import type { EntryDraft } from '../../log/entry-draft.ts';
 import { unlessCorrupted } from '../../store/corruption.ts';
-import type { TopicPlace } from '../postings.ts';
+import type { OrderPosition } from '../postings.ts';
 import { type KeyOfTopic, keyOfTopic } from '../state-records.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 
@@ -24,7 +24,7 @@ const everyGroup = '';
 
 interface KeyViews {
   message(id: string): StoredEntry | undefined;
-  earlierOfKey(key: KeyOfTopic, before: TopicPlace): IteratorObject<StoredEntry>;
+  earlierOfKey(key: KeyOfTopic, before: OrderPosition): IteratorObject<StoredEntry>;
 }
 
 /**

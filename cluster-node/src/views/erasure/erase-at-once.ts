@@ -93,7 +93,7 @@ function erase({ batch, indexes, hash }: ErasureParts, { origin, seq }: Pick<Loc
 
 function find({ batch, indexes }: ErasureParts, id: string): LocalEntry | undefined {
   return unlessCorrupted(() => {
-    const place = locate(batch, indexes, id);
-    return place && findEntry(batch, place.origin, place.seq)?.entry;
+    const position = locate(batch, indexes, id);
+    return position && findEntry(batch, position.origin, position.seq)?.entry;
   });
 }

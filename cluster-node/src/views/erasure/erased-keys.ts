@@ -35,20 +35,20 @@ export class ErasedKeys {
    * The positions of the records, by `nameOf` the key's hash. After a failed write, a position can hold another entry,
    * or no entry.
    */
-  readonly #places = new Map<string, readonly LogPosition[]>();
+  readonly #positions = new Map<string, readonly LogPosition[]>();
   /** No late copy has this clock value or a higher value. */
   #endHlc = 0n;
 
   get size(): number {
-    return this.#places.size;
+    return this.#positions.size;
   }
 
   /** Ignores entries that are not such records. Adding a record twice does no harm. */
   add(record: LocalEntry): void {
     const own = [{ origin: record.origin, seq: record.seq }];
     for (const { key, endHlc } of erasedKeysIn(record)) {
-      const others = this.#otherPlaces(key, record);
-      this.#places.set(nameOf(key.keyHash), others.length === 0 ? own : [...others, ...own]);
+      const others = this.#otherPositions(key, record);
+      this.#positions.set(nameOf(key.keyHash), others.length === 0 ? own : [...others, ...own]);
       if (endHlc > this.#endHlc) this.#endHlc = endHlc;
     }
   }
@@ -56,16 +56,16 @@ export class ErasedKeys {
   /** Undoes `add` for a record that was erased. */
   forget(record: LocalEntry): void {
     for (const { key } of erasedKeysIn(record)) {
-      const others = this.#otherPlaces(key, record);
-      if (others.length === 0) this.#places.delete(nameOf(key.keyHash));
-      else this.#places.set(nameOf(key.keyHash), others);
+      const others = this.#otherPositions(key, record);
+      if (others.length === 0) this.#positions.delete(nameOf(key.keyHash));
+      else this.#positions.set(nameOf(key.keyHash), others);
     }
   }
 
   /** Returns the erasures of messages with this `hashOfKey`. A corrupted record is skipped until it is repaired. */
   find(reader: KeyValueReader, keyHash: Uint8Array): ErasedKey[] {
-    if (this.#places.size === 0) return [];
-    return (this.#places.get(nameOf(keyHash)) ?? []).flatMap(({ origin, seq }) => {
+    if (this.#positions.size === 0) return [];
+    return (this.#positions.get(nameOf(keyHash)) ?? []).flatMap(({ origin, seq }) => {
       const record = unlessCorrupted(() => findEntry(reader, origin, seq)?.entry);
       const keys = record === undefined ? [] : erasedKeysIn(record);
       return keys.filter(({ key }) => equalBytes(key.keyHash, keyHash.subarray(0, keyHashBytes)));
@@ -79,9 +79,9 @@ export class ErasedKeys {
     return this.find(reader, hashOfKey(entry.author, entry.idempotencyKey)).find((erased) => covers(erased, entry));
   }
 
-  #otherPlaces({ keyHash }: SpentKey, record: LogPosition): LogPosition[] {
-    const places = this.#places.get(nameOf(keyHash)) ?? [];
-    return places.filter(({ origin, seq }) => origin !== record.origin || seq !== record.seq);
+  #otherPositions({ keyHash }: SpentKey, record: LogPosition): LogPosition[] {
+    const positions = this.#positions.get(nameOf(keyHash)) ?? [];
+    return positions.filter(({ origin, seq }) => origin !== record.origin || seq !== record.seq);
   }
 }
 
@@ -97,10 +97,10 @@ export function erasedKeysIn(record: LocalEntry): ErasedKey[] {
 /** The stored copies that an erasure covers, without the message that the erasure names. Throws `DataCorruption`. */
 export function storedCopiesOf(reader: KeyValueReader, indexes: Indexes, erased: ErasedKey): LocalEntry[] {
   const { key } = erased;
-  return indexes.keys.find(reader, key.keyHash).flatMap((place) => {
-    const origin = originAt(reader, place);
-    if (origin === undefined || (origin === key.origin && place.seq === key.seq)) return [];
-    const entry = findEntry(reader, origin, place.seq)?.entry;
+  return indexes.keys.find(reader, key.keyHash).flatMap((position) => {
+    const origin = originAt(reader, position);
+    if (origin === undefined || (origin === key.origin && position.seq === key.seq)) return [];
+    const entry = findEntry(reader, origin, position.seq)?.entry;
     return entry !== undefined && covers(erased, entry) ? [entry] : [];
   });
 }

@@ -5,7 +5,7 @@ import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { sha256 } from '../../network/crypto/node-tree-hash.ts';
 import { originAt } from '../../store/head-record.ts';
 import { hashOfKey } from '../../store/indexes/indexes.ts';
-import type { StoredPlace } from '../../store/indexes/place-record.ts';
+import type { IndexedPosition } from '../../store/indexes/position-record.ts';
 import { isStillSpent, keyHashBytes, type SpentKey, spentKeyAt, targetBytes } from '../../store/indexes/spent-keys.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import { compareMessages } from '../postings.ts';
@@ -26,16 +26,16 @@ export function spentKeyOf({ id, entry }: StoredEntry, nowMs: number): SpentKey 
   return { origin, seq, hlc, keyHash, id, topic, target: targetOf(idempotencyKey, key), version };
 }
 
-/** Returns the first note in topic order, among the notes at `places` that have this hash and have not ended. */
+/** Returns the first note in topic order, among the notes at `positions` that have this hash and have not ended. */
 export function firstSpentKey(
   reader: KeyValueReader,
-  places: readonly StoredPlace[],
+  positions: readonly IndexedPosition[],
   keyHash: Uint8Array,
   nowMs: number,
 ): SpentKey | undefined {
-  const notes = places.flatMap((place) => {
-    const origin = originAt(reader, place);
-    return (origin === undefined ? undefined : spentKeyAt(reader, origin, place.seq)) ?? [];
+  const notes = positions.flatMap((position) => {
+    const origin = originAt(reader, position);
+    return (origin === undefined ? undefined : spentKeyAt(reader, origin, position.seq)) ?? [];
   });
   return notes
     .filter((spent) => equalBytes(spent.keyHash, keyHash.subarray(0, keyHashBytes)) && isStillSpent(spent.hlc, nowMs))

@@ -11,7 +11,7 @@ import type { EntryDraft } from '../../log/entry-draft.ts';
 import { unlessCorrupted } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
-import { compareMessages, type TopicPlace } from '../postings.ts';
+import { compareMessages, type OrderPosition } from '../postings.ts';
 import { type KeyOfTopic, keyHashBytes, keyOfTopic } from '../state-records.ts';
 import { walkKey } from '../topic-state.ts';
 
@@ -27,7 +27,7 @@ export interface Versions {
   /** If true, the messages of all authors are included. If false or absent, only the messages of `author` are. */
   readonly ofAnyAuthor?: boolean;
   readonly key: KeyOfTopic;
-  readonly before: TopicPlace;
+  readonly before: OrderPosition;
 }
 
 /** Returns undefined for a message without a key. */

@@ -16,16 +16,16 @@ import { writeSpentKey } from '../../store/indexes/spent-keys.ts';
 import {
   everything,
   listedTopic,
-  type PostingPlace,
+  type PostingPosition,
   postingOfKey,
   postingsBetween,
   seqKey,
   seqOfKey,
 } from '../../store/keys.ts';
-import { datedSegmentAt, entryIn, findEntry, treeOf } from '../../store/stored-log.ts';
+import { clockCheckedSegmentAt, entryIn, findEntry, treeOf } from '../../store/stored-log.ts';
 import { postedBytes, postedRecords } from '../postings.ts';
 import { settleKey } from '../projection.ts';
-import { Posting, postingOf, postingPlaceOf, removeFromPosting } from '../topic-postings.ts';
+import { Posting, postingOf, postingPositionOf, removeFromPosting } from '../topic-postings.ts';
 import { forgetInState, removeFromState } from '../topic-state.ts';
 import { spentKeyOf } from './erased-publishes.ts';
 import { noteExpired, noteUnseen } from './horizons.ts';
@@ -86,9 +86,9 @@ export function eraseEntries(
   }
   noteErasure(batch, origin, firstSeq);
   shortenSegment(batch, { kind: 'erase', before: segment, after: withRecords(segment, records) });
-  const place = postingPlaceOf(segment);
+  const position = postingPositionOf(segment);
   for (const [topic, posting] of postings) {
-    if (!removeFromPosting(batch, topic, place, posting)) {
+    if (!removeFromPosting(batch, topic, position, posting)) {
       throw corrupted(`Entries of segment ${origin}/${firstSeq} are missing from the postings of topic ${topic}.`);
     }
   }
@@ -109,16 +109,16 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
   for (const [key] of [...batch.range('topics', everything)]) {
     const topic = listedTopic(key);
     if (topic === undefined) continue;
-    for (const [place, posted] of [...postingsWithin(batch, topic, segment)]) {
+    for (const [position, posted] of [...postingsWithin(batch, topic, segment)]) {
       const lost = new Posting();
       lost.bytes = postedBytes(posted);
       for (const record of postedRecords(posted)) {
-        if (isLost(place.firstSeq + record)) lost.add(record, tree.node(0, place.firstSeq + record), 0);
-        else lost.bytes -= entryLength(segment, place.firstSeq + record);
+        if (isLost(position.firstSeq + record)) lost.add(record, tree.node(0, position.firstSeq + record), 0);
+        else lost.bytes -= entryLength(segment, position.firstSeq + record);
       }
       if (lost.records.length === 0) continue;
-      removeFromPosting(batch, topic, place, lost);
-      const lostSeqs = new Set(lost.records.map((record) => place.firstSeq + record));
+      removeFromPosting(batch, topic, position, lost);
+      const lostSeqs = new Set(lost.records.map((record) => position.firstSeq + record));
       forgetInState(batch, topic, (message) => message.origin === origin && lostSeqs.has(message.seq));
       lostAny = true;
     }
@@ -138,15 +138,16 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
 }
 
 /** The postings of a topic for a segment, or for all segments that a pruned range replaces. */
-function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
+function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPosition, Uint8Array]> {
   const { origin, firstSeq, head } = segment;
   const previous =
     isPrunedRange(segment) && firstSeq > 0
-      ? unlessCorrupted(() => datedSegmentAt(batch, origin, firstSeq - 1))
+      ? unlessCorrupted(() => clockCheckedSegmentAt(batch, origin, firstSeq - 1))
       : undefined;
   const fromHlc = isPrunedRange(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
   for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
-    const place = postingOfKey(key);
-    if (place.origin === origin && place.firstSeq >= firstSeq && place.firstSeq < head.size) yield [place, posted];
+    const position = postingOfKey(key);
+    if (position.origin === origin && position.firstSeq >= firstSeq && position.firstSeq < head.size)
+      yield [position, posted];
   }
 }

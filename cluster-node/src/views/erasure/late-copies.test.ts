@@ -180,7 +180,7 @@ function writerOf({ log }, own, agreedClock = systemClock) {
   const kinds = [];
   const publisher = {
     reserveWait: () => undefined,
-    awaitCopies: async () => undefined,
+    awaitReplicas: async () => undefined,
     async writeRecords(_author, records, _concern, kind) {
       kinds.push(kind);
       await log.commit([own.segment(records)]);

@@ -151,7 +151,7 @@ export class RequestedErasures {
   }
 
   /** Call it before all records are added again: after a fork, other entries can be at the records' positions. */
-  forgetPlaces(): void {
+  forgetPositions(): void {
     for (const request of this.#requests.values()) request.record = undefined;
   }
 

@@ -72,7 +72,7 @@ test('with a wrong bit in the size or time of any segment, a read is right or re
 });
 
 for (const change of ['hidden', 'shown again']) {
-  test(`a duplicate is ${change} at its true place while the time of its segment is wrong`, async () => {
+  test(`a duplicate is ${change} at its true position while the time of its segment is wrong`, async () => {
     const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
     const keyed = { ...room, idempotencyKey: 'once' };
     const first = new OriginLog('b').segment([keyed], hlcOf(0));

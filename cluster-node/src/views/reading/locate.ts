@@ -8,9 +8,9 @@ import { checkedIdAt, idAt } from '../../store/stored-log.ts';
 /** Finds a message by its id, even if its body has been erased, unless it is pruned. Throws `DataCorruption`. */
 export function locate(reader: KeyValueReader, indexes: Indexes, id: string): LogPosition | undefined {
   const wanted = fromHex(id);
-  for (const place of indexes.ids.find(reader, wanted)) {
-    const { seq } = place;
-    const origin = originAt(reader, place);
+  for (const position of indexes.ids.find(reader, wanted)) {
+    const { seq } = position;
+    const origin = originAt(reader, position);
     const found = origin === undefined ? undefined : idAt(reader, origin, seq);
     if (origin === undefined || found === undefined) continue;
     if (equalBytes(found, wanted)) return { origin, seq };

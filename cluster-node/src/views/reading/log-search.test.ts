@@ -10,20 +10,20 @@ import { erasureRecord } from '../erasure/requested-erasures.ts';
 import { MemoryLogStore } from '../memory-log-store.fixture.ts';
 
 const many = (count, message) => Array.from({ length: count }, () => message);
-const placeOf = ({ origin, seq }) => `${origin}/${seq}`;
+const nameOf = ({ origin, seq }) => `${origin}/${seq}`;
 
 /** Reads to the end. */
 function readAll(views, topics, access, limit = 1_000) {
-  const [places, erased] = [[], []];
+  const [positions, erased] = [[], []];
   let reads = 0;
   for (let page = { vector: new Map(), more: true }; page.more; reads++) {
     const since = page.vector;
     page = views.since(since, new Set(topics), limit, access);
     assert.notDeepEqual(page.vector, since, 'every read makes progress');
-    places.push(...page.items.map(({ entry }) => placeOf(entry)));
+    positions.push(...page.items.map(({ entry }) => nameOf(entry)));
     erased.push(...views.erasures(since, page.vector, new Set(topics), access).map(({ id }) => id));
   }
-  return { places, erased, reads };
+  return { positions, erased, reads };
 }
 
 for (const seed of [1, 2, 3]) {
@@ -55,9 +55,9 @@ for (const seed of [1, 2, 3]) {
       [[topics[0]], undefined, (topic) => topic === topics[0]],
       [[], new TopicAccess(['rooms/*']), (topic) => topic.startsWith('rooms/')],
     ]) {
-      const { places, erased } = readAll(log.views, named, access, 500 + random.below(500));
-      const expected = entries.filter(({ topic }) => isWanted(topic)).map(placeOf);
-      assert.deepEqual(places.toSorted(), expected.toSorted());
+      const { positions, erased } = readAll(log.views, named, access, 500 + random.below(500));
+      const expected = entries.filter(({ topic }) => isWanted(topic)).map(nameOf);
+      assert.deepEqual(positions.toSorted(), expected.toSorted());
       assert.deepEqual(erased.toSorted(), requested);
     }
   });
@@ -68,8 +68,8 @@ test('one read returns the messages of several logs in topic order', async () =>
   const [a, b] = ['a', 'b'].map((name) => new OriginLog(name));
   const segments = [a, b, b, a, b].map((origin, i) => origin.segment([{ topic: 'room' }], startHlc + BigInt(10 * i)));
   await log.commit(segments);
-  const expected = segments.flatMap(({ entries }) => entries).map(placeOf);
-  for (const topics of [['room'], []]) assert.deepEqual(readAll(log.views, topics).places, expected);
+  const expected = segments.flatMap(({ entries }) => entries).map(nameOf);
+  for (const topics of [['room'], []]) assert.deepEqual(readAll(log.views, topics).positions, expected);
 });
 
 test('a reader of all topics passes expired messages in one read', async () => {
@@ -77,7 +77,7 @@ test('a reader of all topics passes expired messages in one read', async () => {
   const origin = new OriginLog('a');
   await log.commit(Array.from({ length: 12 }, () => origin.segment(many(256, { erased: true }))));
   await log.commit([origin.segment([{}])]);
-  assert.deepEqual(readAll(log.views, []), { places: [`${origin.id}/3072`], erased: [], reads: 1 });
+  assert.deepEqual(readAll(log.views, []), { positions: [`${origin.id}/3072`], erased: [], reads: 1 });
 });
 
 test('a reader does not skip a corrupted segment, whose messages the index may lack', async () => {

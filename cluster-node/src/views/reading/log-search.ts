@@ -14,7 +14,7 @@ const stepsPerEntry = 4;
  * Entries that the reader of a pattern reads without a match before it lists the pattern's topics. Most readers are
  * nearly up to date.
  */
-const patternPatience = 256;
+const maxMissesOfPattern = 256;
 /** Each topic needs a search of its own. Patterns that match more topics are served sooner by reading the logs. */
 const maxTopics = 1_024;
 
@@ -49,7 +49,7 @@ export class LogSearch {
     this.#budget -= Math.max(records.length, this.#named.size);
     if (hadMessages || head.size === log.size) return head.size;
     this.#missed += records.length;
-    if (this.#named.size === 0 && this.#missed < patternPatience) return head.size;
+    if (this.#named.size === 0 && this.#missed < maxMissesOfPattern) return head.size;
     this.#topics ??= this.#listTopics();
     if (this.#topics === 'too many') return head.size;
     // Records of erasures end a skip too. That limits the work of a reader who then asks what was erased in between.

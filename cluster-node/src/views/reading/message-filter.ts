@@ -1,6 +1,6 @@
 import { passesFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
-import { compareMessages, type PostedMessage, type TopicPlace } from '../postings.ts';
+import { compareMessages, type OrderPosition, type PostedMessage } from '../postings.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 import type { ReadProgress } from './read-progress.ts';
 
@@ -27,7 +27,7 @@ const maxBytesRead = 4 * 1024 * 1024;
 export const maxSkipped = 10_000;
 
 /** The positions, both exclusive, between which all messages in the filter's time range are. */
-export function timeBounds({ fromMs, untilMs }: MessageFilter): { lower?: TopicPlace; upper?: TopicPlace } {
+export function timeBounds({ fromMs, untilMs }: MessageFilter): { lower?: OrderPosition; upper?: OrderPosition } {
   return {
     // After every message of the previous tick, and before all messages of this tick.
     ...(fromMs === undefined ? {} : { lower: { hlc: packHlc(fromMs, 0) - 1n, origin: 'f'.repeat(32), seq: 2 ** 48 } }),
@@ -38,7 +38,7 @@ export function timeBounds({ fromMs, untilMs }: MessageFilter): { lower?: TopicP
 /** The part of a walk before `far`, in the direction of the walk. */
 export function* walkUntil(
   walk: Generator<PostedMessage>,
-  far: TopicPlace,
+  far: OrderPosition,
   forward: boolean,
 ): Generator<PostedMessage> {
   for (const message of walk) {
@@ -50,10 +50,10 @@ export function* walkUntil(
 
 /** Chooses where to start a walk: the later position when going forward, the earlier position when going backward. */
 export function nearer(
-  one: TopicPlace | undefined,
-  other: TopicPlace | undefined,
+  one: OrderPosition | undefined,
+  other: OrderPosition | undefined,
   forward: boolean,
-): TopicPlace | undefined {
+): OrderPosition | undefined {
   if (one === undefined || other === undefined) return one ?? other;
   return compareMessages(one, other) > 0 === forward ? one : other;
 }

@@ -5,8 +5,8 @@ import type { MessageCount } from '@grapevine/shared/contracts/messages/message-
 import { segmentFirstHlc } from '../../log/segment.ts';
 import { unlessCorrupted } from '../../store/corruption.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
-import { datedSegmentAt } from '../../store/stored-log.ts';
-import { type PostedMessage, type TopicPlace, walkBackward } from '../postings.ts';
+import { clockCheckedSegmentAt } from '../../store/stored-log.ts';
+import { type OrderPosition, type PostedMessage, walkBackward } from '../postings.ts';
 import type { LogEnd, StoredHeads } from '../stored-heads.ts';
 import { maxSkipped } from './message-filter.ts';
 import type { ReadProgress } from './read-progress.ts';
@@ -19,7 +19,7 @@ const maxUnreadLogs = 64;
 export interface Unread {
   /** No unread message has a lower clock value. */
   readonly fromHlc: bigint;
-  readonly includes: (message: TopicPlace) => boolean;
+  readonly includes: (message: OrderPosition) => boolean;
 }
 
 /** Returns which messages are unread for a reader of pages that has got as far as `progress`. */
@@ -33,11 +33,11 @@ export function unreadAfter(reader: KeyValueReader, heads: StoredHeads, progress
  */
 export function unreadSince(reader: KeyValueReader, logs: readonly LogEnd[], readTo: (log: string) => number): Unread {
   const unread = logs.filter(({ origin, size }) => readTo(origin) < size);
-  const includes = ({ origin, seq }: TopicPlace): boolean => seq >= readTo(origin);
+  const includes = ({ origin, seq }: OrderPosition): boolean => seq >= readTo(origin);
   if (unread.length > maxUnreadLogs) return { fromHlc: 0n, includes };
   let fromHlc = 2n ** 64n;
   for (const { origin } of unread) {
-    const segment = unlessCorrupted(() => datedSegmentAt(reader, origin, readTo(origin)));
+    const segment = unlessCorrupted(() => clockCheckedSegmentAt(reader, origin, readTo(origin)));
     // If the log cannot be read now, the walk goes further back than necessary.
     const hlc = segment === undefined ? 0n : segmentFirstHlc(segment);
     if (hlc < fromHlc) fromHlc = hlc;

@@ -14,12 +14,12 @@ test('finds the first unread entry of a log that was inactive, whatever its leng
   const read = log.views.reach().clocks;
   const end = startHlc + 1_000_000n;
   await log.commit([busy.segment([{}], end)]);
-  const place = { hlc: end, origin: busy.id, seq: 0 };
+  const position = { hlc: end, origin: busy.id, seq: 0 };
   const startAfter = (clocks = read): bigint =>
     unreadFrom(
       disk,
       new StoredHeads(disk, log.closedLogs),
-      new ReadProgress(place, ReadProgress.none.upTo(place, clocks)),
+      new ReadProgress(position, ReadProgress.none.upTo(position, clocks)),
     ).hlc - startHlc;
   const atEnd = 1_000_000n - 1n;
   assert.equal(startAfter(log.views.reach().clocks), atEnd);

@@ -1,5 +1,5 @@
 import type { KeyValueReader } from '../../store/key-value.ts';
-import type { TopicPlace } from '../postings.ts';
+import type { OrderPosition } from '../postings.ts';
 import type { StoredHeads } from '../stored-heads.ts';
 import { firstEntryAfter } from './clock-search.ts';
 import type { ReadProgress } from './read-progress.ts';
@@ -12,7 +12,7 @@ export function unreadFrom(
   reader: KeyValueReader,
   heads: Pick<StoredHeads, 'after'>,
   progress: ReadProgress,
-): TopicPlace {
+): OrderPosition {
   // Two logs can have entries with the same clock value, of which only one has been read.
   let from = progress.furthest - 1n;
   const { least } = progress;
@@ -28,6 +28,6 @@ export function unreadFrom(
   return before(from);
 }
 
-function before(hlc: bigint): TopicPlace {
+function before(hlc: bigint): OrderPosition {
   return { hlc, origin: 'f'.repeat(32), seq: 2 ** 48 };
 }

@@ -12,6 +12,6 @@ import { walkKey } from '../topic-state.ts';
  * Returns where the results of the message `id` are, for all groups, newest first. Only the newest result is cheap to
  * find. Throws `DataCorruption`.
  */
-export function resultPlaces(reader: KeyValueReader, id: string): Iterable<PostedMessage> {
+export function resultPositions(reader: KeyValueReader, id: string): Iterable<PostedMessage> {
   return walkKey(reader, keyOfTopic(resultsTopic, id), { forward: false });
 }

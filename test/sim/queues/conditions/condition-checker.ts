@@ -1,7 +1,7 @@
+import type { LogPosition } from '@grapevine/cluster-node/log/log-position.ts';
 import type { Verdict } from '@grapevine/cluster-node/queues/core/plans/conditions.ts';
 import { compareRanks, type StoredPlan } from '@grapevine/cluster-node/queues/core/plans/plan.ts';
 import { planIn } from '@grapevine/cluster-node/queues/core/plans/plan-bytes.ts';
-import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { majorityOf } from '@grapevine/cluster-node/replication/core/members/majority.ts';
 import type { CompleteEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
 import { versionOf } from '@grapevine/shared/contracts/messages/publish-if.ts';
@@ -39,9 +39,9 @@ export class ConditionChecker {
   /** For each key, the calls in the order in which their first message was appended at any node. */
   readonly winners = new Map<string, Call[]>(keys.map((key) => [key, []]));
   readonly #profile: Profile;
-  readonly #plans: (StoredPlan & Place)[] = [];
+  readonly #plans: (StoredPlan & LogPosition)[] = [];
   /** Those of them that no node has erased yet. */
-  #kept: (StoredPlan & Place)[] = [];
+  #kept: (StoredPlan & LogPosition)[] = [];
 
   constructor(profile: Profile) {
     this.#profile = profile;
@@ -103,7 +103,7 @@ export class ConditionChecker {
 
   /** A plan can reach a new owner as a hash, so that owner has to find a later one. All nodes are voters. */
   requireSuccessors(nodes: readonly QueueNode[]): void {
-    const isHeld = ({ origin, seq }: Place): boolean =>
+    const isHeld = ({ origin, seq }: LogPosition): boolean =>
       nodes.filter((node) => node.disk.size(origin) > seq || node.hasLostData).length >= majorityOf(nodes.length);
     const erased = this.#kept.filter((plan) => nodes.some(({ disk }) => disk.isErased(plan)));
     for (const plan of erased) {

@@ -107,7 +107,7 @@ function isSoleVoter({ node }: Occurrence): boolean {
 
 /** While the only voter dates its entries over a minute ahead, "conditional publishes can fail". */
 async function outlastDates({ world, node }: Occurrence): Promise<void> {
-  const aheadMs = (node.running?.node.replica.lastDateMs ?? 0) - trueWallMs(world.time.nowMs);
+  const aheadMs = (node.running?.node.replica.lastTimestampMs ?? 0) - trueWallMs(world.time.nowMs);
   await world.time.sleep(Math.max(0, Math.min(aheadMs - maxForwardMs, longestWaitMs)));
 }
 

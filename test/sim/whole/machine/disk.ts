@@ -1,7 +1,7 @@
 import { isPrunedRange, type Segment } from '@grapevine/cluster-node/log/segment.ts';
 import type { OpenDatabase } from '@grapevine/cluster-node/node/node-store.ts';
 import type { DataDirectory } from '@grapevine/cluster-node/store/data-directory/data-directory.ts';
-import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/store/disk/disk-room.ts';
+import { type DiskSpace, overheadBytes, usualSpace } from '@grapevine/cluster-node/store/disk/write-space.ts';
 import { sizeOf } from '@grapevine/cluster-node/store/head-record.ts';
 import type { Change, KeyValueStore, RawDatabase } from '@grapevine/cluster-node/store/key-value.ts';
 import { MemoryKeyValue } from '@grapevine/cluster-node/store/memory-key-value.fixture.ts';

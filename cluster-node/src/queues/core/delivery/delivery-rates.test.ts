@@ -29,7 +29,7 @@ describe('a group with a rate limit', () => {
   it('says until when messages wait, and serves a waiting worker then', () => {
     const node = limited(1, 100);
     node.lease(1);
-    const reason = node.queues.explain('jobs', node.disk.messages()[1].place, node.now);
+    const reason = node.queues.explain('jobs', node.disk.messages()[1].position, node.now);
     assert.deepEqual(reason, { kind: 'rate-limit', untilMs: node.now.wallMs + 100 });
     node.request({ type: 'lease', ticket: node.nextTicket(), group: 'jobs', count: 9, timeoutMs: 20_000 });
     node.wait(100);

@@ -1,24 +1,30 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { type GroupRecord, noReplay, type Place } from '../records/records.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
+import { type GroupRecord, noReplay } from '../records/records.ts';
 import { GroupState } from './group-state.ts';
 
 const group = 'jobs';
-const place = fc.record({ origin: fc.constantFrom('a', 'b'), seq: fc.nat(9) });
+const position = fc.record({ origin: fc.constantFrom('a', 'b'), seq: fc.nat(9) });
 const token = fc.record({ epoch: fc.integer({ min: 1, max: 3 }), counter: fc.integer({ min: 1, max: 5 }) });
 const attempt = fc.integer({ min: 1, max: 4 });
 /** The last replay that the writer of a record knew. */
 const replay = fc.constantFrom(noReplay, { epoch: 1, counter: 9 }, { epoch: 2, counter: 9 });
 
 const record: fc.Arbitrary<GroupRecord> = fc.oneof(
-  fc.tuple(place, replay).map(([{ origin, seq }, after]): GroupRecord => {
+  fc.tuple(position, replay).map(([{ origin, seq }, after]): GroupRecord => {
     return { kind: 'settle', group, replay: after, settled: [{ origin, ranges: [[Math.max(0, seq - 1), seq + 1]] }] };
   }),
-  fc.tuple(place, replay).map(([{ origin, seq }, of]): GroupRecord => {
-    return { kind: 'replay', group, token: of, places: of === noReplay ? [] : [{ origin, ranges: [[seq, seq + 4]] }] };
+  fc.tuple(position, replay).map(([{ origin, seq }, of]): GroupRecord => {
+    return {
+      kind: 'replay',
+      group,
+      token: of,
+      positions: of === noReplay ? [] : [{ origin, ranges: [[seq, seq + 4]] }],
+    };
   }),
-  fc.tuple(place, replay, attempt, fc.nat(99), fc.constantFrom('busy', 'slow')).map(
+  fc.tuple(position, replay, attempt, fc.nat(99), fc.constantFrom('busy', 'slow')).map(
     ([at, after, attempts, retryAtMs, reason]): GroupRecord => ({
       kind: 'retry',
       group,
@@ -26,7 +32,7 @@ const record: fc.Arbitrary<GroupRecord> = fc.oneof(
       failures: [{ ...at, runMs: retryAtMs % 2, attempts, retryAtMs, reason }],
     }),
   ),
-  fc.tuple(place, replay, attempt, token, fc.nat(99)).map(
+  fc.tuple(position, replay, attempt, token, fc.nat(99)).map(
     ([at, after, number, of, leaseMs]): GroupRecord => ({
       kind: 'hold',
       group,
@@ -49,10 +55,12 @@ function stateAfter(records: readonly GroupRecord[]): GroupState {
 
 /** Everything that an owner reads from a state. */
 function contentOf(state: GroupState): unknown {
-  const places: Place[] = ['a', 'b'].flatMap((origin) => Array.from({ length: 12 }, (_, seq) => ({ origin, seq })));
-  const messages = places.map((at) => (state.isSettled(at) ? 'settled' : [state.failure(at), state.hold(at)]));
-  for (const at of places) {
-    const next = places.find(
+  const positions: LogPosition[] = ['a', 'b'].flatMap((origin) =>
+    Array.from({ length: 12 }, (_, seq) => ({ origin, seq })),
+  );
+  const messages = positions.map((at) => (state.isSettled(at) ? 'settled' : [state.failure(at), state.hold(at)]));
+  for (const at of positions) {
+    const next = positions.find(
       ({ origin, seq }) => origin === at.origin && seq >= at.seq && !state.isSettled({ origin, seq }),
     );
     assert.equal(state.settledUntil(at), next?.seq ?? state.settledUntil({ origin: at.origin, seq: 11 }));
@@ -108,12 +116,12 @@ it('after any replays and checkpoints, a message is settled if that was the last
       let state = new GroupState(group);
       const expected = Array.from({ length: 16 }, () => false);
       for (const [i, { kind, from, length }] of steps.entries()) {
-        const places = [{ origin: 'a', ranges: [[from, from + length]] }];
+        const positions = [{ origin: 'a', ranges: [[from, from + length]] }];
         if (kind === 'checkpoint') state = stateAfter(state.summary());
         else expected.fill(kind === 'settle', from, from + length);
-        if (kind === 'settle') state.apply({ kind, group, replay: state.replay, settled: places });
+        if (kind === 'settle') state.apply({ kind, group, replay: state.replay, settled: positions });
         if (kind === 'replay')
-          for (const one of state.replayRecords({ epoch: 1, counter: i }, places)) state.apply(one);
+          for (const one of state.replayRecords({ epoch: 1, counter: i }, positions)) state.apply(one);
         assert.deepEqual(
           expected.map((_, seq) => state.isSettled({ origin: 'a', seq })),
           expected,
@@ -130,7 +138,7 @@ it('finds the end of settled messages among any number of replayed ones', () => 
   const all = [{ origin: 'a', ranges: [[0, 600_000]] }];
   const ranges = Array.from({ length: 200_000 }, (_, i) => [3 * i, 3 * i + 2]);
   state.apply({ kind: 'settle', group, replay: noReplay, settled: all });
-  state.apply({ kind: 'replay', group, token, places: all });
+  state.apply({ kind: 'replay', group, token, positions: all });
   state.apply({ kind: 'settle', group, replay: token, settled: [{ origin: 'a', ranges }] });
   const ends = [0, 2, 4, 599_997].map((seq) => state.settledUntil({ origin: 'a', seq }));
   assert.deepEqual([ends, state.floor().get('a')], [[2, 2, 5, 599_999], 2]);

@@ -1,7 +1,8 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { PlaceMap } from '../collections/place-map.ts';
-import { PlaceSet } from '../collections/place-set.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
+import { PositionMap } from '../collections/position-map.ts';
+import { PositionSet } from '../collections/position-set.ts';
 import {
   compareTokens,
   type Delivered,
@@ -11,7 +12,6 @@ import {
   type Hold,
   type LogRanges,
   noReplay,
-  type Place,
   type Token,
 } from '../records/records.ts';
 import { Replays } from './replays.ts';
@@ -28,7 +28,7 @@ const endOfLog = 2 ** 48 - 1;
 const undefinedCounter = 0;
 
 /** What a record says about a message. */
-interface Known<Item extends Place> {
+interface Known<Item extends LogPosition> {
   readonly item: Item;
   /** The last replay that the writer of the record knew. */
   readonly replay: Token;
@@ -44,16 +44,16 @@ export class GroupState {
   /** The rules of a group that is not defined: it reads the topic with its own name. */
   readonly usualRules: GroupRules;
   #defined: { readonly token: Token; readonly rules: GroupRules } | undefined;
-  readonly #settled = new PlaceSet();
+  readonly #settled = new PositionSet();
   /** The jobs that `finish` records name. A replay removes nothing from this set. */
-  readonly #finished = new PlaceSet();
-  readonly #failures = new PlaceMap<Known<Failure>>();
-  readonly #holds = new PlaceMap<Known<Hold>>();
+  readonly #finished = new PositionSet();
+  readonly #failures = new PositionMap<Known<Failure>>();
+  readonly #holds = new PositionMap<Known<Hold>>();
   /**
    * For each message, the call that asked for its last delivery. That matters only for seconds, so checkpoints leave
    * the calls out.
    */
-  readonly #calls = new PlaceMap<Known<Delivered & { readonly call: string }>>();
+  readonly #calls = new PositionMap<Known<Delivered & { readonly call: string }>>();
   readonly #replays = new Replays();
   readonly #replaced = new Map<string, number>();
   #pruneAt = smallMap;
@@ -97,7 +97,7 @@ export class GroupState {
    * group's present topics and order.
    */
   get hasProgress(): boolean {
-    const counts = ({ item }: Known<Place>): boolean =>
+    const counts = ({ item }: Known<LogPosition>): boolean =>
       this.failure(item) !== undefined || (this.hold(item)?.leaseMs ?? 0) > 0;
     return this.#settledWithout([]).length > 0 || [...this.#failures.values(), ...this.#holds.values()].some(counts);
   }
@@ -145,7 +145,7 @@ export class GroupState {
         }
         break;
       case 'replay':
-        this.#replays.add(record.token, record.places);
+        this.#replays.add(record.token, record.positions);
         break;
       case 'checkpoint':
         this.#summarized = this.#records;
@@ -155,27 +155,27 @@ export class GroupState {
     }
   }
 
-  isSettled(place: Place): boolean {
-    return this.#settled.has(place) && !this.#replays.isUnsettled(place);
+  isSettled(position: LogPosition): boolean {
+    return this.#settled.has(position) && !this.#replays.isUnsettled(position);
   }
 
   /**
    * Whether the message was settled as a job. False if a settlement has only covered the message's position, or if a
    * node of release 0.7.0 has settled it.
    */
-  hasFinished(place: Place): boolean {
-    return this.#finished.has(place) && this.isSettled(place);
+  hasFinished(position: LogPosition): boolean {
+    return this.#finished.has(position) && this.isSettled(position);
   }
 
   /** Whether a record shows that an unsettled message was delivered, now or before a replay. */
-  hasBegun(place: Place): boolean {
-    return this.#finished.has(place) || this.#failures.has(place) || this.#holds.has(place);
+  hasBegun(position: LogPosition): boolean {
+    return this.#finished.has(position) || this.#failures.has(position) || this.#holds.has(position);
   }
 
   /** Returns the first entry of a log, at or after a position, that is not settled. */
-  settledUntil(place: Place): number {
-    if (!this.isSettled(place)) return place.seq;
-    return Math.min(this.#settled.endAt(place), this.#replays.unsettled().firstAt(place));
+  settledUntil(position: LogPosition): number {
+    if (!this.isSettled(position)) return position.seq;
+    return Math.min(this.#settled.endAt(position), this.#replays.unsettled().firstAt(position));
   }
 
   /** For each log, a length of a prefix in which everything is settled. */
@@ -187,9 +187,9 @@ export class GroupState {
   }
 
   /** The last failed attempt. Attempts from before a replay do not count. */
-  failure(place: Place): Failure | undefined {
-    const known = this.#failures.get(place);
-    const isOutdated = known !== undefined && this.#replays.includesAfter(place, known.replay);
+  failure(position: LogPosition): Failure | undefined {
+    const known = this.#failures.get(position);
+    const isOutdated = known !== undefined && this.#replays.includesAfter(position, known.replay);
     return isOutdated ? undefined : known?.item;
   }
 
@@ -201,11 +201,11 @@ export class GroupState {
   }
 
   /** The lease that an owner wrote down, unless that attempt has ended since. */
-  hold(place: Place): Hold | undefined {
-    const known = this.#holds.get(place);
-    if (known === undefined || (this.#settled.has(place) && this.#replays.includesAfter(place, known.replay)))
+  hold(position: LogPosition): Hold | undefined {
+    const known = this.#holds.get(position);
+    if (known === undefined || (this.#settled.has(position) && this.#replays.includesAfter(position, known.replay)))
       return undefined;
-    const failed = this.#failures.get(place);
+    const failed = this.#failures.get(position);
     const hasEnded =
       failed !== undefined && (compareRuns(known, failed) || known.item.attempt - failed.item.attempts) <= 0;
     return hasEnded ? undefined : known.item;
@@ -224,8 +224,8 @@ export class GroupState {
   }
 
   /** Whether the message was replayed after a delivery. */
-  isReplayedAfter(place: Place, delivery: Token): boolean {
-    return this.#replays.includesAfter(place, delivery);
+  isReplayedAfter(position: LogPosition, delivery: Token): boolean {
+    return this.#replays.includesAfter(position, delivery);
   }
 
   /**
@@ -239,7 +239,7 @@ export class GroupState {
   }
 
   /** Whether a later checkpoint says everything that a record at this position says. */
-  isReplaced({ origin, seq }: Place): boolean {
+  isReplaced({ origin, seq }: LogPosition): boolean {
     return seq < (this.#replaced.get(origin) ?? 0);
   }
 
@@ -251,9 +251,9 @@ export class GroupState {
       ...(this.#defined === undefined ? [] : [{ kind: 'define', group, ...this.#defined } as const]),
       { kind: 'finish', group, finished: this.#finished.ranges() },
       { kind: 'settle', group, replay: noReplay, settled: this.#settled.ranges() },
-      ...this.#replays.all().flatMap(({ token, places, settled }): GroupRecord[] => [
+      ...this.#replays.all().flatMap(({ token, positions, settled }): GroupRecord[] => [
         { kind: 'settle', group, replay: token, settled: settled.ranges() },
-        { kind: 'replay', group, token, places: places.ranges() },
+        { kind: 'replay', group, token, positions: positions.ranges() },
       ]),
       ...byReplay(this.#failures).map(([replay, failures]) => ({ kind: 'retry', group, replay, failures }) as const),
       ...byReplay(this.#holds).map(([replay, holds]) => ({ kind: 'hold', group, replay, holds }) as const),
@@ -262,16 +262,16 @@ export class GroupState {
   }
 
   /**
-   * Returns the records that make the messages in `places` unsettled again, to be written in this order. The replay
+   * Returns the records that make the messages in `positions` unsettled again, to be written in this order. The replay
    * also includes all other settled messages, and the first record settles those other messages again at once. Earlier
    * replays then have to be remembered only for their messages that are still unsettled.
    */
-  replayRecords(token: Token, places: readonly LogRanges[]): GroupRecord[] {
+  replayRecords(token: Token, positions: readonly LogRanges[]): GroupRecord[] {
     const { group } = this;
-    const settled = this.#settledWithout(places);
+    const settled = this.#settledWithout(positions);
     return [
       { kind: 'settle', group, replay: token, settled },
-      { kind: 'replay', group, token, places: new PlaceSet([...places, ...settled]).ranges() },
+      { kind: 'replay', group, token, positions: new PositionSet([...positions, ...settled]).ranges() },
     ];
   }
 
@@ -290,17 +290,22 @@ export class GroupState {
       { kind: 'settle', group, replay: token, settled: this.#settledWithout([]) },
       { kind: 'retry', group, replay: token, failures },
       { kind: 'hold', group, replay: token, holds: this.holds() },
-      { kind: 'replay', group, token, places: Array.from(origins, (origin) => ({ origin, ranges: [[0, endOfLog]] })) },
+      {
+        kind: 'replay',
+        group,
+        token,
+        positions: Array.from(origins, (origin) => ({ origin, ranges: [[0, endOfLog]] })),
+      },
       { kind: 'define', group, token: isDefined ? token : { ...token, counter: undefinedCounter }, rules },
     ];
   }
 
-  #settledWithout(places: readonly LogRanges[]): LogRanges[] {
-    return this.#settled.without(new PlaceSet([...places, ...this.#replays.unsettled().ranges()]));
+  #settledWithout(positions: readonly LogRanges[]): LogRanges[] {
+    return this.#settled.without(new PositionSet([...positions, ...this.#replays.unsettled().ranges()]));
   }
 
-  #note<Item extends Place>(
-    all: PlaceMap<Known<Item>>,
+  #note<Item extends LogPosition>(
+    all: PositionMap<Known<Item>>,
     one: Known<Item>,
     compare: (a: Known<Item>, b: Known<Item>) => number,
   ): void {
@@ -323,7 +328,7 @@ export class GroupState {
   }
 }
 
-function byReplay<Item extends Place>(all: PlaceMap<Known<Item>>): (readonly [Token, readonly Item[]])[] {
+function byReplay<Item extends LogPosition>(all: PositionMap<Known<Item>>): (readonly [Token, readonly Item[]])[] {
   const groups = Map.groupBy(all.values(), ({ replay: { epoch, counter } }) => `${epoch}.${counter}`);
   return [...groups.values()].flatMap((known) => {
     const [first] = known;
@@ -336,7 +341,7 @@ function isVoid(record: GroupRecord): boolean {
   return (
     (record.kind === 'settle' && record.settled.length === 0) ||
     (record.kind === 'finish' && record.finished.length === 0) ||
-    (record.kind === 'replay' && record.places.length === 0)
+    (record.kind === 'replay' && record.positions.length === 0)
   );
 }
 

@@ -1,5 +1,6 @@
 import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
-import type { GroupRecord, Place, Token } from '../records/records.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
+import type { GroupRecord, Token } from '../records/records.ts';
 import { GroupState } from './group-state.ts';
 
 export interface GroupTopics {
@@ -76,18 +77,18 @@ export class Groups {
    * Whether some group still has to process a message. Retention must not erase such a message, but can send `expire`
    * to the owner.
    */
-  isNeeded(topic: string, place: Place): boolean {
+  isNeeded(topic: string, position: LogPosition): boolean {
     // Retention asks this for every message that it erases, and most topics have no groups.
-    return this.#byTopic.has(topic) && this.needing(topic, place).length > 0;
+    return this.#byTopic.has(topic) && this.needing(topic, position).length > 0;
   }
 
   /**
    * Returns the names of the groups that have to process a message. Dead letters are not included: they wait for an
    * operator.
    */
-  needing(topic: string, place: Place): string[] {
+  needing(topic: string, position: LogPosition): string[] {
     return Array.from(this.reading(topic))
-      .filter((state) => !isDeadLetterTopic(state.group) && !state.isSettled(place))
+      .filter((state) => !isDeadLetterTopic(state.group) && !state.isSettled(position))
       .map(({ group }) => group);
   }
 }

@@ -1,14 +1,15 @@
-import { PlaceSet } from '../collections/place-set.ts';
-import { compareTokens, type LogRanges, noReplay, type Place, type Token } from '../records/records.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
+import { PositionSet } from '../collections/position-set.ts';
+import { compareTokens, type LogRanges, noReplay, type Token } from '../records/records.ts';
 
 export interface Replay {
   readonly token: Token;
   /** The messages that the replay makes unsettled. */
-  readonly places: PlaceSet;
+  readonly positions: PositionSet;
   /**
    * The messages that were settled while this was the last replay. They are treated as settled for earlier replays too.
    */
-  readonly settled: PlaceSet;
+  readonly settled: PositionSet;
 }
 
 /**
@@ -21,48 +22,48 @@ export class Replays {
    * many replays as unsettled messages.
    */
   #all: Replay[] = [];
-  #unsettled: PlaceSet | undefined;
+  #unsettled: PositionSet | undefined;
 
   /** `noReplay` if there was none. */
   get last(): Token {
     return this.#all[0]?.token ?? noReplay;
   }
 
-  add(token: Token, places: readonly LogRanges[]): void {
-    this.#replayOf(token)?.places.add(places);
+  add(token: Token, positions: readonly LogRanges[]): void {
+    this.#replayOf(token)?.positions.add(positions);
     this.#trim();
   }
 
   /** `token`: the last replay before the settlement. */
-  settle(token: Token, places: readonly LogRanges[]): void {
-    this.#replayOf(token)?.settled.add(places);
+  settle(token: Token, positions: readonly LogRanges[]): void {
+    this.#replayOf(token)?.settled.add(positions);
   }
 
   /** Whether a message has to be settled again. */
-  isUnsettled(place: Place): boolean {
-    for (const { places, settled } of this.#all) {
-      if (settled.has(place)) return false;
-      if (places.has(place)) return true;
+  isUnsettled(position: LogPosition): boolean {
+    for (const { positions, settled } of this.#all) {
+      if (settled.has(position)) return false;
+      if (positions.has(position)) return true;
     }
     return false;
   }
 
   /** The positions for which `isUnsettled` is true. */
-  unsettled(): Pick<PlaceSet, 'firstAt' | 'ranges'> {
+  unsettled(): Pick<PositionSet, 'firstAt' | 'ranges'> {
     if (this.#unsettled !== undefined) return this.#unsettled;
-    const unsettled = new PlaceSet();
-    const settledSince = new PlaceSet();
-    for (const { places, settled } of this.#all) {
+    const unsettled = new PositionSet();
+    const settledSince = new PositionSet();
+    for (const { positions, settled } of this.#all) {
       settledSince.add(settled.ranges());
-      unsettled.add(places.without(settledSince));
+      unsettled.add(positions.without(settledSince));
     }
     this.#unsettled = unsettled;
     return unsettled;
   }
 
   /** Whether a replay after `token` includes the message. */
-  includesAfter(place: Place, token: Token): boolean {
-    return this.#all.some((replay) => compareTokens(replay.token, token) > 0 && replay.places.has(place));
+  includesAfter(position: LogPosition, token: Token): boolean {
+    return this.#all.some((replay) => compareTokens(replay.token, token) > 0 && replay.positions.has(position));
   }
 
   /** The replays that still matter, the latest first. */
@@ -76,7 +77,7 @@ export class Replays {
     this.#unsettled = undefined;
     const known = this.#all.find((replay) => compareTokens(replay.token, token) === 0);
     if (known !== undefined) return known;
-    const replay = { token, places: new PlaceSet(), settled: new PlaceSet() };
+    const replay = { token, positions: new PositionSet(), settled: new PositionSet() };
     this.#all = [...this.#all, replay].sort((a, b) => compareTokens(b.token, a.token));
     return replay;
   }
@@ -86,13 +87,13 @@ export class Replays {
    * matters.
    */
   #trim(): void {
-    const later = new PlaceSet();
+    const later = new PositionSet();
     this.#all = this.#all.flatMap((replay, i) => {
-      const places = replay.places.without(later);
+      const positions = replay.positions.without(later);
       const settled = replay.settled.without(later);
-      later.add(places);
-      if (i > 0 && places.length + settled.length === 0) return [];
-      return [{ token: replay.token, places: new PlaceSet(places), settled: new PlaceSet(settled) }];
+      later.add(positions);
+      if (i > 0 && positions.length + settled.length === 0) return [];
+      return [{ token: replay.token, positions: new PositionSet(positions), settled: new PositionSet(settled) }];
     });
   }
 }

@@ -12,9 +12,10 @@ function publish(node, ...messages) {
   return messages.map((_, i) => ({ origin: 'a', seq: first + i }));
 }
 const ask = (node, request) => node.request({ ...request, group, ticket: node.nextTicket() });
-const cancel = (node, { origin, seq }) => ask(node, { type: 'cancel-job', place: { origin, seq } });
-const stateOf = (node, place) => ask(node, { type: 'read-jobs', jobs: [{ ...place, keepsResult: false }] }).states[0];
-const seqsOf = (places) => places.map(({ seq }) => seq);
+const cancel = (node, { origin, seq }) => ask(node, { type: 'cancel-job', position: { origin, seq } });
+const stateOf = (node, position) =>
+  ask(node, { type: 'read-jobs', jobs: [{ ...position, keepsResult: false }] }).states[0];
+const seqsOf = (positions) => positions.map(({ seq }) => seq);
 
 describe('a cancelled job', () => {
   it('never runs, whatever it waits for, also after a crash of the owner', () => {
@@ -25,26 +26,26 @@ describe('a cancelled job', () => {
     const { wallMs } = node.now;
     const others = publish(node, {}, { deliverAtMs: wallMs + 5_000 }, { deliverAtMs: wallMs + 1_000, repetition });
     const kept = publish(node, {});
-    for (const place of [failed, ...others]) assert.equal(cancel(node, place).type, 'job-cancelled');
+    for (const position of [failed, ...others]) assert.equal(cancel(node, position).type, 'job-cancelled');
     node.wait(10_000);
     assert.deepEqual(seqsOf(node.leaseAll(group)), seqsOf(kept));
     node.restart();
     assert.deepEqual(seqsOf(node.leaseAll(group)), seqsOf(kept));
-    for (const place of [failed, ...others]) assert.equal(stateOf(node, place).state, 'cancelled');
+    for (const position of [failed, ...others]) assert.equal(stateOf(node, position).state, 'cancelled');
     assert.deepEqual(node.deadLetters, []);
   });
 
   it('can be far back in the backlog of its key, whose order stays', () => {
     const node = new SingleNode();
     node.define({ isOrdered: true });
-    const places = publish(node, ...Array.from({ length: 6_000 }, () => ({ key: 'k' })));
-    for (const place of [places.at(-1), places[0], places[2]]) cancel(node, place);
-    for (const expected of [places[1], places[3]]) {
+    const positions = publish(node, ...Array.from({ length: 6_000 }, () => ({ key: 'k' })));
+    for (const position of [positions.at(-1), positions[0], positions[2]]) cancel(node, position);
+    for (const expected of [positions[1], positions[3]]) {
       const deliveries = node.leaseAll(group);
       assert.deepEqual(seqsOf(deliveries), [expected.seq]);
       node.settle(deliveries[0]);
     }
-    assert.equal(stateOf(node, places.at(-1)).state, 'cancelled');
+    assert.equal(stateOf(node, positions.at(-1)).state, 'cancelled');
   });
 
   it('keeps its key until its worker has stopped, which can neither extend nor complete it', () => {
@@ -87,17 +88,17 @@ describe('a cancelled job', () => {
     const [running, waiting] = publish(node, {}, {});
     const [delivery] = node.lease();
     node.refusals = 2;
-    for (const place of [running, waiting]) assert.equal(cancel(node, place).why, 'store-failed');
+    for (const position of [running, waiting]) assert.equal(cancel(node, position).why, 'store-failed');
     assert.equal(node.settle(delivery), 'settled');
     assert.deepEqual(seqsOf(node.lease(5)), [waiting.seq]);
   });
 
   it('stays done if it was done', () => {
     const node = new SingleNode();
-    const [place] = publish(node, {});
+    const [position] = publish(node, {});
     node.settle(node.lease()[0]);
-    cancel(node, place);
-    assert.equal(stateOf(node, place).state, 'done');
+    cancel(node, position);
+    assert.equal(stateOf(node, position).state, 'done');
   });
 });
 
@@ -127,10 +128,10 @@ describe('a postponed job', () => {
 describe('a job that is leased by its place', () => {
   it('comes before its turn, to one caller at a time, until it is settled', () => {
     const node = new SingleNode();
-    const [first, place] = publish(node, {}, {});
-    const take = () => ask(node, { type: 'lease-job', place });
+    const [first, position] = publish(node, {}, {});
+    const take = () => ask(node, { type: 'lease-job', position });
     const { deliveries } = take();
-    assert.deepEqual(seqsOf(deliveries), [place.seq]);
+    assert.deepEqual(seqsOf(deliveries), [position.seq]);
     assert.equal(take().why, 'in-use');
     node.restart();
     assert.equal(take().why, 'in-use');

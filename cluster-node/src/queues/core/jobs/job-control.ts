@@ -14,12 +14,12 @@ import { type JobResult, resultOf } from './job-result.ts';
  */
 export function cancelJob(
   queue: GroupQueue,
-  { ticket, place }: Extract<QueueEvent, { type: 'cancel-job' }>,
+  { ticket, position }: Extract<QueueEvent, { type: 'cancel-job' }>,
   now: Now,
 ): void {
   const { ports, waiting, inFlight } = queue;
   const { state, inherited, nextToken, effects } = ports;
-  const message = waiting.lookUp(place, now);
+  const message = waiting.lookUp(position, now);
   // Workers may have messages from an earlier owner that has not written the leases down.
   const mayRun = message?.state === 'leased' || now.monotonicMs < inherited.endOf(leaseMsOf(ports));
   const respond = (): void => effects.emit({ type: 'job-cancelled', ticket, token: mayRun ? nextToken() : undefined });
@@ -36,11 +36,11 @@ export function cancelJob(
 /** Leases one job, whatever it waits for. Responds without a delivery if the job is settled or not of this group. */
 export function leaseJob(
   queue: GroupQueue,
-  { ticket, place, call }: Extract<QueueEvent, { type: 'lease-job' }>,
+  { ticket, position, call }: Extract<QueueEvent, { type: 'lease-job' }>,
   now: Now,
 ): void {
   const { state, effects } = queue.ports;
-  const message = state.isSettled(place) ? undefined : queue.waiting.lookUp(place, now);
+  const message = state.isSettled(position) ? undefined : queue.waiting.lookUp(position, now);
   if (message === undefined) effects.emit({ type: 'leased', ticket, deliveries: [] });
   else if (message.state === 'waiting') queue.deliverOutOfTurn(message, ticket, call, now);
   else effects.refuse(ticket, message.state === 'leased' ? 'in-use' : 'not-confirmed');

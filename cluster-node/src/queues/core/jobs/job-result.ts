@@ -1,5 +1,6 @@
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { GroupState } from '../groups/group-state.ts';
-import type { Place, Token } from '../records/records.ts';
+import type { Token } from '../records/records.ts';
 
 /** How a job has ended. */
 export interface Ending {
@@ -16,7 +17,7 @@ export interface Ending {
  * The ending of a job in the log. The result is written before the job's settlement. Of several results, the result
  * with the latest token counts.
  */
-export interface JobResult extends Place, Ending {
+export interface JobResult extends LogPosition, Ending {
   readonly kind: 'result';
   readonly group: string;
   readonly token: Token;
@@ -24,14 +25,14 @@ export interface JobResult extends Place, Ending {
 
 /** Reads how jobs have ended from this node's disk. */
 export interface ResultReader {
-  isErased(job: Place): boolean;
+  isErased(job: LogPosition): boolean;
   /**
    * Returns the results of a job, in any order; `damaged` while one of them cannot be read. If the epoch `lastEpoch`
    * has a result, the method may return only the latest result of that epoch.
    */
-  resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged';
+  resultsOf(group: string, job: LogPosition, lastEpoch?: number): readonly JobResult[] | 'damaged';
   /** Searches for the dead letter of a job. Release 0.2.0 wrote no results. */
-  deadLetterOf(group: string, job: Place): Ending | undefined;
+  deadLetterOf(group: string, job: LogPosition): Ending | undefined;
 }
 
 export interface ResultPorts {
@@ -44,7 +45,7 @@ export interface ResultPorts {
 /** Returns a result that is later than all other results of the job. */
 export function resultOf(
   { state: { group }, nextToken }: Pick<ResultPorts, 'state' | 'nextToken'>,
-  { origin, seq }: Place,
+  { origin, seq }: LogPosition,
   { state, attempts, value, reason }: Ending,
 ): JobResult {
   return { kind: 'result', group, origin, seq, token: nextToken(), state, attempts, value, reason };

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { SingleNode } from '../queues.fixture.ts';
 import { noReplay } from '../records/records.ts';
 
-const placeOf = (node, i) => node.disk.messages()[i].place;
-const resultsOf = (node, i) => node.disk.resultsOf('jobs', placeOf(node, i));
+const positionOf = (node, i) => node.disk.messages()[i].position;
+const resultsOf = (node, i) => node.disk.resultsOf('jobs', positionOf(node, i));
 
 function read(node, i, more = {}) {
-  const jobs = [{ ...placeOf(node, i), keepsResult: node.disk.messages()[i].message.keepsResult === true, ...more }];
+  const jobs = [{ ...positionOf(node, i), keepsResult: node.disk.messages()[i].message.keepsResult === true, ...more }];
   const [{ state, value, why }] = node.request({
     type: 'read-jobs',
     ticket: node.nextTicket(),
@@ -70,7 +70,7 @@ test('a new owner writes a result once more before it shows it, and only once', 
 test('a job that was settled without a result ends after a wait for it, and stays so', () => {
   const node = new SingleNode();
   node.publish({ keepsResult: true });
-  const { origin, seq } = placeOf(node, 0);
+  const { origin, seq } = positionOf(node, 0);
   const settled = [{ origin, ranges: [[seq, seq + 1]] }];
   node.append([{ kind: 'record', record: { kind: 'settle', group: 'jobs', replay: noReplay, settled } }]);
   assert.equal(read(node, 0), 'open recording');

@@ -1,13 +1,14 @@
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Now } from '../../../replication/core/ports.ts';
-import { PlaceMap } from '../collections/place-map.ts';
+import { PositionMap } from '../collections/position-map.ts';
 import type { Confirmed } from '../ownership/confirmations.ts';
-import { compareTokens, type GroupRecord, type Place } from '../records/records.ts';
+import { compareTokens, type GroupRecord } from '../records/records.ts';
 import { settlementOf } from '../records/settlement.ts';
 import type { WaitingReason } from '../waiting/waiting-reason.ts';
 import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-result.ts';
 
 /** A job whose state is wanted. */
-export interface JobQuery extends Place {
+export interface JobQuery extends LogPosition {
   /** Whether its message asks for a result. */
   readonly keepsResult: boolean;
   /** If a repeated publish was stored twice: all its copies in topic order, including this copy. */
@@ -27,7 +28,7 @@ export type JobState =
 export interface JobStatePorts extends ResultPorts {
   /** The epoch of this owner's claim. */
   readonly epoch: number;
-  readonly explain: (job: Place, now: Now) => WaitingReason | undefined;
+  readonly explain: (job: LogPosition, now: Now) => WaitingReason | undefined;
   readonly write: (records: readonly (GroupRecord | JobResult)[]) => void;
 }
 
@@ -59,9 +60,9 @@ const unrecorded: Ending = {
  */
 export class JobStates {
   /** For each job whose latest result a majority does not have yet, the readers that wait for the confirmation. */
-  readonly #unconfirmed = new PlaceMap<Confirmed[]>();
+  readonly #unconfirmed = new PositionMap<Confirmed[]>();
   /** Monotonic time at which a settled job was first found without its result. */
-  #awaitedSinceMs = new PlaceMap<number>();
+  #awaitedSinceMs = new PositionMap<number>();
 
   /**
    * Call this for every write about a group. Returns the callback that has to get the write's confirmation instead of
@@ -132,8 +133,8 @@ export class JobStates {
     return recording;
   }
 
-  #awaited(job: Place, { monotonicMs }: Now): JobState {
-    if (this.#awaitedSinceMs.size >= maxAwaited) this.#awaitedSinceMs = new PlaceMap();
+  #awaited(job: LogPosition, { monotonicMs }: Now): JobState {
+    if (this.#awaitedSinceMs.size >= maxAwaited) this.#awaitedSinceMs = new PositionMap();
     const sinceMs = this.#awaitedSinceMs.get(job) ?? monotonicMs;
     this.#awaitedSinceMs.set(job, sinceMs);
     return monotonicMs < sinceMs + arrivalMs ? recording : unrecorded;

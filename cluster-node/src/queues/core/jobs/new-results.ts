@@ -1,6 +1,7 @@
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Decision } from '../delivery/decision.ts';
 import type { Message } from '../message.ts';
-import { compareTokens, noReplay, type Place } from '../records/records.ts';
+import { compareTokens, noReplay } from '../records/records.ts';
 import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-result.ts';
 
 /**
@@ -10,7 +11,7 @@ import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-r
 export function newResults(ports: ResultPorts, done: readonly Message[], decision: Decision): JobResult[] {
   const { state } = ports;
   const results: JobResult[] = [];
-  const add = (job: Place, ending: Ending): void => {
+  const add = (job: LogPosition, ending: Ending): void => {
     if (!ports.results.isErased(job)) results.push(resultOf(ports, job, ending));
   };
   const wasReplayed = compareTokens(state.replay, noReplay) !== 0;

@@ -1,6 +1,7 @@
+import type { LogPosition } from '../../../log/log-position.ts';
 import { clockTolerance } from '../clock-tolerance.ts';
 import type { Lease } from '../message.ts';
-import type { Hold, Place, UnknownLeases } from '../records/records.ts';
+import type { Hold, UnknownLeases } from '../records/records.ts';
 
 /** The leases that workers may still have from earlier owners of a slot. Times are monotonic. */
 export class Inheritance {
@@ -28,7 +29,7 @@ export class Inheritance {
   }
 
   /** Returns until when a worker may have a message although no record says so; undefined if no worker can. */
-  unknownUntilMs({ origin, seq }: Place, nowMs: number): number | undefined {
+  unknownUntilMs({ origin, seq }: LogPosition, nowMs: number): number | undefined {
     const untilMs = this.endOf(this.#unknown.leaseMs);
     return nowMs < untilMs && seq < (this.#unknown.messages.get(origin) ?? 0) ? untilMs : undefined;
   }

@@ -1,7 +1,7 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { majorityOf } from '../../../replication/core/members/majority.ts';
 import { noteVector } from '../../../replication/core/members/owed-vectors.ts';
-import type { Place } from '../records/records.ts';
 import type { VoteResponse } from './voter.ts';
 
 interface Round {
@@ -42,7 +42,7 @@ export class MajoritySync {
   }
 
   /** Returns whether this node has the predecessors of a message. If not, it `needsVotes`. */
-  hasPredecessorsOf({ origin, seq }: Place): boolean {
+  hasPredecessorsOf({ origin, seq }: LogPosition): boolean {
     // With one or two voters, every majority includes this node.
     const hasAll = this.#voters.length <= 2 || seq < (this.#synced.get(origin) ?? 0);
     this.#isWanted ||= !hasAll;

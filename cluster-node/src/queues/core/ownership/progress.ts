@@ -4,7 +4,7 @@
  */
 const lateMs = 1_000;
 /** A voter hands over once all its waits have been late for this long, in milliseconds. A takeover takes as long. */
-const patienceMs = 3_000;
+const handOverAfterMs = 3_000;
 /**
  * A voter hands over only if another voter is this many times as fast. If all voters are slow, moving slots does not
  * help.
@@ -142,7 +142,7 @@ export class Progress {
   }
 
   #isOutpaced(othersMs: readonly number[], nowMs: number): boolean {
-    const hasLasted = nowMs >= (this.#lateSinceMs ?? nowMs) + patienceMs;
+    const hasLasted = nowMs >= (this.#lateSinceMs ?? nowMs) + handOverAfterMs;
     return hasLasted && othersMs.some((ms) => ms < lateMs && ms * fasterBy <= (this.waitMs ?? 0));
   }
 

@@ -171,7 +171,7 @@ function judge(
   if (hasChanged === 'damaged') return { kind: 'unreadable' };
   const call = callOf(request);
   if (hasChanged || refusals.has(call)) {
-    if (!refusals.hasRoomFor(call)) return { kind: 'too-many-refusals' };
+    if (!refusals.hasCapacityFor(call)) return { kind: 'too-many-refusals' };
     return { kind: hasChanged ? 'changed' : 'changed-before' };
   }
   const floor = newest?.entry.hlc ?? 0n;

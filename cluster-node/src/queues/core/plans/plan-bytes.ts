@@ -18,7 +18,7 @@ import type { Plan, StoredPlan } from './plan.ts';
 
 const versions = { plan: 1, renewal: 2 } as const;
 const headerBytes = 19;
-const noPlace = { origin: '0'.repeat(32), seq: 0, hlc: 0n };
+const noPosition = { origin: '0'.repeat(32), seq: 0, hlc: 0n };
 
 /** The most `estimatedBytes` of all messages in one plan. */
 export const maxPlannedBytes = entryLimits.body - headerBytes;
@@ -36,7 +36,7 @@ export function planDraft({ slot, epoch, number, validMs, messages, role }: Plan
   writer.u48(number);
   writer.u32(validMs);
   for (const message of messages) {
-    const bytes = encodeEntry({ ...message, ...noPlace });
+    const bytes = encodeEntry({ ...message, ...noPosition });
     writer.u32(bytes.length);
     writer.bytes(bytes);
   }

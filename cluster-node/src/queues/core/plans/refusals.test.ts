@@ -30,7 +30,7 @@ test('each author leaves room for the next one, and evicts nothing', () => {
   const refusals = new Refusals(() => startMs, 64);
   const fill = (author) => {
     let count = 0;
-    while (refusals.hasRoomFor(refusedCall(author, [])))
+    while (refusals.hasCapacityFor(refusedCall(author, [])))
       refusals.apply(record(startMs, refusedCall(author, [count++])));
     return count;
   };

@@ -84,7 +84,7 @@ export class Refusals {
    * sooner it is stopped, and capacity remains for other authors (Choudhury and Hahne, "Dynamic queue length
    * thresholds", 1998). Nothing is ever evicted.
    */
-  hasRoomFor({ author }: RefusedCall): boolean {
+  hasCapacityFor({ author }: RefusedCall): boolean {
     let room = this.#limit;
     for (const { calls, countsByAuthor } of this.#periods.values())
       room -= calls.size + (countsByAuthor.get(author) ?? 0);

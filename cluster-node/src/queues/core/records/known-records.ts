@@ -40,12 +40,12 @@ export class KnownRecords {
   }
 
   /** Whether a record says nothing that later records do not say, so that it can be erased. */
-  isObsolete({ record, ...place }: PlacedRecord): boolean {
+  isObsolete({ record, ...position }: PlacedRecord): boolean {
     if (record.kind === 'claim' || record.kind === 'accounted') return this.board.isObsolete(record.claim);
     if (record.kind === 'change') return this.marks.isObsolete(record);
     if (record.kind === 'release') return this.board.isObsolete(record.to);
     if (record.kind === 'refusals') return this.refusals.isObsolete(record);
-    return this.groups.find(record.group)?.isReplaced(place) === true;
+    return this.groups.find(record.group)?.isReplaced(position) === true;
   }
 
   /**

@@ -146,7 +146,7 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark):
       break;
     case 'replay':
       writeToken(writer, record.token);
-      writeRanges(writer, record.places);
+      writeRanges(writer, record.positions);
       break;
     case 'checkpoint':
       writeVector(writer, record.replaces);
@@ -178,7 +178,7 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
     case 'hold':
       return { kind, group, replay: readToken(reader), holds: readHolds(reader) };
     case 'replay':
-      return { kind, group, token: readToken(reader), places: readRanges(reader) };
+      return { kind, group, token: readToken(reader), positions: readRanges(reader) };
     case 'checkpoint':
       return { kind, group, replaces: readVector(reader) };
   }
@@ -252,7 +252,7 @@ function readRanges(reader: ByteReader): LogRanges[] {
 
 function writeFailures(writer: ByteWriter, failures: readonly Failure[]): void {
   writeList(writer, failures, ({ origin, seq, runMs, attempts, retryAtMs, reason }) => {
-    writePlace(writer, origin, seq);
+    writePosition(writer, origin, seq);
     writer.u48(runMs);
     writer.u16(attempts);
     writer.u48(retryAtMs);
@@ -273,7 +273,7 @@ function readFailures(reader: ByteReader): Failure[] {
 
 function writeHolds(writer: ByteWriter, holds: readonly Hold[]): void {
   writeList(writer, holds, ({ origin, seq, runMs, token, attempt, heldMs, leaseMs }) => {
-    writePlace(writer, origin, seq);
+    writePosition(writer, origin, seq);
     writer.u48(runMs);
     writeToken(writer, token);
     writer.u16(attempt);
@@ -296,7 +296,7 @@ function readHolds(reader: ByteReader): Hold[] {
 
 function writeDeliveries(writer: ByteWriter, deliveries: readonly Delivered[]): void {
   writeList(writer, deliveries, ({ origin, seq, token }) => {
-    writePlace(writer, origin, seq);
+    writePosition(writer, origin, seq);
     writeToken(writer, token);
   });
 }
@@ -306,7 +306,7 @@ function readDeliveries(reader: ByteReader): Delivered[] {
 }
 
 function writeVector(writer: ByteWriter, vector: Vector): void {
-  writeList(writer, [...vector], ([origin, size]) => writePlace(writer, origin, size));
+  writeList(writer, [...vector], ([origin, size]) => writePosition(writer, origin, size));
 }
 
 function readVector(reader: ByteReader): Vector {
@@ -322,7 +322,7 @@ function readToken(reader: ByteReader): Token {
   return { epoch: reader.u48(), counter: reader.u48() };
 }
 
-function writePlace(writer: ByteWriter, origin: string, seq: number): void {
+function writePosition(writer: ByteWriter, origin: string, seq: number): void {
   writer.hex(origin);
   writer.u48(seq);
 }
@@ -350,7 +350,7 @@ function partsOf(record: QueueRecord): QueueRecord[] {
     case 'hold':
       return chunksOf(record.holds).map((holds) => ({ ...record, holds }));
     case 'replay':
-      return rangeParts(record.places).map((places) => ({ ...record, places }));
+      return rangeParts(record.positions).map((positions) => ({ ...record, positions }));
     case 'refusals':
       if (record.refused.length === 0) return [record];
       return chunksOf(record.refused).map((refused) => ({ ...record, refused }));

@@ -4,9 +4,6 @@ import type { CurrentSettings } from '@grapevine/shared/contracts/queues/group-s
 import type { LogPosition } from '../../../log/log-position.ts';
 import type { Range } from '../collections/range-set.ts';
 
-/** The position of a message. */
-export type Place = LogPosition;
-
 /** A process claims the groups of a slot. Of all claims for a slot, only the highest counts: see `compareClaims`. */
 export interface Claim {
   readonly slot: number;
@@ -53,7 +50,7 @@ export interface GroupRules extends Readonly<PlainRules> {
 }
 
 /** A message that failed, or that is repeated. */
-export interface Failure extends Place {
+export interface Failure extends LogPosition {
   /** The run that failed: its wall-clock time. 0 if the message was delivered immediately. */
   readonly runMs: number;
   /** Failed attempts so far. */
@@ -67,7 +64,7 @@ export interface Failure extends Place {
  * A lease that the next owner has to respect. It contains durations, because the clocks of two nodes can differ by more
  * than a lease lasts.
  */
-export interface Hold extends Place {
+export interface Hold extends LogPosition {
   readonly token: Token;
   /** The run, as in `Failure`. */
   readonly runMs: number;
@@ -80,7 +77,7 @@ export interface Hold extends Place {
 }
 
 /** One delivery of a message. */
-export interface Delivered extends Place {
+export interface Delivered extends LogPosition {
   readonly token: Token;
 }
 
@@ -144,10 +141,10 @@ export type GroupRecord =
    */
   | { readonly kind: 'call'; readonly group: string; readonly call: string; readonly deliveries: readonly Delivered[] }
   /**
-   * Everything in `places` has to be settled again. Only settlements that name this replay or a later replay settle
+   * Everything in `positions` has to be settled again. Only settlements that name this replay or a later replay settle
    * these messages.
    */
-  | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
+  | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly positions: readonly LogRanges[] }
   /**
    * A majority of the voters has a summary of the group's records that `replaces` covers, so those records are
    * obsolete.
@@ -179,7 +176,7 @@ export type QueueRecord =
   | GroupRecord;
 
 /** A record and its position. */
-export interface PlacedRecord extends Place {
+export interface PlacedRecord extends LogPosition {
   readonly record: QueueRecord;
 }
 

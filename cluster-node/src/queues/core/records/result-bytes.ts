@@ -13,8 +13,8 @@
 import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { JobResult } from '../jobs/job-result.ts';
-import type { Place } from './records.ts';
 
 const version = 1;
 const states = ['done', 'dead', 'cancelled'] as const;
@@ -37,7 +37,7 @@ export function encodeResult({ group, token, state, attempts, reason = '', value
 }
 
 /** Returns undefined if the body is no result that this release knows. */
-export function decodeResult({ origin, seq }: Place, body: Uint8Array): JobResult | undefined {
+export function decodeResult({ origin, seq }: LogPosition, body: Uint8Array): JobResult | undefined {
   if (body[0] !== recordMark || body[1] !== version) return undefined;
   const reader = new ByteReader(body.subarray(2));
   const group = reader.utf8(reader.u8());

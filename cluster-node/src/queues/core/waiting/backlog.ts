@@ -1,10 +1,10 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Now } from '../../../replication/core/ports.ts';
-import { PlaceMap } from '../collections/place-map.ts';
+import { PositionMap } from '../collections/position-map.ts';
 import type { GroupState } from '../groups/group-state.ts';
 import { keyInGroup } from '../groups/key-in-group.ts';
 import { isEarlier, type Lane, type Message, type MessagePosition, type MessageReader } from '../message.ts';
-import type { Place } from '../records/records.ts';
 import { isAt, JobCopies } from './job-copies.ts';
 import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { Schedule } from './schedule.ts';
@@ -43,7 +43,7 @@ export class Backlog {
   readonly copies: JobCopies;
   readonly #state: GroupState;
   readonly #reader: MessageReader;
-  readonly #messages = new PlaceMap<Message>();
+  readonly #messages = new PositionMap<Message>();
   readonly #lanes: readonly LaneProgress[];
   readonly #scheduledLane: LaneProgress | undefined;
   /** In an ordered group, the keys that have more messages than fit into memory. */
@@ -57,7 +57,7 @@ export class Backlog {
 
   constructor(state: GroupState, reader: MessageReader) {
     this.schedule = new Schedule(state.rules.isOrdered);
-    this.copies = new JobCopies(state, reader, (place) => this.#messages.has(place));
+    this.copies = new JobCopies(state, reader, (position) => this.#messages.has(position));
     this.#state = state;
     this.#reader = reader;
     // The order by key needs all messages in one sequence.
@@ -67,19 +67,19 @@ export class Backlog {
     this.#scheduledLane = this.#lanes.find(({ lane }) => lane === 'scheduled');
   }
 
-  get(place: Place): Message | undefined {
-    return this.#messages.get(place);
+  get(position: LogPosition): Message | undefined {
+    return this.#messages.get(position);
   }
 
   /**
    * Returns the job of the message at a position, from disk if necessary, if it belongs to the group. The job can be
    * another copy of the message, at another position.
    */
-  find(place: Place): Message | undefined {
-    const loaded = this.#messages.get(place);
+  find(position: LogPosition): Message | undefined {
+    const loaded = this.#messages.get(position);
     if (loaded !== undefined) return loaded;
-    const position = this.#findOnDisk(place);
-    return position && (this.#messages.get(position) ?? messageAt(position, laneOf(position, this.#lanes)));
+    const found = this.#findOnDisk(position);
+    return found && (this.#messages.get(found) ?? messageAt(found, laneOf(found, this.#lanes)));
   }
 
   /**
@@ -142,7 +142,7 @@ export class Backlog {
     for (const lane of this.#lanes) {
       if (lane.lane === 'scheduled' && lane.loaded > 2 * laneSize) this.#skipLatest(wallMs);
       const room = lane.isAtEnd ? laneSize : laneSize / 2;
-      if (lane.lane === 'all' && loaded.length > 0 && lane.loaded > room + this.#extraRoom) this.#shareMemory();
+      if (lane.lane === 'all' && loaded.length > 0 && lane.loaded > room + this.#extraCapacity) this.#shareMemory();
     }
     return loaded.filter(({ state }) => state !== 'gone');
   }
@@ -238,14 +238,14 @@ export class Backlog {
 
   #readAfter(after: Vector, limit = readSize): ReturnType<MessageReader['read']> {
     const { topics, filter } = this.#state.rules;
-    const read = this.#reader.read(topics, after, limit, (place) => this.#state.settledUntil(place), filter);
+    const read = this.#reader.read(topics, after, limit, (position) => this.#state.settledUntil(position), filter);
     return { ...read, positions: read.positions.map((position) => this.#jobOf(position)) };
   }
 
-  #findOnDisk(place: Place): MessagePosition | undefined {
+  #findOnDisk(position: LogPosition): MessagePosition | undefined {
     const { topics, filter } = this.#state.rules;
-    const position = this.#reader.find(topics, place, filter);
-    return position && this.#jobOf(position);
+    const found = this.#reader.find(topics, position, filter);
+    return found && this.#jobOf(found);
   }
 
   /** Returns the chosen copy of a message, with the key that counts in this group. */
@@ -288,14 +288,14 @@ export class Backlog {
    * size: if workers are too slow for them, they stay due.
    */
   #hasRoom({ lane, loaded }: LaneProgress): boolean {
-    return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraRoom;
+    return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraCapacity;
   }
 
   #returnToSkipped(wallMs: number): void {
     if (this.#scheduledLane !== undefined && wallMs >= this.#skippedDueMs) this.#restart(this.#scheduledLane);
   }
 
-  get #extraRoom(): number {
+  get #extraCapacity(): number {
     return Math.min(this.schedule.postponed, maxPostponed);
   }
 

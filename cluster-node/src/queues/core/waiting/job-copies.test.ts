@@ -29,7 +29,7 @@ class Scene {
 
   /** Stores a job in up to three logs. Any of them can have the first copy. */
   add() {
-    const job = { name: `job ${this.jobs.length}`, places: [], deliveredAs: new Set(), ending: undefined };
+    const job = { name: `job ${this.jobs.length}`, positions: [], deliveredAs: new Set(), ending: undefined };
     this.jobs.push(job);
     const message = { kind: 'message', topic: group, idempotencyKey: job.name, key: this.pick(['x', 'y', undefined]) };
     const priority = this.pick([0, 1, 1]);
@@ -40,7 +40,7 @@ class Scene {
 
   arrive(origin, count = 1) {
     for (const { job, entry } of this.#late[origin].splice(0, count)) {
-      job.places.push({ origin, seq: this.node.disk.size(origin), hlc: entry.hlc, keepsResult: true });
+      job.positions.push({ origin, seq: this.node.disk.size(origin), hlc: entry.hlc, keepsResult: true });
       this.node.receive(origin, [entry]);
     }
   }
@@ -70,9 +70,14 @@ class Scene {
   }
 
   cancel() {
-    const job = this.pick(this.jobs.filter(({ places }) => places.length > 0));
+    const job = this.pick(this.jobs.filter(({ positions }) => positions.length > 0));
     if (job === undefined) return;
-    const request = () => ({ type: 'cancel-job', ticket: this.node.nextTicket(), group, place: this.pick(job.places) });
+    const request = () => ({
+      type: 'cancel-job',
+      ticket: this.node.nextTicket(),
+      group,
+      position: this.pick(job.positions),
+    });
     // A copy that is only being settled makes the caller try again.
     const responses = [this.node.request(request()), this.node.request(request())];
     assert.ok(responses.some(({ type }) => type === 'job-cancelled'));
@@ -80,9 +85,9 @@ class Scene {
   }
 
   expire() {
-    const job = this.pick(this.jobs.filter(({ places }) => places.length > 0));
+    const job = this.pick(this.jobs.filter(({ positions }) => positions.length > 0));
     if (job === undefined || this.running.some((delivery) => this.jobAt(delivery) === job)) return;
-    this.node.request({ type: 'expire', ticket: this.node.nextTicket(), group, places: job.places });
+    this.node.request({ type: 'expire', ticket: this.node.nextTicket(), group, positions: job.positions });
     job.ending ??= 'dead';
   }
 
@@ -95,14 +100,16 @@ class Scene {
   }
 
   /** Reads the state of a job by each of its ids. */
-  statesOf({ places }) {
-    const copies = places.toSorted((a, b) => Number(a.hlc - b.hlc));
-    const jobs = copies.map((place) => ({ ...place, copies }));
+  statesOf({ positions }) {
+    const copies = positions.toSorted((a, b) => Number(a.hlc - b.hlc));
+    const jobs = copies.map((position) => ({ ...position, copies }));
     return this.node.request({ type: 'read-jobs', ticket: this.node.nextTicket(), group, jobs }).states;
   }
 
   jobAt({ origin, seq }) {
-    return this.jobs.find(({ places }) => places.some((place) => place.origin === origin && place.seq === seq));
+    return this.jobs.find(({ positions }) =>
+      positions.some((position) => position.origin === origin && position.seq === seq),
+    );
   }
 }
 
@@ -138,7 +145,7 @@ test('whenever the copies of a job arrive, it runs to one end, under one id, wit
       }
       const letters = scene.node.deadLetters.filter((letter) => scene.jobAt(letter) === job);
       assert.equal(letters.length, Number(job.ending === 'dead'), `${what}: dead letters`);
-      assert.ok(state.isSettled(job.places.toSorted((a, b) => Number(a.hlc - b.hlc))[0]), `${what} still counts`);
+      assert.ok(state.isSettled(job.positions.toSorted((a, b) => Number(a.hlc - b.hlc))[0]), `${what} still counts`);
     }
   }
 });
@@ -278,7 +285,7 @@ for (const [cause, strand] of Object.entries(strandings)) {
     const node = nodeWithStrandedCopy();
     const jobs = [{ ...hidden, copies: [first, hidden] }];
     const { states } = node.request({ type: 'read-jobs', ticket: node.nextTicket(), group, jobs });
-    node.request({ type: 'expire', ticket: node.nextTicket(), group, places: [hidden] });
+    node.request({ type: 'expire', ticket: node.nextTicket(), group, positions: [hidden] });
     assert.deepEqual([states[0].state, node.deadLetters], ['done', []]);
   });
 

@@ -1,7 +1,8 @@
-import { PlaceSet } from '../collections/place-set.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
+import { PositionSet } from '../collections/position-set.ts';
 import type { GroupState } from '../groups/group-state.ts';
 import { isEarlier, type Message, type MessagePosition, type MessageReader } from '../message.ts';
-import type { GroupRecord, LogRanges, Place } from '../records/records.ts';
+import type { GroupRecord, LogRanges } from '../records/records.ts';
 
 /**
  * A publish that is repeated at another node can be stored twice. This makes its *copies* one job of a group (decision
@@ -14,17 +15,17 @@ import type { GroupRecord, LogRanges, Place } from '../records/records.ts';
 export class JobCopies {
   readonly #state: GroupState;
   readonly #reader: MessageReader;
-  readonly #isLoaded: (place: Place) => boolean;
+  readonly #isLoaded: (position: LogPosition) => boolean;
 
   /** `isLoaded`: whether the owner has a message in memory. */
-  constructor(state: GroupState, reader: MessageReader, isLoaded: (place: Place) => boolean) {
+  constructor(state: GroupState, reader: MessageReader, isLoaded: (position: LogPosition) => boolean) {
     this.#state = state;
     this.#reader = reader;
     this.#isLoaded = isLoaded;
   }
 
   /** Returns the copy whose state is the state of the job. `copies` are in topic order. */
-  chosenOf<Copy extends Place>(copies: readonly Copy[]): Copy | undefined {
+  chosenOf<Copy extends LogPosition>(copies: readonly Copy[]): Copy | undefined {
     const open = copies.filter((copy) => !this.#state.isSettled(copy));
     return (
       copies.find((copy) => this.#state.hasFinished(copy)) ??
@@ -64,12 +65,12 @@ export class JobCopies {
     if (jobs.length === 0) return [];
     const { group, replay } = this.#state;
     const positions = jobs.flatMap(({ position, copies = [] }) => [position, ...copies]);
-    const covered = new PlaceSet(positions.map((position) => rangeOf(position, position.from)));
+    const covered = new PositionSet(positions.map((position) => rangeOf(position, position.from)));
     const hidden = this.#reader.hiddenIn(covered.ranges());
     // A hidden copy that is in progress is a job of its own, which only its own settlement ends.
     const inProgress = hidden.filter((copy) => this.#isInProgress(copy) && !positions.some((one) => isAt(one, copy)));
-    const settled = covered.without(new PlaceSet(inProgress.map((copy) => rangeOf(copy, copy.seq))));
-    const finished = new PlaceSet(
+    const settled = covered.without(new PositionSet(inProgress.map((copy) => rangeOf(copy, copy.seq))));
+    const finished = new PositionSet(
       jobs.flatMap((job) => (this.isSuperseded(job) ? [] : [rangeOf(job.position, afterHidden(job.position, hidden))])),
     );
     return [
@@ -78,7 +79,7 @@ export class JobCopies {
     ];
   }
 
-  #isInProgress(copy: Place): boolean {
+  #isInProgress(copy: LogPosition): boolean {
     if (this.#state.isSettled(copy)) return false;
     if (this.#isLoaded(copy)) return true;
     const { topics, filter } = this.#state.rules;
@@ -89,22 +90,22 @@ export class JobCopies {
    * Whether the group returns to an unsettled copy that it has begun. The group finds that copy only by reading the
    * `first` copy, and never reads a settled message. For example, a replay can start at a time between the two copies.
    */
-  #isResumed(copy: Place, first: Place | undefined): boolean {
+  #isResumed(copy: LogPosition, first: LogPosition | undefined): boolean {
     return this.#state.hasBegun(copy) && (first === undefined || !this.#state.isSettled(first));
   }
 }
 
-export function isAt(a: Place, b: Place): boolean {
+export function isAt(a: LogPosition, b: LogPosition): boolean {
   return a.origin === b.origin && a.seq === b.seq;
 }
 
 /** The entries of a log from `from` up to and including a position. */
-function rangeOf({ origin, seq }: Place, from: number): LogRanges {
+function rangeOf({ origin, seq }: LogPosition, from: number): LogRanges {
   return { origin, ranges: [[from, seq + 1]] };
 }
 
 /** Returns the start of a message's range, moved past the last hidden entry before the message. */
-function afterHidden({ origin, seq, from }: MessagePosition, hidden: readonly Place[]): number {
+function afterHidden({ origin, seq, from }: MessagePosition, hidden: readonly LogPosition[]): number {
   const last = hidden.findLast((copy) => copy.origin === origin && copy.seq < seq);
   return Math.max(from, (last?.seq ?? -1) + 1);
 }

@@ -1,4 +1,4 @@
-import type { PlaceMap } from '../collections/place-map.ts';
+import type { PositionMap } from '../collections/position-map.ts';
 import type { MessagePosition } from '../message.ts';
 
 /** Time after which a message that could not be read is tried again, in milliseconds. Repairs take less. */
@@ -14,14 +14,14 @@ const maxWaitMs = 120_000;
  * every message that is read later waits if it has a key.
  */
 export class RepairWait {
-  readonly #foundMs: PlaceMap<number>;
+  readonly #foundMs: PositionMap<number>;
   #untilMs = 0;
 
   /**
    * `foundMs`: when the owner first read each corrupted message. The map outlives the group's queue in memory.
    * Otherwise the wait would start again each time a rare worker has the group loaded.
    */
-  constructor(foundMs: PlaceMap<number>) {
+  constructor(foundMs: PositionMap<number>) {
     this.#foundMs = foundMs;
   }
 

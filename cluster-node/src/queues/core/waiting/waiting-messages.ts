@@ -1,10 +1,10 @@
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Now } from '../../../replication/core/ports.ts';
 import type { FailedMessage } from '../delivery/decision.ts';
 import { type InFlight, rewriteMs } from '../delivery/in-flight.ts';
 import type { GroupPorts } from '../group-ports.ts';
 import type { Message } from '../message.ts';
 import type { Confirmed } from '../ownership/confirmations.ts';
-import type { Place } from '../records/records.ts';
 import { settlementOf } from '../records/settlement.ts';
 import type { Backlog } from './backlog.ts';
 import { isAt } from './job-copies.ts';
@@ -46,7 +46,7 @@ export class WaitingMessages {
     if (!this.#hasLoaded && this.#ports.state.rules.isOrdered) this.#loadHeld(now);
     this.#hasLoaded = true;
     const loaded = this.#backlog.load(now.wallMs);
-    for (const message of loaded) if (this.#mayLackPredecessors(message)) this.#readEarly.add(message);
+    for (const message of loaded) if (this.#mayMissPredecessors(message)) this.#readEarly.add(message);
     if (loaded.length > 0) this.#admit(loaded, now);
   }
 
@@ -74,7 +74,7 @@ export class WaitingMessages {
       // A settlement of the previous owner can arrive late.
       if (this.#ports.state.isSettled(message.position)) this.#backlog.remove(message, now);
       else if (message.position.isCorrupted === true) this.#reread(message, now);
-      else if (this.#mayLackPredecessors(message)) {
+      else if (this.#mayMissPredecessors(message)) {
         this.#backlog.schedule.add(message, now);
         this.awaitsPredecessors = true;
       } else if (this.#readEarly.delete(message) && this.#backlog.mayHaveUnreadBefore(message)) {
@@ -93,9 +93,9 @@ export class WaitingMessages {
   }
 
   /** Returns the job of a message of the group, and reads it if it is not in memory or settled. */
-  lookUp(place: Place, now: Now): Message | undefined {
+  lookUp(position: LogPosition, now: Now): Message | undefined {
     this.load(now);
-    const message = this.#backlog.find(place);
+    const message = this.#backlog.find(position);
     if (message === undefined || this.#backlog.get(message.position) !== undefined) return message;
     if (this.#ports.state.isSettled(message.position)) return undefined;
     this.#backlog.adopt(message);
@@ -106,13 +106,13 @@ export class WaitingMessages {
   /**
    * Moves the expired messages to the dead-letter topic, except messages that a worker has. Each job gets one letter.
    */
-  expire(ticket: number, places: readonly Place[], now: Now): void {
+  expire(ticket: number, positions: readonly LogPosition[], now: Now): void {
     const { state, isGone, canCopy, effects, write } = this.#ports;
     const expired: FailedMessage[] = [];
     const gone: Message[] = [];
     /** Messages that only need a settlement: erased messages, and hidden copies that lead to no unsettled job. */
-    const jobless: Place[] = [];
-    for (const named of places) {
+    const jobless: LogPosition[] = [];
+    for (const named of positions) {
       if (state.isSettled(named)) continue;
       const message = this.#backlog.find(named);
       if (message === undefined ? this.#isErasedOrHidden(named) : state.isSettled(message.position)) {
@@ -120,10 +120,10 @@ export class WaitingMessages {
         continue;
       }
       if (message === undefined || message.position.isCorrupted === true || !this.#prepare(message, now)) continue;
-      const place = message.position;
-      const needsLetter = !this.#needsNoWorker(message) && !isGone(place, message.runMs);
-      if ((needsLetter && !canCopy(place)) || !this.#withhold(message)) continue;
-      const attempts = state.failure(place)?.attempts ?? 0;
+      const { position } = message;
+      const needsLetter = !this.#needsNoWorker(message) && !isGone(position, message.runMs);
+      if ((needsLetter && !canCopy(position)) || !this.#withhold(message)) continue;
+      const attempts = state.failure(position)?.attempts ?? 0;
       if (!needsLetter) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
@@ -144,20 +144,20 @@ export class WaitingMessages {
    * Settles an erased message at once. If it waited for its time first, it would keep other messages with its key
    * waiting.
    */
-  erased(place: Place, now: Now): void {
-    const message = this.#backlog.get(place);
+  erased(position: LogPosition, now: Now): void {
+    const message = this.#backlog.get(position);
     if (message?.state === 'waiting') this.#drop([message], now);
   }
 
-  #mayLackPredecessors({ position }: Message): boolean {
+  #mayMissPredecessors({ position }: Message): boolean {
     const { state, hasPredecessorsOf } = this.#ports;
     return state.rules.isOrdered && position.key !== undefined && !hasPredecessorsOf(position);
   }
 
-  #isErasedOrHidden(place: Place): boolean {
+  #isErasedOrHidden(position: LogPosition): boolean {
     const { isGone, reader } = this.#ports;
-    const { origin, seq } = place;
-    return isGone(place, 0) || reader.hiddenIn([{ origin, ranges: [[seq, seq + 1]] }]).length > 0;
+    const { origin, seq } = position;
+    return isGone(position, 0) || reader.hiddenIn([{ origin, ranges: [[seq, seq + 1]] }]).length > 0;
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Place } from '../records/records.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 
 /** Why an unsettled message is not delivered now. Times are wall-clock times. */
 export type WaitingReason =
@@ -10,7 +10,7 @@ export type WaitingReason =
   | { readonly kind: 'retry'; readonly atMs: number }
   | { readonly kind: 'scheduled'; readonly atMs: number }
   /** An earlier message with the same key is not settled. */
-  | { readonly kind: 'key'; readonly behind: Place }
+  | { readonly kind: 'key'; readonly behind: LogPosition }
   /** A worker of the previous owner may still have a message with the same key. */
   | { readonly kind: 'previous-owner'; readonly untilMs: number }
   /** An earlier message is corrupted, and may have the same key. */

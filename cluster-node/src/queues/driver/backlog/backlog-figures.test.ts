@@ -154,7 +154,7 @@ describe('the figures of the groups of a node', () => {
     assert.equal(await oldestMs(), 0);
     groups
       .get('jobs')
-      ?.apply({ kind: 'replay', group: 'jobs', token, places: [{ origin: origin.id, ranges: [[0, 4]] }] });
+      ?.apply({ kind: 'replay', group: 'jobs', token, positions: [{ origin: origin.id, ranges: [[0, 4]] }] });
     assert.equal(await oldestMs(), 0, 'the messages were replayed');
     assert.equal(await oldestMs(), 600_000);
   });

@@ -9,15 +9,16 @@ import {
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Now } from '../../../replication/core/ports.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
-import type { TopicPlace } from '../../../views/postings.ts';
+import type { OrderPosition } from '../../../views/postings.ts';
 import type { Views } from '../../../views/views.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
 import type { MessageReader } from '../../core/message.ts';
 import type { Queues } from '../../core/queues.ts';
-import { compareTokens, type Place, type Token } from '../../core/records/records.ts';
+import { compareTokens, type Token } from '../../core/records/records.ts';
 import type { WaitingReason } from '../../core/waiting/waiting-reason.ts';
 import type { NewQueues } from './new-queues.ts';
 import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
@@ -87,7 +88,7 @@ interface Counted {
 }
 
 /** The first message of a group that waits only for a worker, with the time since which it has waited. */
-interface Waiting extends Place {
+interface Waiting extends LogPosition {
   readonly sinceMs: number;
 }
 
@@ -213,7 +214,7 @@ export class BacklogFigures {
   }
 
   /** Returns the time from which a message can be delivered; infinite if it is meant for another group. */
-  #readyAtMs(state: GroupState, message: TopicPlace, firstRuns: { left: number }): number {
+  #readyAtMs(state: GroupState, message: OrderPosition, firstRuns: { left: number }): number {
     const { views, reader } = this.#parts;
     const publishedMs = hlcMs(message.hlc);
     const headers = unlessCorrupted(() => views.entry(message.origin, message.seq))?.entry.headers ?? {};

@@ -8,20 +8,20 @@ import type {
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { idAt } from '../../../store/stored-log.ts';
 import type { PostedMessage } from '../../../views/postings.ts';
 import type { Views } from '../../../views/views.ts';
 import { GroupState } from '../../core/groups/group-state.ts';
-import type { Place } from '../../core/records/records.ts';
 import type { WaitingReason } from '../../core/waiting/waiting-reason.ts';
 import type { GroupFilter } from '../access-filters.ts';
 import type { QueueDriver, QueueNode } from '../queue-driver.ts';
 import { topicAmong } from '../reading/topic-walk.ts';
 import { BacklogDepths } from './backlog-depths.ts';
 import type { NewQueues } from './new-queues.ts';
-import { cursorOf, placeAt } from './place-cursor.ts';
+import { cursorOf, positionAtCursor } from './position-cursor.ts';
 import { unsettledMessages } from './unsettled-messages.ts';
 import type { WorkerActivity } from './worker-activity.ts';
 
@@ -76,25 +76,25 @@ export class GroupReports {
     const { driver, store } = this.#parts;
     driver.queues.inspect(group, driver.now());
     const summary = await this.#summary(group);
-    const start = after === undefined ? undefined : placeAt(after);
+    const start = after === undefined ? undefined : positionAtCursor(after);
     const page: { readonly message: WaitingMessage; readonly cursor: string }[] = [];
     let next: string | undefined;
     let skipped = 0;
-    for await (const place of unsettledMessages(store, this.#stateOf(group), start)) {
+    for await (const position of unsettledMessages(store, this.#stateOf(group), start)) {
       // Only the owner knows why messages wait.
       if (driver.queues.inFlight(group) === undefined) throw moved(group);
-      if (place.isSkipped === true && ++skipped === maxSkipped) {
-        next = cursorOf(place);
+      if (position.isSkipped === true && ++skipped === maxSkipped) {
+        next = cursorOf(position);
         break;
       }
-      const message = place.isSkipped === true ? undefined : this.#describe(group, place);
+      const message = position.isSkipped === true ? undefined : this.#describe(group, position);
       if (message === undefined) continue;
       // Finding one message more than fits shows that there is a next page.
       if (page.length === limit) {
         next = page.at(-1)?.cursor;
         break;
       }
-      page.push({ message, cursor: cursorOf(place) });
+      page.push({ message, cursor: cursorOf(position) });
     }
     const unsettled = page.map(({ message }) => message);
     return { ...summary, owner: driver.nodeName, inFlight: summary.inFlight ?? 0, unsettled, next: next ?? null };
@@ -126,27 +126,27 @@ export class GroupReports {
   }
 
   /** Returns undefined if the message was settled or erased meanwhile. */
-  #describe(group: string, place: PostedMessage): WaitingMessage | undefined {
+  #describe(group: string, position: PostedMessage): WaitingMessage | undefined {
     const { driver, store } = this.#parts;
-    const stored = orCorrupted(() => this.#parts.views.entry(place.origin, place.seq));
-    const waiting = driver.queues.explain(group, place, driver.now());
+    const stored = orCorrupted(() => this.#parts.views.entry(position.origin, position.seq));
+    const waiting = driver.queues.explain(group, position, driver.now());
     if (stored === undefined || waiting === undefined) return undefined;
     const state = this.#stateOf(group);
-    const { attempts = 0, reason } = state.failure(place) ?? {};
-    const history = { publishedMs: hlcMs(place.hlc), attempts, reason };
+    const { attempts = 0, reason } = state.failure(position) ?? {};
+    const history = { publishedMs: hlcMs(position.hlc), attempts, reason };
     if (stored !== 'damaged') {
       const { id, entry } = stored;
       return { id, topic: entry.topic, key: jobKeyOf(entry) ?? null, ...history, ...this.#waiting(waiting) };
     }
-    const id = this.#idOf(place);
-    const topic = topicAmong(store, state.rules.topics, place);
+    const id = this.#idOf(position);
+    const topic = topicAmong(store, state.rules.topics, position);
     if (id === undefined || topic === undefined) return undefined;
     const isDelivered = waiting.kind === 'in-flight' || waiting.kind === 'recording';
     return { id, topic, key: null, ...history, ...(isDelivered ? this.#waiting(waiting) : { why: 'damaged' }) };
   }
 
   /** The Merkle tree also has the ids of corrupted messages. */
-  #idOf({ origin, seq }: Place): string | undefined {
+  #idOf({ origin, seq }: LogPosition): string | undefined {
     return unlessCorrupted(() => idAt(this.#parts.store, origin, seq)?.toHex());
   }
 

@@ -59,7 +59,7 @@ export class NewQueues {
   }
 
   names(): string[] {
-    return [...this.#notes()].filter((topic) => this.#lacksGroup(topic));
+    return [...this.#notes()].filter((topic) => this.#hasNoGroup(topic));
   }
 
   /** Call this after a publish. Only callers who may write a topic make it a queue, not end users. Never rejects. */
@@ -107,7 +107,7 @@ export class NewQueues {
   }
 
   #needsNote(topic: string): boolean {
-    return !this.#writing.has(topic) && !this.#notes().has(topic) && this.#lacksGroup(topic);
+    return !this.#writing.has(topic) && !this.#notes().has(topic) && this.#hasNoGroup(topic);
   }
 
   #hasHadGroup(topic: string): boolean {
@@ -115,7 +115,7 @@ export class NewQueues {
     return driver.hasStarted && driver.queues.known.groups.mention(topic);
   }
 
-  #lacksGroup(topic: string): boolean {
+  #hasNoGroup(topic: string): boolean {
     const { driver, views } = this.#parts;
     if (!driver.hasStarted || isDeadLetterTopic(topic) || this.#hasHadGroup(topic)) return false;
     return (unlessCorrupted(() => views.topic(topic))?.count ?? 0) > 0;

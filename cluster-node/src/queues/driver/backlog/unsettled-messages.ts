@@ -3,7 +3,7 @@ import type { MessageFilter } from '@grapevine/shared/contracts/messages/message
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { entryReader } from '../../../store/stored-log.ts';
-import type { PostedMessage, TopicPlace } from '../../../views/postings.ts';
+import type { OrderPosition, PostedMessage } from '../../../views/postings.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
 import { isSkippedBy } from '../../core/groups/job-filter.ts';
 import { startAfter, walkUnsettled } from '../reading/topic-walk.ts';
@@ -38,14 +38,14 @@ export function costPerMessage({ rules }: GroupState): number {
 export async function* unsettledMessages(
   reader: KeyValueReader,
   state: GroupState,
-  after?: TopicPlace,
+  after?: OrderPosition,
 ): AsyncGenerator<UnsettledMessage> {
   let start = after ?? startAfter(reader, state.floor());
   for (let walked = 0; start !== undefined; ) {
     const { topics } = state.rules;
     const filter = walked < maxFiltered ? state.rules.filter : undefined;
     const size = filter === undefined ? sliceSize : sliceSize / filterCost;
-    const found = walkUnsettled(reader, topics, start, (place) => state.settledUntil(place))
+    const found = walkUnsettled(reader, topics, start, (position) => state.settledUntil(position))
       .take(size)
       .toArray();
     yield* filter === undefined ? found : withSkips(reader, filter, found);

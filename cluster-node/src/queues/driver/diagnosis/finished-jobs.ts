@@ -3,11 +3,11 @@ import type { ListPart } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
-import { compareMessages, type TopicPlace, walkBackward } from '../../../views/postings.ts';
-import { resultPlaces } from '../../../views/records/job-results.ts';
+import { compareMessages, type OrderPosition, walkBackward } from '../../../views/postings.ts';
+import { resultPositions } from '../../../views/records/job-results.ts';
 import type { JobResult } from '../../core/jobs/job-result.ts';
 import { decodeResult } from '../../core/records/result-bytes.ts';
-import { cursorOf, placeAt } from '../backlog/place-cursor.ts';
+import { cursorOf, positionAtCursor } from '../backlog/position-cursor.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import type { PacedReads } from './paced-reads.ts';
 
@@ -26,29 +26,29 @@ export async function finishedJobs(
   { group, limit, after }: ListPart & { readonly group: string },
   isVisible: (id: string) => boolean,
 ): Promise<FinishedJobs> {
-  const before = after === undefined ? undefined : placeAt(after);
-  const places = walkBackward(parts.store, resultsTopic, before).take(maxSearched).toArray();
+  const before = after === undefined ? undefined : positionAtCursor(after);
+  const positions = walkBackward(parts.store, resultsTopic, before).take(maxSearched).toArray();
   const jobs: FinishedJob[] = [];
-  for (const [i, place] of places.entries()) {
-    const { key: id, body } = (await reads.read(place)) ?? {};
-    const result = body && decodeResult(place, body);
-    if (id !== undefined && result?.group === group && isVisible(id) && !isRestated(parts, id, place, result)) {
+  for (const [i, position] of positions.entries()) {
+    const { key: id, body } = (await reads.read(position)) ?? {};
+    const result = body && decodeResult(position, body);
+    if (id !== undefined && result?.group === group && isVisible(id) && !isRestated(parts, id, position, result)) {
       const { state, attempts, reason, value } = result;
       const resultStart = value?.slice(0, shownResult).toWellFormed();
-      jobs.push({ id, state, attempts, finishedMs: hlcMs(place.hlc), reason, resultStart });
+      jobs.push({ id, state, attempts, finishedMs: hlcMs(position.hlc), reason, resultStart });
     }
-    const mayHaveMore = i < places.length - 1 || places.length === maxSearched;
+    const mayHaveMore = i < positions.length - 1 || positions.length === maxSearched;
     const isLast = jobs.length === limit || i === maxSearched - 1 || reads.isLate;
-    if (mayHaveMore && isLast) return { jobs, next: cursorOf(place) };
+    if (mayHaveMore && isLast) return { jobs, next: cursorOf(position) };
   }
   return { jobs, next: null };
 }
 
 /** Whether a result only repeats the previous result. A new owner writes a result again when a client reads it. */
-function isRestated({ store, views }: DiagnosisParts, id: string, place: TopicPlace, result: JobResult): boolean {
+function isRestated({ store, views }: DiagnosisParts, id: string, position: OrderPosition, result: JobResult): boolean {
   const previous = unlessCorrupted(() => {
-    for (const other of resultPlaces(store, id)) {
-      if (compareMessages(other, place) >= 0) continue;
+    for (const other of resultPositions(store, id)) {
+      if (compareMessages(other, position) >= 0) continue;
       const body = views.internalEntry(other.origin, other.firstSeq, other.seq)?.body;
       const earlier = body && decodeResult(other, body);
       if (earlier?.group === result.group) return earlier;

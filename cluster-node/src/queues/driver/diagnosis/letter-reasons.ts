@@ -12,9 +12,9 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import { idAt } from '../../../store/stored-log.ts';
-import { compareMessages, type PostedMessage, type TopicPlace } from '../../../views/postings.ts';
+import { compareMessages, type OrderPosition, type PostedMessage } from '../../../views/postings.ts';
 import type { GroupState } from '../../core/groups/group-state.ts';
-import { cursorOf, placeAt } from '../backlog/place-cursor.ts';
+import { cursorOf, positionAtCursor } from '../backlog/position-cursor.ts';
 import { unsettledMessages } from '../backlog/unsettled-messages.ts';
 import type { DiagnosisParts } from './diagnosis-parts.ts';
 import type { PacedReads } from './paced-reads.ts';
@@ -26,7 +26,7 @@ import { reasonPattern } from './reason-pattern.ts';
  */
 interface LetterSnapshot {
   readonly vector: Vector;
-  readonly last: TopicPlace;
+  readonly last: OrderPosition;
 }
 
 /** Patterns that one summary counts, about 1 kB each. Letters with additional patterns count only towards the total. */
@@ -36,8 +36,8 @@ const maxReported = 20;
 
 interface Range {
   readonly vector: Vector;
-  readonly after?: TopicPlace | undefined;
-  readonly last?: TopicPlace;
+  readonly after?: OrderPosition | undefined;
+  readonly last?: OrderPosition;
 }
 
 /** `state` is the state of the group that reads the dead letters. Corrupted letters are left out. */
@@ -50,19 +50,19 @@ export async function summarizeLetters(
   const reasons = new Map<string, LetterReason>();
   let count = 0;
   let isComplete = true;
-  let last: TopicPlace | undefined;
-  for await (const place of lettersIn(parts, state, { vector })) {
+  let last: OrderPosition | undefined;
+  for await (const position of lettersIn(parts, state, { vector })) {
     isComplete = count < limits.summarizedLetters && (count === 0 || !reads.isLate);
     if (!isComplete) break;
-    const headers = (await reads.read(place))?.headers;
+    const headers = (await reads.read(position))?.headers;
     if (headers === undefined) continue;
     count++;
-    last = place;
+    last = position;
     const example = (headers[deadLetterHeaders.reason] ?? '').slice(0, limits.failureReason).toWellFormed();
     const pattern = reasonPattern(example);
     const known = reasons.get(pattern);
     if (known === undefined && reasons.size === maxCounted) continue;
-    const lastMs = hlcMs(place.hlc);
+    const lastMs = hlcMs(position.hlc);
     const newest = { lastMs, example, exampleJobId: headers[deadLetterHeaders.id] ?? null };
     reasons.set(pattern, { pattern, count: (known?.count ?? 0) + 1, firstMs: known?.firstMs ?? lastMs, ...newest });
   }
@@ -81,19 +81,19 @@ export async function findLetters(
   state: GroupState,
   { snapshot, reason, after }: LetterSearch,
 ): Promise<FoundLetters> {
-  const range = { ...decodeSnapshot(snapshot), after: after === undefined ? undefined : placeAt(after) };
+  const range = { ...decodeSnapshot(snapshot), after: after === undefined ? undefined : positionAtCursor(after) };
   const pattern = reason === undefined ? undefined : reasonPattern(reason);
   const ids: string[] = [];
-  let previous: TopicPlace | undefined;
-  for await (const place of lettersIn(parts, state, range)) {
+  let previous: OrderPosition | undefined;
+  for await (const position of lettersIn(parts, state, range)) {
     if (previous !== undefined && (ids.length === limits.leasedJobs || reads.isLate)) {
       return { ids, next: cursorOf(previous) };
     }
-    previous = place;
-    const headers = (await reads.read(place))?.headers;
+    previous = position;
+    const headers = (await reads.read(position))?.headers;
     if (headers === undefined) continue;
     if (pattern !== undefined && reasonPattern(headers[deadLetterHeaders.reason] ?? '') !== pattern) continue;
-    const id = unlessCorrupted(() => idAt(parts.store, place.origin, place.seq)?.toHex());
+    const id = unlessCorrupted(() => idAt(parts.store, position.origin, position.seq)?.toHex());
     if (id !== undefined) ids.push(id);
   }
   return { ids, next: null };
@@ -105,9 +105,9 @@ async function* lettersIn(
   { vector, after, last }: Range,
 ): AsyncGenerator<PostedMessage> {
   const sizes = views.expand(vector);
-  for await (const place of unsettledMessages(store, state, after)) {
-    if (last !== undefined && compareMessages(place, last) > 0) return;
-    if (place.isSkipped !== true && place.seq < (sizes.get(place.origin) ?? 0)) yield place;
+  for await (const position of unsettledMessages(store, state, after)) {
+    if (last !== undefined && compareMessages(position, last) > 0) return;
+    if (position.isSkipped !== true && position.seq < (sizes.get(position.origin) ?? 0)) yield position;
   }
 }
 
@@ -120,7 +120,7 @@ function encodeSnapshot({ vector, last }: LetterSnapshot): string {
 function decodeSnapshot(text: string): LetterSnapshot {
   const [, cursor = '', token = ''] = /^s~([^~]+)~([^~]+)$/.exec(text) ?? [];
   try {
-    return { last: placeAt(cursor), vector: decodeToken(token) };
+    return { last: positionAtCursor(cursor), vector: decodeToken(token) };
   } catch {
     throw new GrapevineError('INVALID_CURSOR', 'snapshot: expected that of a summary, exactly as it was received.');
   }

@@ -5,7 +5,7 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
-import { resultPlaces } from '../../../views/records/job-results.ts';
+import { resultPositions } from '../../../views/records/job-results.ts';
 import { compareTokens } from '../../core/records/records.ts';
 import type { QueueDriver, QueueNode } from '../queue-driver.ts';
 import { parseReceipt } from '../requests/receipts.ts';
@@ -68,8 +68,8 @@ export class StackWriter {
 
 /** Returns the stacks of the job `id`, newest first. Corrupted stacks are left out. */
 export function stacksOf({ store, views }: DiagnosisParts, group: string, id: string): (StackRecord & FailedAttempt)[] {
-  const places = unlessCorrupted(() => [...resultPlaces(store, id)]) ?? [];
-  return places.flatMap(({ origin, firstSeq, seq, hlc }) => {
+  const positions = unlessCorrupted(() => [...resultPositions(store, id)]) ?? [];
+  return positions.flatMap(({ origin, firstSeq, seq, hlc }) => {
     const body = unlessCorrupted(() => views.internalEntry(origin, firstSeq, seq)?.body);
     const record = body && decodeStack(body);
     return record?.group === group ? [{ ...record, failedMs: hlcMs(hlc) }] : [];

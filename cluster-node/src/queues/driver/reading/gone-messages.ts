@@ -4,13 +4,13 @@ import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/qu
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { compareMessages } from '../../../views/postings.ts';
 import { keyOfTopic } from '../../../views/state-records.ts';
 import { walkKey } from '../../../views/topic-state.ts';
 import type { Views } from '../../../views/views.ts';
-import type { Place } from '../../core/records/records.ts';
 
 interface Stored {
   /** Everything that is flushed. */
@@ -27,7 +27,7 @@ const maxNewer = 1_000;
 /**
  * Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is corrupted.
  */
-export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
+export function isGone(stored: Stored, group: string, { origin, seq }: LogPosition, runMs: number): boolean {
   const found = unlessCorrupted(() => stored.views.entry(origin, seq) ?? 'erased');
   if (found === undefined || found === 'erased') return found === 'erased';
   if (repetitionOf(found.entry.headers) === undefined) return false;

@@ -123,7 +123,7 @@ describe('the messages of a group', () => {
       log.flushed,
       (...at) => log.views.entryInSegment(...at)?.entry,
       new RecentMessages(() => false),
-      ({ place }) => reported.add(place.seq),
+      ({ position }) => reported.add(position.seq),
     );
     const { positions } = reader.read(['jobs'], new Map(), 100, ({ seq }) => seq);
     const found = positions.map((position) => reader.find(['jobs'], position));
@@ -159,7 +159,7 @@ describe('the messages of a group', () => {
         const reader = new MessagePositions(copy, entry, new RecentMessages(() => false), () => {});
         let after = new Map();
         for (const seq of seqs) {
-          const { positions, reached } = reader.read(['jobs'], after, 1, (place) => place.seq);
+          const { positions, reached } = reader.read(['jobs'], after, 1, (position) => position.seq);
           assert.equal(positions[0]?.seq, seq);
           assert.equal(reader.find(['jobs'], positions[0])?.seq, seq);
           after = reached;

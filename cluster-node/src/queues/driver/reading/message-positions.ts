@@ -10,17 +10,18 @@ import {
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../../log/archived-record.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { segmentFirstHlc } from '../../../log/segment.ts';
 import { type DataCorruption, orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import { readHeads } from '../../../store/head-record.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
-import { datedSegmentAt } from '../../../store/stored-log.ts';
+import { clockCheckedSegmentAt } from '../../../store/stored-log.ts';
 import { hasHidden, hiddenBetween, isHidden } from '../../../views/duplicates.ts';
-import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../../views/postings.ts';
+import { compareMessages, type OrderPosition, type PostedMessage, walkBackward } from '../../../views/postings.ts';
 import type { EntryReader } from '../../../views/stored-entry.ts';
 import { isSkippedBy } from '../../core/groups/job-filter.ts';
 import type { MessagePosition, MessageReader } from '../../core/message.ts';
-import type { LogRanges, Place } from '../../core/records/records.ts';
+import type { LogRanges } from '../../core/records/records.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-walk.ts';
 
@@ -70,7 +71,7 @@ export class MessagePositions implements MessageReader {
     const recent = this.#readRecent(topics, after, filter);
     if (recent !== undefined) return recent;
     const sizes = new Map(readHeads(this.#reader).map(({ head }) => [head.origin, head.size]));
-    const isUnread = ({ origin, seq }: Place): boolean => seq >= (after.get(origin) ?? 0);
+    const isUnread = ({ origin, seq }: LogPosition): boolean => seq >= (after.get(origin) ?? 0);
     const start = startAfter(this.#reader, after);
     const positions: MessagePosition[] = [];
     if (start === undefined) return { positions, reached: after };
@@ -101,8 +102,8 @@ export class MessagePositions implements MessageReader {
     return new Map(heads.map(({ origin, size }) => [origin, entriesBefore(this.#reader, origin, size, hlc)]));
   }
 
-  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): MessagePosition | undefined {
-    const segment = orCorrupted(() => datedSegmentAt(this.#reader, origin, seq), this.#onCorruption);
+  find(topics: readonly string[], { origin, seq }: LogPosition, filter?: MessageFilter): MessagePosition | undefined {
+    const segment = orCorrupted(() => clockCheckedSegmentAt(this.#reader, origin, seq), this.#onCorruption);
     if (segment === 'damaged') return corruptedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
@@ -112,7 +113,7 @@ export class MessagePositions implements MessageReader {
     return isOfTopics ? this.#positionOf(topics, message, undefined, filter) : undefined;
   }
 
-  hiddenIn(logs: readonly LogRanges[]): Place[] {
+  hiddenIn(logs: readonly LogRanges[]): LogPosition[] {
     return logs.flatMap(({ origin, ranges }) =>
       hiddenBetween(this.#reader, origin, ranges[0]?.[0] ?? 0, ranges.at(-1)?.[1] ?? 0)
         .filter((seq) => ranges.some(([from, end]) => from <= seq && seq < end))
@@ -242,7 +243,7 @@ export class MessagePositions implements MessageReader {
   }
 
   /** Returns the first entry after the previous message of the topics in the same log. */
-  #afterPrevious(topics: readonly string[], { origin, seq, hlc }: TopicPlace): number {
+  #afterPrevious(topics: readonly string[], { origin, seq, hlc }: OrderPosition): number {
     let looked = 0;
     let first = 0;
     for (const topic of topics) {
@@ -256,7 +257,7 @@ export class MessagePositions implements MessageReader {
         const next = entriesBefore(this.#reader, origin, seq, message.hlc + 1n);
         // If the entry at `next` is corrupted, it may be older than that clock value, and may be a message of the
         // topic.
-        const isCertain = unlessCorrupted(() => datedSegmentAt(this.#reader, origin, next)) !== undefined;
+        const isCertain = unlessCorrupted(() => clockCheckedSegmentAt(this.#reader, origin, next)) !== undefined;
         first = Math.max(first, isCertain ? next : seq);
         break;
       }
@@ -265,6 +266,6 @@ export class MessagePositions implements MessageReader {
   }
 }
 
-function corruptedAt({ origin, seq, hlc }: TopicPlace, from: number): MessagePosition {
+function corruptedAt({ origin, seq, hlc }: OrderPosition, from: number): MessagePosition {
   return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isCorrupted: true };
 }

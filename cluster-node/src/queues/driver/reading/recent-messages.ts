@@ -1,11 +1,11 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { CheckedSegment } from '../../../store/log-store.ts';
 import { decodedBytes } from '../../../views/reading/decoded-bytes.ts';
 import { type CompleteEntry, isComplete } from '../../../views/stored-entry.ts';
-import { PlaceMap } from '../../core/collections/place-map.ts';
-import type { Place } from '../../core/records/records.ts';
+import { PositionMap } from '../../core/collections/position-map.ts';
 
 /** The most messages that are kept for one group. Workers that are this far behind gain little from memory. */
 const maxMessages = 1_024;
@@ -26,7 +26,7 @@ interface GroupMessages {
   readonly next: Map<string, number>;
   unread: CompleteEntry[];
   /** All messages that were not delivered yet, whether read or not. */
-  readonly kept: PlaceMap<CompleteEntry>;
+  readonly kept: PositionMap<CompleteEntry>;
 }
 
 /**
@@ -74,7 +74,7 @@ export class RecentMessages {
   follow(topics: readonly string[], reached: Vector, next: Map<string, number>): void {
     this.#forget(topics);
     if (this.#groups.size >= maxGroups) this.clear();
-    const group = { topics, reached, next, unread: [], kept: new PlaceMap<CompleteEntry>() };
+    const group = { topics, reached, next, unread: [], kept: new PositionMap<CompleteEntry>() };
     this.#groups.set(topics, group);
     for (const topic of topics) this.#byTopic.getOrInsert(topic, new Set()).add(group);
   }
@@ -98,11 +98,11 @@ export class RecentMessages {
   }
 
   /** Returns a message that is being delivered, if it is still here and was not erased, and forgets it. */
-  take(topics: readonly string[], place: Place): CompleteEntry | undefined {
+  take(topics: readonly string[], position: LogPosition): CompleteEntry | undefined {
     const group = this.#groups.get(topics);
-    const message = group?.kept.get(place);
+    const message = group?.kept.get(position);
     if (group === undefined || message === undefined) return undefined;
-    group.kept.delete(place);
+    group.kept.delete(position);
     this.#release(message);
     return this.#isErased(message.id) ? undefined : message;
   }

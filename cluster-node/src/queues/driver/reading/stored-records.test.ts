@@ -18,14 +18,14 @@ async function twoLogs() {
 }
 
 test('each record is read once, and other work runs between the pages', async () => {
-  const [events, places] = [[], new Set()];
+  const [events, positions] = [[], new Set()];
   for await (const page of readQueueRecords(await twoLogs(), new AbortController().signal)) {
     events.push(page.length);
     setImmediate(() => events.push('other work'));
-    for (const { origin, seq } of page) places.add(`${origin}/${seq}`);
+    for (const { origin, seq } of page) positions.add(`${origin}/${seq}`);
   }
   assert.deepEqual(events, [500, 'other work', 500, 'other work', 200]);
-  assert.equal(places.size, 1_200);
+  assert.equal(positions.size, 1_200);
 });
 
 test('nothing more is read once the node stops', async () => {

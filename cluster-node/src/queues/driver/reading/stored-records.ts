@@ -3,7 +3,7 @@ import { plansTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.t
 import type { LocalEntry } from '../../../log/archived-record.ts';
 import { nodeTreeHash } from '../../../network/crypto/node-tree-hash.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
-import { type TopicPlace, walkForward } from '../../../views/postings.ts';
+import { type OrderPosition, walkForward } from '../../../views/postings.ts';
 import { SegmentCache } from '../../../views/reading/segment-cache.ts';
 import type { StoredPlan } from '../../core/plans/plan.ts';
 import { planIn } from '../../core/plans/plan-bytes.ts';
@@ -39,18 +39,18 @@ async function* readPages<Item>(
   stop: AbortSignal,
   decode: (entry: LocalEntry) => Item | undefined,
 ): AsyncGenerator<Item[]> {
-  for (let after: TopicPlace | undefined; !stop.aborted; await eventLoopRound()) {
-    const places = walkForward(reader, topic, after).take(pageEntries).toArray();
+  for (let after: OrderPosition | undefined; !stop.aborted; await eventLoopRound()) {
+    const positions = walkForward(reader, topic, after).take(pageEntries).toArray();
     const items: Item[] = [];
     // The cache checks each entry against the tree. A flipped bit could otherwise settle jobs that never ran.
     const segments = new SegmentCache(reader, nodeTreeHash);
-    for (const { origin, firstSeq, seq } of places) {
+    for (const { origin, firstSeq, seq } of positions) {
       const entry = segments.entry(origin, firstSeq, seq)?.entry;
       const item = entry && decode(entry);
       if (item !== undefined) items.push(item);
     }
     yield items;
-    if (places.length < pageEntries) return;
-    after = places.at(-1);
+    if (positions.length < pageEntries) return;
+    after = positions.at(-1);
   }
 }

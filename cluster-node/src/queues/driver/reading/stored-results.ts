@@ -6,14 +6,14 @@ import {
 } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../../log/entry-draft.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { type DataCorruption, orCorrupted, unlessCorrupted } from '../../../store/corruption.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { checkedIdAt, prunedRangeAt } from '../../../store/stored-log.ts';
 import { positionOf } from '../../../views/postings.ts';
-import { resultPlaces } from '../../../views/records/job-results.ts';
+import { resultPositions } from '../../../views/records/job-results.ts';
 import type { Views } from '../../../views/views.ts';
 import type { Ending, JobResult, ResultReader } from '../../core/jobs/job-result.ts';
-import type { Place } from '../../core/records/records.ts';
 import { decodeResult, encodeResult } from '../../core/records/result-bytes.ts';
 
 export interface StoredResultsParts {
@@ -38,16 +38,16 @@ export class StoredResults implements ResultReader {
     return { topic: resultsTopic, key, author, contentType: 'application/octet-stream', headers: {}, body };
   }
 
-  isErased({ origin, seq }: Place): boolean {
+  isErased({ origin, seq }: LogPosition): boolean {
     return unlessCorrupted(() => this.#parts.views.entry(origin, seq) === undefined) === true;
   }
 
-  resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged' {
+  resultsOf(group: string, job: LogPosition, lastEpoch?: number): readonly JobResult[] | 'damaged' {
     const { store, views, onCorruption } = this.#parts;
     if (prunedRangeAt(store, job.origin, job.seq) !== undefined) return [];
     return orCorrupted(() => {
       const results: JobResult[] = [];
-      for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {
+      for (const { origin, firstSeq, seq } of resultPositions(store, this.#idOf(job))) {
         const body = views.internalEntry(origin, firstSeq, seq)?.body;
         const result = body && decodeResult(job, body);
         if (result?.group !== group) continue;
@@ -60,7 +60,7 @@ export class StoredResults implements ResultReader {
   }
 
   /** Searches as many of the dead letters after the job as one page can. */
-  deadLetterOf(group: string, { origin, seq }: Place): Ending | undefined {
+  deadLetterOf(group: string, { origin, seq }: LogPosition): Ending | undefined {
     const { views } = this.#parts;
     const headers = unlessCorrupted(() => {
       const job = views.entry(origin, seq);
@@ -74,7 +74,7 @@ export class StoredResults implements ResultReader {
     return headers && { state: 'dead', attempts: deadAttemptsIn(headers), reason: headers[deadLetterHeaders.reason] };
   }
 
-  #idOf({ origin, seq }: Place): string {
+  #idOf({ origin, seq }: LogPosition): string {
     const { store, views, onCorruption } = this.#parts;
     return unlessCorrupted(() => views.entry(origin, seq), onCorruption)?.id ?? checkedIdAt(store, { origin, seq });
   }

@@ -1,18 +1,18 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { isPrunedRange, type Segment, segmentFirstHlc } from '../../../log/segment.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import { readHeads } from '../../../store/head-record.ts';
 import type { KeyValueReader } from '../../../store/key-value.ts';
 import { postingKey, seqOfKey, seqsFrom } from '../../../store/keys.ts';
-import { datedSegmentAt, decodeStoredSegment, segmentAt, withCheckedClock } from '../../../store/stored-log.ts';
+import { clockCheckedSegmentAt, decodeStoredSegment, segmentAt, withCheckedClock } from '../../../store/stored-log.ts';
 import {
   compareMessages,
+  type OrderPosition,
   type PostedMessage,
   postedRecords,
-  type TopicPlace,
   walkForward,
 } from '../../../views/postings.ts';
-import type { Place } from '../../core/records/records.ts';
 
 /** After this many settled messages in a row, it is faster to look for the next message that is not settled. */
 const maxSettled = 512;
@@ -20,7 +20,7 @@ const maxSettled = 512;
 /**
  * Returns the sequence number of the first entry of a log, at or after a position, that a group may not have settled.
  */
-export type SettledUntil = (place: Place) => number;
+export type SettledUntil = (position: LogPosition) => number;
 
 /**
  * Like `walkTopics`, without the messages that are settled. Skips long ranges of them, such as those after a job that
@@ -30,11 +30,11 @@ export type SettledUntil = (place: Place) => number;
 export function* walkUnsettled(
   reader: KeyValueReader,
   topics: readonly string[],
-  after: TopicPlace,
+  after: OrderPosition,
   settledUntil: SettledUntil,
   next = new Map<string, number>(),
 ): Generator<PostedMessage> {
-  for (let start: TopicPlace | undefined = after; start !== undefined; ) {
+  for (let start: OrderPosition | undefined = after; start !== undefined; ) {
     let settled = 0;
     let last: PostedMessage | undefined;
     for (const message of walkTopics(reader, topics, start)) {
@@ -60,7 +60,7 @@ function nextUnsettled(
   reader: KeyValueReader,
   last: PostedMessage,
   settledUntil: SettledUntil,
-): TopicPlace | undefined {
+): OrderPosition | undefined {
   const heads = readHeads(reader).map(({ head }) => head);
   const settled = heads.map(({ origin, size }): [string, number] => {
     return [origin, settledUntil({ origin, seq: entriesBefore(reader, origin, size, last.hlc) })];
@@ -70,7 +70,11 @@ function nextUnsettled(
 }
 
 /** The messages of all these topics after a position, in topic order. */
-function* walkTopics(reader: KeyValueReader, topics: readonly string[], after: TopicPlace): Generator<PostedMessage> {
+function* walkTopics(
+  reader: KeyValueReader,
+  topics: readonly string[],
+  after: OrderPosition,
+): Generator<PostedMessage> {
   const walks = topics.map((topic) => walkForward(reader, topic, after));
   const heads = walks.map((walk) => walk.next().value ?? undefined);
   for (;;) {
@@ -104,13 +108,13 @@ export function topicAmong(
  * A position before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend
  * within a log.
  */
-export function startAfter(reader: KeyValueReader, covered: Vector): TopicPlace | undefined {
+export function startAfter(reader: KeyValueReader, covered: Vector): OrderPosition | undefined {
   let start: bigint | undefined;
   for (const { head } of readHeads(reader)) {
     const { origin, size } = head;
     const seq = covered.get(origin) ?? 0;
     if (seq >= size) continue;
-    const segment = unlessCorrupted(() => datedSegmentAt(reader, origin, seq));
+    const segment = unlessCorrupted(() => clockCheckedSegmentAt(reader, origin, seq));
     // Without the segment, the search starts earlier than necessary.
     const hlc = segment === undefined ? 0n : segmentFirstHlc(segment) + BigInt(seq - segment.firstSeq);
     if (start === undefined || hlc < start) start = hlc;
@@ -127,7 +131,8 @@ export function entriesBefore(reader: KeyValueReader, origin: string, size: numb
   // difference.
   const count = searchByClock((seq) => readableFrom(reader, origin, seq, checkedIfPrunedRange), size, hlc);
   const around = [count - 1, count].filter((seq) => seq >= 0 && seq < size);
-  if (around.every((seq) => unlessCorrupted(() => datedSegmentAt(reader, origin, seq)) !== undefined)) return count;
+  if (around.every((seq) => unlessCorrupted(() => clockCheckedSegmentAt(reader, origin, seq)) !== undefined))
+    return count;
   return searchByClock((seq) => readableFrom(reader, origin, seq, withCheckedClock), size, hlc);
 }
 

@@ -44,8 +44,8 @@ export class JobControlRequests {
   async cancel(group: string, id: string, isAllowed: JobFilter): Promise<void> {
     const job = await this.#find(group, id, isAllowed);
     if (job === undefined) return;
-    const place = { origin: job.origin, seq: job.seq };
-    const response = await this.#parts.owner.confirmed({ type: 'cancel-job', group, place });
+    const position = { origin: job.origin, seq: job.seq };
+    const response = await this.#parts.owner.confirmed({ type: 'cancel-job', group, position });
     if (response.type !== 'job-cancelled' || response.token === undefined) return;
     for (const one of job.ids) this.#cancellations.add(group, { id: one, fencingToken: fencingToken(response.token) });
   }
@@ -74,8 +74,8 @@ export class JobControlRequests {
   async leaseDeadLetter(group: string, id: string, call: string | undefined): Promise<DeadLetterLease> {
     const letter = await this.#find(group, id, (_, job) => job.topic === group && isDeadLetterTopic(group));
     if (letter === undefined) return {};
-    const place = { origin: letter.origin, seq: letter.seq };
-    const response = await this.#parts.owner.confirmed({ type: 'lease-job', group, place, call });
+    const position = { origin: letter.origin, seq: letter.seq };
+    const response = await this.#parts.owner.confirmed({ type: 'lease-job', group, position, call });
     const [delivery] = response.type === 'leased' ? response.deliveries : [];
     if (delivery === undefined) return {};
     const job = await this.#parts.readJob(group, delivery);

@@ -1,9 +1,9 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { isArchiveFailure } from '../../../archive/archive-failure.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import { DataCorruption, orCorrupted } from '../../../store/corruption.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../../../views/stored-entry.ts';
 import type { Views } from '../../../views/views.ts';
-import type { Place } from '../../core/records/records.ts';
 import type { QueueNode } from '../queue-driver.ts';
 import type { RecentMessages } from '../reading/recent-messages.ts';
 
@@ -31,11 +31,11 @@ export class JobMessages {
   }
 
   /** Returns as many of the messages, counted from the first message, as fit into one response: at least one. */
-  async read(topics: readonly string[], places: readonly Place[]): Promise<readonly Found<CompleteEntry>[]> {
+  async read(topics: readonly string[], positions: readonly LogPosition[]): Promise<readonly Found<CompleteEntry>[]> {
     const found: Found<StoredEntry>[] = [];
     let bytes = 0;
-    for (const place of places) {
-      const one = this.#find(topics, place);
+    for (const position of positions) {
+      const one = this.#find(topics, position);
       if (typeof one === 'object') bytes += bytesOf(one);
       if (bytes > limits.responseBytes && found.length > 0) break;
       found.push(one);
@@ -43,10 +43,10 @@ export class JobMessages {
     return found.every(isHere) ? found : Promise.all(found.map((one) => (isHere(one) ? one : this.#complete(one))));
   }
 
-  #find(topics: readonly string[], place: Place): Found<StoredEntry> {
-    const recent = this.#parts.recent.take(topics, place);
+  #find(topics: readonly string[], position: LogPosition): Found<StoredEntry> {
+    const recent = this.#parts.recent.take(topics, position);
     if (recent !== undefined) return recent;
-    const { origin, seq } = place;
+    const { origin, seq } = position;
     return orCorrupted(
       () => this.#parts.views.entry(origin, seq),
       (corruption) => this.#parts.node.suspect(corruption),

@@ -37,9 +37,9 @@ export function findJob(
   isVisible: JobFilter,
 ): FoundJob | NoJob {
   const { topics, filter } = rules;
-  const place = views.locate(id);
-  if (place === undefined) return 'unknown';
-  const entry = views.entry(place.origin, place.seq)?.entry;
+  const position = views.locate(id);
+  if (position === undefined) return 'unknown';
+  const entry = views.entry(position.origin, position.seq)?.entry;
   if (entry === undefined) {
     return isVisible(rules, { topic: views.topicOfMessage(id), author: undefined }) ? 'erased' : 'unknown';
   }

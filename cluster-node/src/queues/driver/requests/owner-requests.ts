@@ -84,12 +84,12 @@ export class OwnerRequests {
       if (failure !== undefined) throw failure;
       if (why === 'abandoned') return response;
       const error = this.#errorOf(group, why, owner);
-      const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
+      const maxWaitMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
       const isTemporary = error.code === 'UNAVAILABLE' || error.code === 'NO_QUORUM';
       // The next owner may know of leases for this request. An error makes the BFF abandon them.
       const mayHaveLeased = attempt.type === 'lease' && why === 'not-confirmed';
       const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
-      if (!isTemporary || isEnded || clock.monotonicMs() - startedMs >= patienceMs) throw error;
+      if (!isTemporary || isEnded || clock.monotonicMs() - startedMs >= maxWaitMs) throw error;
       const pauseMs = backoffMs({ firstMs: firstRetryMs, maxMs: retryMs }, retry);
       await pause(pauseMs, AbortSignal.any([...signals]), clock);
     }

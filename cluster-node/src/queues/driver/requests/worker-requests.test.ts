@@ -32,7 +32,7 @@ test('in a shared request, no job moves into the place of an erased one, whose w
     queues: node.queues,
     jobChanges: { noteJobs: () => {} },
     isWorthWaiting: () => true,
-    awaitCopiesOf: async () => true,
+    awaitReplicasOf: async () => true,
     request: async (request) => node.request({ ...request, ticket: node.nextTicket() }),
   };
   const erased = node.disk.size('a') + 1;
@@ -76,7 +76,7 @@ test('a job that no majority has copied goes to no worker, and loses no attempt'
     clock: systemClock,
     queues: node.queues,
     isWorthWaiting: () => true,
-    awaitCopiesOf: async () => false,
+    awaitReplicasOf: async () => false,
     request: async (request) => node.request({ ...request, ticket: node.nextTicket() }),
   };
   node.publish({});

@@ -158,7 +158,7 @@ export class WorkerRequests {
       const response = await this.#activity.waitFor(group, principal, this.#owner.request(request, waitMs, signals));
       if (response.type !== 'leased') return { jobs: [] };
       const { deliveries } = response;
-      if (!(await this.#parts.driver.awaitCopiesOf(deliveries))) {
+      if (!(await this.#parts.driver.awaitReplicasOf(deliveries))) {
         this.#release(group, deliveries);
         throw noQuorum(this.#parts.driver);
       }
@@ -214,7 +214,7 @@ export class WorkerRequests {
     const found = ids.map((id) => ({ id, job: findJob(this.#parts, group, rules, id, isVisible) }));
     const jobs = found.flatMap(({ id, job }) => {
       if (typeof job === 'string') return [];
-      for (const place of job.copies ?? [job]) driver.jobChanges.watch(group, place, id);
+      for (const position of job.copies ?? [job]) driver.jobChanges.watch(group, position, id);
       return [job];
     });
     // A caller without a job in the group must not cause it to get an owner. A removed group has no topics, and its

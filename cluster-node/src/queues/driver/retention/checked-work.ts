@@ -1,8 +1,8 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { UnfinishedMessage, UnfinishedWork } from '../../../retention/unfinished-work.ts';
-import type { Place } from '../../core/records/records.ts';
 import type { Survey } from '../voters.ts';
 
 /**
@@ -56,9 +56,9 @@ export class CheckedWork implements UnfinishedWork {
     return this.#parts.work.isKnown;
   }
 
-  isNeeded(topic: string, place: Place): boolean {
-    if (this.#parts.work.isNeeded(topic, place)) return true;
-    const isChecked = this.#isValid(this.#passed) && place.seq < (this.#passed.messages.get(place.origin) ?? 0);
+  isNeeded(topic: string, position: LogPosition): boolean {
+    if (this.#parts.work.isNeeded(topic, position)) return true;
+    const isChecked = this.#isValid(this.#passed) && position.seq < (this.#passed.messages.get(position.origin) ?? 0);
     this.#wasUnsure ||= !isChecked;
     return !isChecked;
   }

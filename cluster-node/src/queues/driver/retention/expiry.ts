@@ -1,8 +1,8 @@
 import { timeoutSignal } from '@grapevine/shared/ports/clock.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { UnfinishedMessage, UnfinishedWork } from '../../../retention/unfinished-work.ts';
 import { unlessCorrupted } from '../../../store/corruption.ts';
 import type { Views } from '../../../views/views.ts';
-import type { Place } from '../../core/records/records.ts';
 import type { QueueDriver } from '../queue-driver.ts';
 
 /** The most messages that become dead letters in one write. */
@@ -35,18 +35,18 @@ export class Expiry implements UnfinishedWork {
     if (!this.isKnown) return false;
     const { queues } = this.#driver;
     const byGroup = Map.groupBy(
-      messages.flatMap(({ topic, ...place }) =>
-        queues.known.groups.needing(topic, place).map((group) => ({ group, place })),
+      messages.flatMap(({ topic, ...position }) =>
+        queues.known.groups.needing(topic, position).map((group) => ({ group, position })),
       ),
       ({ group }) => group,
     );
     const counts = Array.from(byGroup, async ([group, needed]) => {
-      const places = this.#firstOf(
+      const positions = this.#firstOf(
         group,
-        needed.map(({ place }) => place),
+        needed.map(({ position }) => position),
       );
       const response = await this.#driver.request(
-        { type: 'expire', group, places },
+        { type: 'expire', group, positions },
         timeoutSignal(this.#driver.clock, waitMs),
       );
       return response.type === 'expired' ? response.count : 0;
@@ -57,12 +57,12 @@ export class Expiry implements UnfinishedWork {
   /**
    * Returns the messages for one write. Messages that a worker is processing will stay, so their bytes do not count.
    */
-  #firstOf(group: string, places: readonly Place[]): Place[] {
-    const first = places.slice(0, maxMessages);
+  #firstOf(group: string, positions: readonly LogPosition[]): LogPosition[] {
+    const first = positions.slice(0, maxMessages);
     let bytes = 0;
-    const last = first.findIndex((place) => {
-      if (this.#driver.queues.isWorkedOn(group, place)) return false;
-      const entry = unlessCorrupted(() => this.#views.entry(place.origin, place.seq))?.entry;
+    const last = first.findIndex((position) => {
+      if (this.#driver.queues.isWorkedOn(group, position)) return false;
+      const entry = unlessCorrupted(() => this.#views.entry(position.origin, position.seq))?.entry;
       if (entry !== undefined) bytes += entry.body === undefined ? entry.bodyLength : entry.body.length;
       return bytes >= maxBytes;
     });

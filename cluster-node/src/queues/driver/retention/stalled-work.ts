@@ -1,7 +1,7 @@
+import type { LogPosition } from '../../../log/log-position.ts';
 import type { Poll } from '../../../reconciliation/members/poll.ts';
 import { isRightlyErased } from '../../../reconciliation/members/verdicts.ts';
 import type { UnfinishedWork } from '../../../retention/unfinished-work.ts';
-import type { Place } from '../../core/records/records.ts';
 
 /** With more settled jobs than this, at about 150 bytes each, the node forgets them and asks again. */
 const maxSettled = 100_000;
@@ -45,7 +45,7 @@ export function unlessStalled({ told, checked, isStalled, poll }: StalledWorkPar
 }
 
 /** Returns the keys of the jobs that another member has erased. One poll covers about a thousand entries. */
-async function erasedElsewhere(jobs: readonly Place[], ask: StalledWorkParts['poll']): Promise<Set<string>> {
+async function erasedElsewhere(jobs: readonly LogPosition[], ask: StalledWorkParts['poll']): Promise<Set<string>> {
   const erased = new Set<string>();
   for (const [origin, ofLog] of Map.groupBy(jobs, (job) => job.origin)) {
     let poll: Poll | undefined;
@@ -57,6 +57,6 @@ async function erasedElsewhere(jobs: readonly Place[], ask: StalledWorkParts['po
   return erased;
 }
 
-function keyOf({ origin, seq }: Place): string {
+function keyOf({ origin, seq }: LogPosition): string {
   return `${origin}/${seq}`;
 }

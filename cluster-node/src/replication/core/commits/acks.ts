@@ -29,7 +29,7 @@ export interface SettledPublish {
 /** The state of the cluster that decides whether a publish is settled. */
 export interface Cluster {
   /** Returns how many nodes have a message. */
-  holders(place: LogPosition): number;
+  holders(position: LogPosition): number;
   /** Whether this number of nodes is more than half of the cluster. */
   isMajority(nodes: number): boolean;
   settledOrder(): SettledOrder;
@@ -90,7 +90,7 @@ export class AckTracker {
       : undefined;
     this.#waiting = this.#waiting.filter((waiting) => {
       const { publish } = waiting;
-      const heldBy = Math.min(...publish.last.map((place) => cluster.holders(place)));
+      const heldBy = Math.min(...publish.last.map((position) => cluster.holders(position)));
       const acknowledged = heldBy >= publish.acks;
       if (acknowledged) waiting.acknowledgedAtMs ??= nowMs;
       const { acks, keyedHlc = 0n } = publish;

@@ -49,7 +49,7 @@ const roundsPerLostMember = 5;
  * Maximum number of unresponsive members that are contacted again in one round. If more do not respond, this node
  * itself is probably cut off.
  */
-const doubtfulPerRound = 8;
+const unresponsivePerRound = 8;
 /**
  * A node normally pulls only while it writes no segments of peers, but pushed segments can keep the disk busy all the
  * time. After this many milliseconds, the node pulls anyway, and may then receive again the segments that it is
@@ -302,10 +302,10 @@ export class Gossip {
     }
     // When a node is gone permanently or has lost its disk, the rest of its log can only come from other members.
     const isAbandoned = (origin: string): boolean => this.membership.byOrigin(origin) === undefined;
-    const lacksSome = this.knowledge.aheadPeers().some((peer) => {
+    const isMissingSome = this.knowledge.aheadPeers().some((peer) => {
       return this.knowledge.aheadSizes(peer).keys().some(isAbandoned);
     });
-    return lacksSome ? { byAll: 0n, byPrompt: 0n } : order;
+    return isMissingSome ? { byAll: 0n, byPrompt: 0n } : order;
   }
 
   /** Whether this node knows that its own log is complete and that no other process writes to it. */
@@ -388,7 +388,8 @@ export class Gossip {
     // A rest must not delay a suspicion. So the rounds before and after a rest ask every member, and the time of the
     // rest counts towards their timeouts.
     const targets = new Set(isCalm || restedMs > 0 ? reachable : this.#sample(reachable, fanout));
-    for (const doubtful of this.#sample(this.membership.doubtful(), doubtfulPerRound)) targets.add(doubtful);
+    for (const unresponsive of this.#sample(this.membership.unresponsive(), unresponsivePerRound))
+      targets.add(unresponsive);
     for (const peer of targets) {
       this.membership.contacted(peer.origin, nowMs - restedMs);
       if (asksForData && this.#mayPull(nowMs) && !this.#puller.isSlow(peer.origin, nowMs))

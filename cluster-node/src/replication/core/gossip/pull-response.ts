@@ -37,9 +37,9 @@ const maxNews = 24;
  * this node is alive.
  */
 export function respondToPull(request: PullRequest, source: ResponseSource, maxDatagramBytes: number): PullResponse[] {
-  const lacking = lackingOrigins(request, source.flushed);
+  const lacking = missingOrigins(request, source.flushed);
   const { pieces, more } = select(request, lacking, source.log, maxDatagramBytes);
-  const room = roomBeside(source.members, maxDatagramBytes);
+  const room = bytesBeside(source.members, maxDatagramBytes);
   const vector = lacking
     .slice(0, Math.min(maxNews, Math.max(1, Math.floor(room / originSizeBytes))))
     .map(({ origin, mine }) => ({ origin, size: mine }))
@@ -47,7 +47,7 @@ export function respondToPull(request: PullRequest, source: ResponseSource, maxD
   return pack(request.requestId, pieces, more, vector, source.members, maxDatagramBytes);
 }
 
-interface Lacking {
+interface MissingEntries {
   readonly origin: string;
   readonly theirs: number;
   readonly mine: number;
@@ -58,9 +58,9 @@ interface Lacking {
  * a busy log cannot starve the other logs. But logs with a partial segment come before all other logs: the requester
  * can keep only a few partial segments, and would drop each of them before its log's next turn.
  */
-function lackingOrigins(request: PullRequest, flushed: ReadonlyMap<string, number>): Lacking[] {
+function missingOrigins(request: PullRequest, flushed: ReadonlyMap<string, number>): MissingEntries[] {
   const theirs = new Map(request.vector.map(({ origin, size }) => [origin, size]));
-  const lacking: Lacking[] = [];
+  const lacking: MissingEntries[] = [];
   for (const [origin, mine] of flushed) {
     if (origin < request.range.from || origin > request.range.to) continue;
     const size = theirs.get(origin) ?? 0;
@@ -68,13 +68,14 @@ function lackingOrigins(request: PullRequest, flushed: ReadonlyMap<string, numbe
   }
   const start = request.requestId % Math.max(1, lacking.length);
   const inTurn = [...lacking.slice(start), ...lacking.slice(0, start)];
-  const isBegun = ({ origin }: Lacking): boolean => request.partials.some((partial) => partial.origin === origin);
+  const isBegun = ({ origin }: MissingEntries): boolean =>
+    request.partials.some((partial) => partial.origin === origin);
   return [...inTurn.filter(isBegun), ...inTurn.filter((one) => !isBegun(one))];
 }
 
 function select(
   request: PullRequest,
-  lacking: readonly Lacking[],
+  lacking: readonly MissingEntries[],
   log: ResponseSource['log'],
   maxDatagramBytes: number,
 ): { pieces: Piece[]; more: boolean } {
@@ -111,7 +112,7 @@ interface Group {
 }
 
 /** Returns the bytes that these records leave in the first datagram of a response. */
-function roomBeside(members: readonly MemberDigest[], maxDatagramBytes: number): number {
+function bytesBeside(members: readonly MemberDigest[], maxDatagramBytes: number): number {
   const taken = members.reduce((sum, member) => sum + memberBytes(member), pullResponseBytes);
   return maxPayload(maxDatagramBytes) - taken;
 }
@@ -124,7 +125,7 @@ function pack(
   members: readonly MemberDigest[],
   maxDatagramBytes: number,
 ): PullResponse[] {
-  const first: Group = { pieces: [], room: roomBeside(members, maxDatagramBytes) - vector.length * originSizeBytes };
+  const first: Group = { pieces: [], room: bytesBeside(members, maxDatagramBytes) - vector.length * originSizeBytes };
   const groups = [first];
   let last = first;
   for (const piece of pieces) {

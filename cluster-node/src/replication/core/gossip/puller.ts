@@ -268,18 +268,18 @@ export class Puller {
 
   /** Returns whether the segment waits now and did not before. */
   #storeEarly(segment: Segment, sender: string): boolean {
-    const place = `${segment.origin}:${segment.firstSeq}`;
+    const position = `${segment.origin}:${segment.firstSeq}`;
     if (this.#waiting.size >= maxEarlySegments) this.#dropPassed();
     if (this.#waiting.size >= maxEarlySegments) return false;
-    const isNew = !this.#waiting.has(place);
-    this.#waiting.set(place, { segment, sender });
+    const isNew = !this.#waiting.has(position);
+    this.#waiting.set(position, { segment, sender });
     return isNew;
   }
 
   /** Drops waiting segments that this node has received in another way. */
   #dropPassed(): void {
-    for (const [place, { segment }] of this.#waiting) {
-      if (segment.head.size <= this.#tips.size(segment.origin)) this.#waiting.delete(place);
+    for (const [position, { segment }] of this.#waiting) {
+      if (segment.head.size <= this.#tips.size(segment.origin)) this.#waiting.delete(position);
     }
   }
 

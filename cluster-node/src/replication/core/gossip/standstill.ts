@@ -6,7 +6,7 @@ import { majorityOf } from '../members/majority.ts';
 const standstillMs = 5_000;
 
 /** A log of which peers have more than this node. */
-interface Lack {
+interface LaggingLog {
   /** The size of the log on this node. */
   readonly size: number;
   /** When each peer has reported more, by its origin. A report is dropped after `standstillMs`. */
@@ -31,7 +31,7 @@ export interface StandstillPorts {
 export class Standstill {
   readonly #ownOrigin: string;
   readonly #ports: StandstillPorts;
-  readonly #lacks = new Map<string, Lack>();
+  readonly #laggingLogs = new Map<string, LaggingLog>();
   /** The most that any peer has of this node's own log, and since when. Undefined unless this node waits for more. */
   #copied: { readonly size: number; readonly sinceMs: number } | undefined;
 
@@ -45,7 +45,7 @@ export class Standstill {
     for (const { origin, size: theirs } of sizes) {
       const size = this.#ports.size(origin);
       if (theirs <= size || isClosing(origin)) continue;
-      const { reports } = this.#lacks.getOrInsertComputed(origin, () => ({ size, reports: new Map() }));
+      const { reports } = this.#laggingLogs.getOrInsertComputed(origin, () => ({ size, reports: new Map() }));
       reports.getOrInsert(peer, { firstMs: nowMs, lastMs: nowMs }).lastMs = nowMs;
     }
   }
@@ -53,21 +53,21 @@ export class Standstill {
   /** Call this in each round, with the reachable members. Returns whether this node stands still. */
   review(peers: readonly Peer[], nowMs: number): boolean {
     const majority = majorityOf(peers.length + 1);
-    this.#dropEndedLacks(nowMs);
+    this.#dropCaughtUpLogs(nowMs);
     this.#reviewOwnLog(peers, majority, nowMs);
     const isOverdue = (sinceMs: number): boolean => nowMs - sinceMs >= standstillMs;
     if (this.#copied !== undefined && isOverdue(this.#copied.sinceMs)) return true;
-    return this.#lacks.values().some(({ reports }) => {
+    return this.#laggingLogs.values().some(({ reports }) => {
       const ahead = [...reports.values()].filter(({ firstMs }) => isOverdue(firstMs)).length;
       // A node whose disk fails needs no majority to know that the fault is its own.
       return ahead >= majority || (ahead > 0 && this.#ports.hasDiskTrouble());
     });
   }
 
-  #dropEndedLacks(nowMs: number): void {
-    for (const [origin, { size, reports }] of this.#lacks) {
+  #dropCaughtUpLogs(nowMs: number): void {
+    for (const [origin, { size, reports }] of this.#laggingLogs) {
       for (const [peer, { lastMs }] of reports) if (nowMs - lastMs >= standstillMs) reports.delete(peer);
-      if (reports.size === 0 || this.#ports.size(origin) !== size) this.#lacks.delete(origin);
+      if (reports.size === 0 || this.#ports.size(origin) !== size) this.#laggingLogs.delete(origin);
     }
   }
 

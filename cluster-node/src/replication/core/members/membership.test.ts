@@ -40,7 +40,7 @@ describe('membership: suspicion', () => {
     membership.contacted(record(2).origin, 10);
     membership.sweep(50_000);
     assert.equal(stateOf(membership, 2), 'alive');
-    assert.equal(membership.doubtful().length, 1);
+    assert.equal(membership.unresponsive().length, 1);
     membership.contacted(record(2).origin, 50_000);
     membership.sweep(50_001);
     assert.equal(stateOf(membership, 2), 'suspect');
@@ -50,7 +50,7 @@ describe('membership: suspicion', () => {
     const membership = membershipOf(record(1), record(2));
     ask(membership, 2, 0);
     membership.merge([record(2, { heartbeat: 5 })], messenger, 1_500);
-    assert.equal(membership.doubtful().length, 1);
+    assert.equal(membership.unresponsive().length, 1);
     ask(membership, 2, 1_600);
     membership.sweep(3_500);
     assert.equal(stateOf(membership, 2), 'alive');
@@ -212,7 +212,7 @@ describe('membership: leaving', () => {
     membership.merge([record(2, { state: 'dead', heartbeat: 1 })], messenger, 20);
     membership.sweep(50_000);
     assert.equal(stateOf(membership, 2), 'left');
-    assert.deepEqual([membership.reachable(), membership.doubtful()], [[], []]);
+    assert.deepEqual([membership.reachable(), membership.unresponsive()], [[], []]);
     assert.deepEqual(membership.someLost()?.udp, record(2).udp);
   });
 

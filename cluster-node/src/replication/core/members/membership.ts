@@ -188,7 +188,7 @@ export class Membership {
    * Returns live members that have not responded to the last request. They are contacted again until they respond or
    * become suspect.
    */
-  doubtful(): MemberDigest[] {
+  unresponsive(): MemberDigest[] {
     const out: MemberDigest[] = [];
     for (const { digest, unansweredSinceMs } of this.#members.values()) {
       if (unansweredSinceMs !== undefined && digest.state === 'alive') out.push(digest);
@@ -380,7 +380,7 @@ export class Membership {
   }
 
   #add(digest: MemberDigest, nowMs: number, notices: MembershipNotice[]): void {
-    if (this.#members.size >= maxMembers && !this.#makeRoom()) return;
+    if (this.#members.size >= maxMembers && !this.#evictLongestGone()) return;
     const member: TrackedMember = {
       digest,
       unansweredSinceMs: undefined,
@@ -440,7 +440,7 @@ export class Membership {
   }
 
   /** Forgets the member that has been gone for longest. Returns false if there is none. */
-  #makeRoom(): boolean {
+  #evictLongestGone(): boolean {
     const gone = [...this.#members.values()].filter(({ digest }) => isGone(digest));
     const [longest] = gone.sort((a, b) => a.stateSinceMs - b.stateSinceMs);
     if (longest !== undefined) this.#forget(longest);

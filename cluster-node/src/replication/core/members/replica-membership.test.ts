@@ -148,7 +148,7 @@ describe('a member that an operator tells the cluster to forget', () => {
     await lost.publish(draft(2_000));
     network.stopped.add(lost);
     await network.pass(20_000);
-    for (const { replica } of others) assert.deepEqual([...replica.lackingOf(origin)], [[origin, 1]]);
+    for (const { replica } of others) assert.deepEqual([...replica.undeliveredBy(origin)], [[origin, 1]]);
     await others[0]?.step({ type: 'forget', name: 'node-1' });
     await network.pass(1_000);
     for (const other of others) assert.equal(stateOf(other, 'node-1'), undefined);

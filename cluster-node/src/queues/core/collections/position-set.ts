@@ -1,26 +1,27 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import type { LogRanges, Place } from '../records/records.ts';
+import type { LogPosition } from '../../../log/log-position.ts';
+import type { LogRanges } from '../records/records.ts';
 import { RangeSet } from './range-set.ts';
 
 /** Positions in several logs. The set only grows, so the order of additions does not matter. */
-export class PlaceSet {
+export class PositionSet {
   readonly #logs = new Map<string, RangeSet>();
 
   constructor(ranges: readonly LogRanges[] = []) {
     this.add(ranges);
   }
 
-  has({ origin, seq }: Place): boolean {
+  has({ origin, seq }: LogPosition): boolean {
     return this.#logs.get(origin)?.has(seq) === true;
   }
 
   /** Returns the first entry of the log, at or after a position, that the set does not contain. */
-  endAt({ origin, seq }: Place): number {
+  endAt({ origin, seq }: LogPosition): number {
     return this.#logs.get(origin)?.endAt(seq) ?? seq;
   }
 
   /** Returns the first entry of the log, at or after a position, that the set contains; infinite if there is none. */
-  firstAt({ origin, seq }: Place): number {
+  firstAt({ origin, seq }: LogPosition): number {
     return this.#logs.get(origin)?.firstAt(seq) ?? Number.POSITIVE_INFINITY;
   }
 
@@ -41,7 +42,7 @@ export class PlaceSet {
   }
 
   /** The positions that are not in `other`. */
-  without(other: PlaceSet): LogRanges[] {
+  without(other: PositionSet): LogRanges[] {
     return Array.from(this.#logs, ([origin, ranges]) => {
       const others = other.#logs.get(origin) ?? new RangeSet();
       return { origin, ranges: ranges.ranges().flatMap((range) => others.gapsIn(range)) };

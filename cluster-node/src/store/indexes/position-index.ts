@@ -2,7 +2,7 @@ import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { InverseIndex } from './inverse-index.ts';
 import { Memtable } from './memtable.ts';
-import { placeOf, prefixBytes, type StoredPlace } from './place-record.ts';
+import { type IndexedPosition, positionInRecord, prefixBytes } from './position-record.ts';
 import { isManifestReadable, isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { RunFilters } from './run-filters.ts';
 import { findInRuns } from './run-search.ts';
@@ -13,7 +13,7 @@ import { addRun, mergeRuns } from './sorted-runs.ts';
  * in sorted runs. Results are only candidates: different hashes may begin alike, and a record may belong to a commit
  * that is not flushed yet.
  */
-export class PlaceIndex {
+export class PositionIndex {
   readonly #index: number;
   readonly #capacity: number;
   readonly #filters: RunFilters | undefined;
@@ -34,8 +34,8 @@ export class PlaceIndex {
     this.#recent = new Memtable(capacity);
   }
 
-  add(hash: Uint8Array, place: StoredPlace): void {
-    this.#recent.add(hash, place);
+  add(hash: Uint8Array, position: IndexedPosition): void {
+    this.#recent.add(hash, position);
   }
 
   /** Prepares for a search for every message. The runs must not change afterwards. */
@@ -44,14 +44,15 @@ export class PlaceIndex {
   }
 
   /** `expected` affects only the speed: after `invert`, it usually saves the search of the runs. */
-  find(reader: KeyValueReader, hash: Uint8Array, expected?: StoredPlace): StoredPlace[] {
+  find(reader: KeyValueReader, hash: Uint8Array, expected?: IndexedPosition): IndexedPosition[] {
     const prefix = hash.subarray(0, prefixBytes);
     const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
     const recent = memtables.flatMap((memtable) => memtable.find(prefix));
-    if (expected !== undefined && this.#inverse?.hasOnly(prefix, expected)) return [...recent.map(placeOf), expected];
+    if (expected !== undefined && this.#inverse?.hasOnly(prefix, expected))
+      return [...recent.map(positionInRecord), expected];
     // The filters know only flushed runs, but the records of later runs are still in memory.
-    if (this.#filters?.excludesAll(prefix) === true) return recent.map(placeOf);
-    return [...recent, ...findInRuns(reader, this.#index, prefix, this.#filters)].map(placeOf);
+    if (this.#filters?.excludesAll(prefix) === true) return recent.map(positionInRecord);
+    return [...recent, ...findInRuns(reader, this.#index, prefix, this.#filters)].map(positionInRecord);
   }
 
   /** Writes the records in memory to a run, and merges runs to keep up. The number `flush` must ascend. */

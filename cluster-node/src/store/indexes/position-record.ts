@@ -4,7 +4,7 @@
  */
 import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 
-export interface StoredPlace {
+export interface IndexedPosition {
   /** Number of the origin on this node, see the table `origins`. */
   readonly ordinal: number;
   readonly seq: number;
@@ -14,7 +14,7 @@ export const prefixBytes = 8;
 export const recordBytes = 16;
 
 /** Writes a record at `at`. Works byte by byte for speed, because this runs for every message. */
-export function writeRecord(target: Uint8Array, at: number, hash: Uint8Array, { ordinal, seq }: StoredPlace): void {
+export function writeRecord(target: Uint8Array, at: number, hash: Uint8Array, { ordinal, seq }: IndexedPosition): void {
   for (let i = 0; i < prefixBytes; i++) target[at + i] = hash[i] ?? 0;
   target[at + 8] = ordinal >>> 8;
   target[at + 9] = ordinal;
@@ -44,7 +44,7 @@ export function roughOrderOf(records: Uint8Array, at: number): number {
   return ((records[at] ?? 0) << 16) | ((records[at + 1] ?? 0) << 8) | (records[at + 2] ?? 0);
 }
 
-export function placeOf(record: Uint8Array): StoredPlace {
+export function positionInRecord(record: Uint8Array): IndexedPosition {
   const reader = new ByteReader(record.subarray(prefixBytes, recordBytes));
   return { ordinal: reader.u16(), seq: reader.u48() };
 }

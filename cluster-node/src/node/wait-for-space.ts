@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 const retryMs = 1_000;
 
 /** Repeats a step of the start while it throws `DISK_FULL`, however long that takes: a restart would free no space. */
-export async function waitForRoom<Result>(
+export async function waitForSpace<Result>(
   step: () => Promise<Result>,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<Result> {
