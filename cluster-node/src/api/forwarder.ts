@@ -30,7 +30,7 @@ const checkMs = 200;
 interface Refused {
   readonly operation: Operation;
   readonly request: IncomingMessage;
-  /** The JSON of its body, if it has one. */
+  /** The JSON of the request's body, if the request has a body. */
   readonly json: unknown;
   readonly response: ServerResponse;
 }

@@ -15,7 +15,10 @@ import { checkBucket } from './s3-check.ts';
 
 /** Objects that are copied at the same time. Each may take several times 16 MiB of memory. */
 const maxCopies = 8;
-/** Attempts for one object, which nodes may change while it is copied, and the time between them in milliseconds. */
+/**
+ * The most attempts to copy one object, which nodes may change during the copy, and the time between two attempts in
+ * milliseconds.
+ */
 const maxAttempts = 4;
 const retryMs = 500;
 /** Problems after which the move ends, so that an outage does not cost the time of all attempts for every object. */

@@ -40,7 +40,8 @@ export class LogSizes {
   }
 
   /**
-   * The vector with one entry for all closed logs. It changes with the logs, so copy it before you wait for anything.
+   * The vector with one entry for all closed logs. The result changes with the logs, so copy the vector before you wait
+   * for anything.
    */
   summary(): Vector {
     const { newest, closed } = this.#closedLogs;

@@ -52,7 +52,7 @@ export function removalOf(
     const entry = entryIn(segment, seq);
     if (own?.kind !== 'entry' || other?.kind !== 'entry' || entry?.body === undefined) continue;
     const leafHash = tree.node(0, seq);
-    // Both copies must match the tree. If their bytes are equal, it is enough to hash one.
+    // Both copies must match the tree. If their bytes are equal, it is enough to hash one copy.
     if (Buffer.compare(own.bytes, other.bytes) !== 0 || !equalBytes(hash.leaf(other.bytes), leafHash)) continue;
     records[seq - firstSeq] = withoutBody(own.bytes, entry, leafHash);
   }

@@ -17,7 +17,10 @@ export class DueEntries {
     this.#slice = slice;
   }
 
-  /** Adds an entry and returns its size in bytes. Returns undefined without adding it if its segment cannot be read. */
+  /**
+   * Adds an entry and returns its size in bytes. If the entry's segment cannot be read, adds nothing and returns
+   * undefined.
+   */
   add({ origin, firstSeq, seq }: PostedMessage): number | undefined {
     const due = this.#of(origin, firstSeq);
     if (due === undefined) return undefined;

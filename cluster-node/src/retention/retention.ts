@@ -135,7 +135,7 @@ export class Retention implements Task {
   #eraseIn(batch: Batch, indexes: Indexes, nowMs: number) {
     const { rules, hash, work } = this.#parts;
     resumeProgress(batch, rules.digest(), nowMs);
-    // Each kind of work has its own slice, so that a backlog of one kind does not delay the others.
+    // Each kind of work has its own slice, so that a backlog of one kind does not delay the other kinds.
     const byAge = new Slice(batch, indexes, hash, work, nowMs);
     const postponed = new Slice(batch, indexes, hash, work, nowMs);
     const bySize = new Slice(batch, indexes, hash, work, nowMs);

@@ -80,7 +80,10 @@ export function sharedNameAt(reader: KeyValueReader, origin: string, seq: number
     : blockName(reader, origin, blockStart(segment.firstSeq));
 }
 
-/** The name that entry `seq` would give its own object. Undefined if it shares its segment. Throws `DataCorruption`. */
+/**
+ * The name that entry `seq` would give its own object. Undefined if the entry shares its segment with other entries.
+ * Throws `DataCorruption`.
+ */
 export function largeNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
   return segment?.records.length === 1 ? largeName(segment) : undefined;

@@ -63,8 +63,8 @@ export interface LogStore {
   /** All flushed data, for checks. */
   readonly flushed: KeyValueReader;
   /**
-   * Sets the function that returns the bytes of an archived segment as its origin signed it, or undefined if it does
-   * not have them now.
+   * Sets the function that returns the bytes of an archived segment as its origin signed it, or undefined if those
+   * bytes are not available now.
    */
   restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void;
   /** Call it when a repair has added a missing id to the index, because an erasure may have missed that message. */

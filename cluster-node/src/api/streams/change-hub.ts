@@ -22,8 +22,8 @@ const maxUnsentBytes = 1024 * 1024;
 type ChangingViews = Pick<Views, 'onTopics' | 'vector' | 'reportedVector'>;
 
 /**
- * Reports changed topics to connected followers. Their cached data about other topics remains valid while they are
- * connected.
+ * Reports changed topics to connected followers. A follower's cached data about other topics remains valid while the
+ * follower is connected.
  */
 export class ChangeHub {
   readonly #views: ChangingViews;

@@ -160,7 +160,8 @@ export class Archiver {
   get backlogMs(): { readonly storing: number; readonly erasing: number } {
     const { store, ownOrigin, clock } = this.#parts;
     const end = readUploaded(store.flushed, ownOrigin) + blockEntries;
-    // If the block's last segment is corrupted, the block waits for its repair. Its first segment then tells its age.
+    // If the block's last segment is corrupted, the block waits for the repair. The block's first segment then gives
+    // the block's age.
     const last = unlessCorrupted(() => ({ segment: segmentAt(store.flushed, ownOrigin, end - 1) })) ?? {
       segment: unlessCorrupted(() => segmentAt(store.flushed, ownOrigin, end - blockEntries)),
     };

@@ -51,7 +51,9 @@ export interface ObjectEraserParts {
   readonly expiryPauseMs?: number | undefined;
 }
 
-/** A walk over the notes of one kind, in several turns. It skips notes that fail; the next pass tries them again. */
+/**
+ * A walk over the notes of one kind, in several turns. A pass skips notes that fail; the next pass tries them again.
+ */
 interface Pass {
   readonly pauseMs: number;
   dueMs: number;

@@ -4,8 +4,8 @@ import type { Address } from '../wire/messages.ts';
 export type DatagramListener = (bytes: Uint8Array, from: Address) => void;
 
 /**
- * Sends and receives datagrams at one address. Like UDP, it may silently lose, duplicate or reorder them. It does not
- * alter or truncate them, and `from` is their real source.
+ * Sends and receives datagrams at one address. Like UDP, a transport may silently lose, duplicate or reorder datagrams.
+ * It does not alter or truncate them, and `from` is their real source.
  */
 export interface Transport {
   /** The address at which other nodes reach this transport. */

@@ -110,7 +110,7 @@ export interface Message {
   readonly position: MessagePosition;
   readonly lane: Lane;
   state: MessageState;
-  /** Wall-clock time before which it is not delivered. It identifies one run of a repeated message. */
+  /** Wall-clock time before which the message is not delivered. This time identifies one run of a repeated message. */
   runMs: number;
   /** Failed attempts so far. */
   failures: number;

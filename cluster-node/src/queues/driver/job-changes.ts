@@ -40,8 +40,8 @@ class GroupChanges {
   }
 
   /**
-   * Reports the watched jobs in these ranges as changed, and stops watching them. Their readers then read them, and so
-   * watch them again.
+   * Reports the watched jobs in these ranges as changed, and stops watching them. The readers then read these jobs, and
+   * so watch the jobs again.
    */
   note({ origin, ranges }: LogRanges): void {
     const log = this.#watched.get(origin);

@@ -51,7 +51,7 @@ export interface StaleMessage {
   readonly seqs: readonly number[];
 }
 
-/** Records in these topics lose their meaning with time, and an operator could do nothing with them. */
+/** Records in these topics become obsolete with time, and an operator could do nothing with them. */
 const passingTopics = new Set([queuesTopic, newQueuesTopic, plansTopic, resultsTopic, erasuresTopic]);
 
 /**

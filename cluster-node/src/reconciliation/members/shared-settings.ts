@@ -63,8 +63,8 @@ export class SharedSettings {
   }
 
   /**
-   * Whether this node has the retention rules of the majority. Until it has found a majority, it assumes so unless a
-   * member has shown other rules.
+   * Whether this node has the retention rules of the majority. Until it has found a majority, this node assumes that it
+   * has those rules, unless a member has shown other rules.
    */
   get hasSharedRules(): boolean {
     return this.#shared === undefined ? !this.#hasSeenOtherRules : this.#shared === this.#retention;

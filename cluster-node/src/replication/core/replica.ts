@@ -33,7 +33,9 @@ export interface ReplicaOptions extends GossipOptions {
   readonly smallestRetentionMs: number;
   /** Time in milliseconds after which this node prunes erased entries. Absent if it never does. */
   readonly pruneAfterMs?: number | undefined;
-  /** Whether this node must keep its origin. It then writes to its log even if that log ends far in the future. */
+  /**
+   * Whether this node must keep its origin. The node then writes to its log even if that log ends far in the future.
+   */
   readonly keepsOrigin?: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** The record in which release 0.2.0 kept a commit until it had signed it. `unsigned-commit.ts` converts it. */
+/**
+ * The record in which release 0.2.0 kept a commit until the commit was signed. `unsigned-commit.ts` converts this
+ * record.
+ */
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { unsignedEntries } from '../../log/segment.ts';
 import { readStored } from '../corruption.ts';

@@ -19,8 +19,8 @@ const maxMissesOfPattern = 256;
 const maxTopics = 1_024;
 
 /**
- * Decides which segments one read of the logs visits, and when it has done enough. The read goes from one segment to
- * the next while they have something for it, and otherwise skips ahead by the topic index.
+ * Decides which segments one read of the logs visits, and when the read has done enough. The read goes from one segment
+ * to the next while the segments have messages for the reader, and otherwise skips ahead by the topic index.
  */
 export class LogSearch {
   readonly #reader: KeyValueReader;

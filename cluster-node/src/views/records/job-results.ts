@@ -1,6 +1,6 @@
 /**
- * The results of jobs are entries of an internal topic. Their key is the id of their job, so the view of keys finds
- * them.
+ * The results of jobs are entries of an internal topic. A result's key is the id of its job, so the view of keys finds
+ * the results.
  */
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';

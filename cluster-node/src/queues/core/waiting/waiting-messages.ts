@@ -161,8 +161,8 @@ export class WaitingMessages {
   }
 
   /**
-   * Gives a message that is not in memory its failures, without scheduling it. Returns false if a worker still has it
-   * from an earlier owner.
+   * Applies the recorded failures to a message that is not in memory, without scheduling the message. Returns false if
+   * a worker still has the message from an earlier owner.
    */
   #prepare(message: Message, now: Now): boolean {
     const { state, inherited } = this.#ports;

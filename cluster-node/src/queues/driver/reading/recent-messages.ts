@@ -92,7 +92,8 @@ export class RecentMessages {
     const messages = group.unread;
     if (messages.some(({ id }) => this.#isErased(id))) return undefined;
     group.unread = [];
-    // A message comes twice if a read found it on disk before its commit was reported. The core recognises it.
+    // A message comes twice if a read found it on disk before its commit was reported. The core recognises the
+    // repetition.
     group.reached = new Map([...after, ...this.#grown]);
     return { messages, reached: group.reached, next: group.next };
   }

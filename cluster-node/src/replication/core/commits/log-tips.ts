@@ -72,7 +72,10 @@ export class LogTips {
     return this.#overtaken;
   }
 
-  /** Verifies a segment that the node with the origin `sender` sent, and adds it if it continues its log. */
+  /**
+   * Verifies a segment that the node with the origin `sender` sent, and adds the segment if it continues the log of its
+   * origin.
+   */
   extend(segment: Segment, sender: string): Extension {
     const size = this.size(segment.origin);
     if (segment.head.size <= size) return { kind: 'known' };

@@ -39,8 +39,8 @@ export interface Publish extends Omit<PublishOrder, 'timeoutMs'> {
 }
 
 /**
- * A publish whose drafts have received their positions. It no longer contains the drafts, because it may wait long for
- * other nodes. It is complete once `seq` + 1 of the last placement has been flushed.
+ * A publish whose drafts have received their positions. The drafts are dropped, because the publish may wait long for
+ * other nodes. The publish is complete once `seq` + 1 of the last placement has been flushed.
  */
 export interface PlacedPublish extends Omit<Publish, 'drafts' | 'window'> {
   readonly placements: readonly Placement[];

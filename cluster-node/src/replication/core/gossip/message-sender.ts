@@ -96,8 +96,8 @@ export class MessageSender {
   }
 
   /**
-   * Pulls one log, or asks for news of it. The request covers no other log, so the response always says whether the
-   * peer has more.
+   * Pulls one log, or asks for news of that log. The request covers no other log, so the response always says whether
+   * the peer has more.
    */
   requestLog(to: Recipient, parameters: PullParameters, origin: string): void {
     const { flushed } = this.#ports;
