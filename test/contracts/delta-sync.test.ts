@@ -77,7 +77,7 @@ test('a reader sees each message once and each origin in order, for any order of
       for (const reader of readers) {
         while (last !== undefined && reader.read(last, 1 + random.below(20)));
         const expected = all.filter((entry) => reader.wants(entry));
-        assert.deepEqual(reader.seen.map(toOrderPosition).sort(), expected.map(toOrderPosition).sort());
+        assert.deepEqual(reader.seen.map(placeOf).sort(), expected.map(placeOf).sort());
         for (const ofOrigin of Map.groupBy(reader.seen, ({ origin }) => origin).values()) {
           const seqs = ofOrigin.map(({ seq }) => seq);
           assert.deepEqual(
@@ -91,6 +91,6 @@ test('a reader sees each message once and each origin in order, for any order of
   );
 });
 
-function toOrderPosition({ origin, seq }: Entry): string {
+function placeOf({ origin, seq }: Entry): string {
   return `${origin}/${seq}`;
 }

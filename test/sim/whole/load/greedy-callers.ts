@@ -28,7 +28,7 @@ export const greedyCalls = {
     const topic = world.pick(greedyTopics);
     return bff.publish(greedy, { messages: [{ ...draftOf(number, 4_000), topic }] }, topic);
   },
-  waitsForReplicas: (bff, number, { random }) => {
+  waitsForCopies: (bff, number, { random }) => {
     const concern = { acks: 1 + random.below(limits.acks), timeoutMs: limits.waitMs - random.below(3) };
     return bff.publish(greedy, { messages: [draftOf(number, 10)], ...concern });
   },
