@@ -51,7 +51,7 @@ const figures: readonly (readonly [Figure, (curve: Curve) => number])[] = [
   [atMost('latency 10 s later', '× as long', 2), ({ beforeMs, afterMs }) => afterMs / beforeMs],
 ];
 
-/** Offers the default cluster more than it can serve. docs/gateway/rate-limits.md describes the method. */
+/** Offers the default cluster more than it can serve. docs/reference/gateway.md describes the method. */
 export const overload = overloadWith({});
 
 function overloadWith(given: Readonly<Record<string, number>>): Benchmark {
