@@ -34,9 +34,17 @@ test('the page is self-contained and shows all results, including missed targets
 
 test('the document has a row for each rival, with the command that repeats the measurement', async () => {
   const document = resultsDocument(await reports(), machine, at);
-  const row =
-    '| leaves & nodes (lower is better) | 10 ms (10–10) | rival: 25 ms | 2.50× | must 3×, aim 5×: missed | `npm run bench -- tree` |';
+  const row = '| leaves & nodes (lower is better) | 10 ms (10–10) | rival: 25 ms | 2.50× | `npm run bench -- tree` |';
   assert.ok(document.split('\n').includes(row), document);
+});
+
+test('the document leaves out comparisons with earlier releases', async () => {
+  const [tree] = await reports();
+  const [ours, rival] = tree.contenders;
+  const release = { ...rival, name: 'release 0.7.0' };
+  const documentOf = (...contenders) => resultsDocument([{ ...tree, contenders }], machine, at);
+  assert.equal(documentOf(ours, release, rival), documentOf(ours, rival));
+  assert.equal(documentOf(ours, release), resultsDocument([], machine, at));
 });
 
 test('new rows of one benchmark replace its old ones, and leave those of others', async () => {

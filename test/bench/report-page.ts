@@ -39,7 +39,10 @@ ${rows.join('\n')}
 </table>`;
 }
 
-/** Returns the content of `test/bench/results.md`: one row for each comparison, without details. */
+/**
+ * Returns the content of `test/bench/results.md`: one row per comparison with another product. Users read this
+ * document, so it leaves out what only developers need: details, goals and comparisons with earlier releases.
+ */
 export function resultsDocument(reports: readonly Report[], machine: Machine, at: string): string {
   return `# Results of the benchmarks
 
@@ -47,8 +50,8 @@ Measured by \`npm run bench -- --docs\` on ${at.slice(0, 10)}: ${describeMachine
 brackets; the other products ran in the same minutes. Most benchmarks measure one part of Grapevine;
 [Performance](../../docs/reference/performance.md) has the figures for whole requests. Only the ratios carry over to other machines. With a ratio above 1, Grapevine is better by this factor.
 
-| what | Grapevine | compared with | ratio | goal | command |
-| --- | ---: | ---: | ---: | --- | --- |
+| what | Grapevine | compared with | ratio | command |
+| --- | ---: | ---: | ---: | --- |
 ${reports.flatMap(rowsOf).join('\n')}
 `;
 }
@@ -85,14 +88,16 @@ function commandOf({ name, isQuick }: Pick<Report, 'name' | 'isQuick'>): string 
 
 function rowsOf(report: Report): string[] {
   const { title, unit, better, isDetail, contenders } = report;
-  const [ours, ...rivals] = contenders;
-  if (ours === undefined || isDetail) return [];
+  const [ours, ...others] = contenders;
+  const rivals = others.filter(({ name }) => !name.startsWith('release '));
+  const hasOnlyReleases = others.length > 0 && rivals.length === 0;
+  if (ours === undefined || isDetail || hasOnlyReleases) return [];
   const own = `${formatted(ours.median)} ${unit} (${formatted(ours.lowest)}–${formatted(ours.highest)})`;
   const what = `${title} (${better} is better)`;
   return (rivals.length === 0 ? [undefined] : rivals).map((rival) =>
     rival === undefined
-      ? `| ${what} | ${own} | | | ${goal(ours, ` ${unit}`)} | ${commandOf(report)} |`
-      : `| ${what} | ${own} | ${rival.name}: ${formatted(rival.median)} ${unit} | ${times(rival.ratio)} | ${goal(rival, '×') || goal(ours, ` ${unit}`)} | ${commandOf(report)} |`,
+      ? `| ${what} | ${own} | | | ${commandOf(report)} |`
+      : `| ${what} | ${own} | ${rival.name}: ${formatted(rival.median)} ${unit} | ${times(rival.ratio)} | ${commandOf(report)} |`,
   );
 }
 
