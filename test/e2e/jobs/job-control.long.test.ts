@@ -172,7 +172,11 @@ test('single dead letters are repeated or discarded, each once, and the others s
 });
 
 test('the recipes of the guide print what it shows, with the scopes that it names', async () => {
-  const recipes = recipesIn('docs/how-to/job-recipes.md#recipes-for-jobs');
+  const recipes = [
+    'docs/how-to/job-recipes.md#request-and-reply',
+    'docs/how-to/job-recipes.md#commands-for-one-entity-in-order',
+    'docs/how-to/job-recipes.md#two-steps-with-a-compensation',
+  ].flatMap((section) => recipesIn(section));
   assert.equal(recipes.length, 3);
   for (const recipe of recipes) assert.equal(await runRecipe(cluster, recipe.code), recipe.output);
 });

@@ -24,7 +24,7 @@ import { masked, snippetsOf } from '../../start/readme/snippets.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const page = manualText('docs/how-to/custom-bff.md#your-own-bff');
+const page = manualText('docs/how-to/custom-bff.md#call-grapevine-as-the-caller');
 const example = (name) => readFile(join(root, 'docs/examples/own-bff', name), 'utf8');
 const scopeFor = (room) => `messages:read:rooms/${room} messages:post:rooms/${room}`;
 /** What each program has printed. */

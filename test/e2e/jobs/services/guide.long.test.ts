@@ -165,7 +165,7 @@ test('the settings and the scheduled jobs of the guide to work queues need only 
   const guide = manualText(
     'docs/jobs/queues.md#groups',
     'docs/jobs/scheduling.md#order-and-limits',
-    'docs/jobs/scheduling.md#scheduling',
+    'docs/jobs/scheduling.md#when-a-job-runs',
   );
   const scopes = {
     accounts: 'queues:work:accounts messages:read:accounts messages:write:accounts',

@@ -20,7 +20,7 @@ import { startCluster, stopCluster } from '../../cluster.ts';
 
 test('the receiver gets the order of an end user, with the same id if it is sent twice', async () => {
   await using resources = new AsyncDisposableStack();
-  const yaml = codeBlock('docs/how-to/webhooks.md#sending-webhooks', 'yaml', 'endpoints:');
+  const yaml = codeBlock('docs/how-to/webhooks.md#adding-an-endpoint', 'yaml', 'endpoints:');
   const code = codeBlock('docs/how-to/webhooks.md', 'js', 'createServer');
   const port = await lastingPort();
   const save = 'const save = (id, order) => console.log(id, order.crates);';

@@ -100,7 +100,7 @@ async function followByLibrary(client: Grapevine, topic: string, last: number, s
 
 export const hooks: Client = async ({ url, getToken }) => {
   // Node has no IndexedDB for the outbox.
-  const setUp = blockWith('react', 'connect(').replace('grapevine.outbox()', 'undefined');
+  const setUp = blockWith('react', 'grapevine.outbox()').replace('grapevine.outbox()', 'undefined');
   const { grapevine } = await runBlocks<Declared>([setUp], { GATEWAY: url, TOKEN: getToken });
   const follow: Follow = (topic, pageSize, show, onError) => {
     const hook = mount({ client: grapevine }, function useList() {

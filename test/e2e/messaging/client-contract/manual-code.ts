@@ -17,7 +17,7 @@ const importLines = /^import .*\n/gm;
 
 const guides = {
   tokens: 'docs/messaging/client.md#give-a-client-its-token',
-  react: 'docs/messaging/react.md#react',
+  react: 'docs/messaging/react.md',
   apollo: 'docs/how-to/apollo-and-urql.md#apollo-client',
   urql: 'docs/how-to/apollo-and-urql.md#urql',
 };

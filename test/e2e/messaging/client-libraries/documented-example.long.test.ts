@@ -18,7 +18,7 @@ after(() => resources.disposeAsync());
 let cluster: Cluster;
 const sections = [
   'docs/messaging/client.md#connect-a-client',
-  'docs/messaging/publish-and-read.md#publish-and-read-messages',
+  'docs/messaging/publish-and-read.md#messages-and-their-history',
   'docs/messaging/graphql.md#graphql-subscriptions',
 ];
 const examples = sections.flatMap((section) => codeBlocks(section, 'js'));
