@@ -29,7 +29,15 @@ import { balancedUrl, connectTo } from './load-balancer.ts';
 import type { Title } from './manual.ts';
 import { deadlineMs, Site } from './site.ts';
 import { SteadyClient } from './steady-client.ts';
-import { addWebhooks, changeCredentials, changeNodes, changeRule, replaceDeadHost, restoreBackup } from './steps.ts';
+import {
+  addWebhooks,
+  changeCredentials,
+  changeNodes,
+  changeRule,
+  replaceDeadHost,
+  resetNode,
+  restoreBackup,
+} from './steps.ts';
 import { timed } from './timed.ts';
 
 const { values } = parseArgs({
@@ -102,6 +110,8 @@ function phasesOf(site: Site, application: Application): Readonly<Record<string,
     // Before the rule, which a new host would lack.
     nodes: planned(changeNodes),
     rule: planned(changeRule),
+    // Before the replacement, after which the third host and its node have different names.
+    reset: planned(resetNode),
     replace: planned(replaceDeadHost),
     restart: planned(() => unnoticed(site, 'Restart', gateways)),
     'upgrade-abandoned': planned(async () => {

@@ -23,6 +23,7 @@ const titles = {
     'Change the number of nodes',
   ],
   'docs/operations/backups.md#on-several-machines': ['On several machines'],
+  'docs/operations/recover-a-node.md#reset-a-node': ['Reset a node'],
   'docs/how-to/webhooks.md#start-them-with-serve': ['Start them with `serve`'],
 } as const;
 export type Title = (typeof titles)[keyof typeof titles][number];

@@ -107,3 +107,8 @@ export async function restoreBackup(site: Site, meanwhile: () => Promise<void>):
   await meanwhile();
   await site.follow('On several machines', {}, 1);
 }
+
+export async function resetNode(site: Site): Promise<void> {
+  assert.match(await site.follow('Reset a node'), /other nodes have all messages that it reported/);
+  await site.follow('Reset a node', {}, 1);
+}
