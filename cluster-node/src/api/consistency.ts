@@ -11,7 +11,10 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 
-/** How often a read that is held back checks again, in milliseconds. A comparison takes a second or more. */
+/**
+ * Time in milliseconds between two checks whether a held-back read may proceed. The read waits until this node has
+ * compared its messages with the other members' messages, which takes a second or more.
+ */
 const recheckMs = 100;
 
 export interface Consistency {
@@ -53,8 +56,9 @@ function notYet(service: ClusterNode, waitMs: number): GrapevineError {
 }
 
 /**
- * Waits until this node has what the reader of a state has received from another node. Otherwise this node could
- * mistake an older message for the newest of its key, and the reader would keep the older message.
+ * Waits up to `stateWaitMs` until this node has the entries that `since` covers. A client that reads the newest message
+ * of each key may have received these entries from another node. Without them, this node could mistake an older message
+ * for the newest of its key, and the client would keep the older message.
  */
 export async function awaitPosition(service: ClusterNode, since: Vector): Promise<void> {
   await service.waitFor(since, stateWaitMs);

@@ -96,7 +96,8 @@ export function routeOperations(
   const serve = (name: OperationName, handle: AnyHandler): RequestHandler => {
     const operation: Operation = operations[name];
     const scopes = scopesOf(name);
-    // A call to an owner is never reported as waiting: it waits for earlier decisions, which are this node's own work.
+    // A request that needs a majority of the voters never gets `102 Processing` from `reportWaiting`. Such a request
+    // waits for this node's earlier decisions as an owner, so it still counts as work of this node.
     const isReported = bottleneckOf(name) !== 'majority';
     const writer = bottleneckOf(name) === 'disk' ? service : undefined;
     return async (request, response) => {
@@ -132,7 +133,7 @@ export function routeOperations(
   const resources = new Map<string, { [Method in Operation['method']]?: RequestHandler }>();
   for (const name of Object.keys(operations) as OperationName[]) {
     const { path, method } = operations[name];
-    // The schemas of the same operation produce what its handler takes.
+    // The cast is safe: the handler's input is decoded with the schemas of the same operation.
     const handle = handlers[name] as AnyHandler | undefined;
     if (handle !== undefined) resources.getOrInsert(path, {})[method] = serve(name, handle);
   }

@@ -11,7 +11,10 @@ import { type Clock, repeat, type Timer } from '@grapevine/shared/ports/clock.ts
 import { traceparentHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 import type { ClusterNode } from '../node/cluster-node.ts';
 
-/** Without `forwardHeader`, so that a request takes one hop at most. The owner checks the caller's identity itself. */
+/**
+ * The request headers that are passed on to the owner. `forwardHeader` is left out, so that a request takes one hop at
+ * most. The owner checks the caller's identity itself.
+ */
 const requestHeaders = [
   identityHeader,
   'content-type',
@@ -21,12 +24,18 @@ const requestHeaders = [
   leaseCallHeader,
 ];
 const responseHeaders = ['content-type', 'content-length', 'retry-after'];
-/** Requests in progress, each with a connection of its own: a quarter of the waiting workers that one BFF can have. */
+/**
+ * The most forwarded requests in progress, each of which needs its own connection. That is a quarter of the waiting
+ * workers that one BFF can have.
+ */
 const maxOpen = 4_096;
-/** Time between two checks whether the owners are alive, in milliseconds. It adds to the pause after a failure. */
+/**
+ * Time between two checks whether the owners are alive, in milliseconds. After an owner has failed, a request that was
+ * forwarded to it can hang this much longer.
+ */
 const checkMs = 200;
 
-/** A request that this node has refused. */
+/** A request that this node has refused, and may forward to the owner of its group or topic. */
 interface Refused {
   readonly operation: Operation;
   readonly request: IncomingMessage;

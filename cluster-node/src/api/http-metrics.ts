@@ -12,7 +12,7 @@ export function createRequestSeconds(registry: Registry): Histogram<'method' | '
   return new Histogram({
     name: 'grapevine_http_request_duration_seconds',
     help: 'Time from the request to the end of its response.',
-    // From a read from the page cache to the longest wait for acknowledgements.
+    // The buckets, in seconds, range from a read that the page cache serves to the longest wait for acknowledgements.
     buckets: [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
     labelNames: ['method', 'route', 'status'],
     registers: [registry],

@@ -7,8 +7,8 @@ import type { ClusterNode } from '../node/cluster-node.ts';
 type Field = 'consistency' | 'since' | 'after' | 'before';
 
 /**
- * The fields in which clients send their positions, besides `consistency`. Elsewhere, `after` is a name, and `since`
- * comes from a node.
+ * For each operation, the fields besides `consistency` that contain a client's cursor or consistency token. In other
+ * operations, `after` is a name, and `since` is sent by a node, so these fields are not checked.
  */
 const positionFields: Partial<Record<OperationName, readonly Field[]>> = {
   readPage: ['after', 'before'],
@@ -20,7 +20,10 @@ const positionFields: Partial<Record<OperationName, readonly Field[]>> = {
   stream: ['since'],
 };
 
-/** Milliseconds in which the first message of a node that has just joined can still arrive. */
+/**
+ * How long to wait for the unknown logs in a token or cursor before rejecting it, in milliseconds. Such a log may
+ * belong to a node that has just joined this cell, and whose first message is still on its way.
+ */
 const newNodeMs = 1_000;
 /** Cursors with these origins stand for a time, not for a message. */
 const noOrigin = /^(0+|f+)$/;
@@ -66,7 +69,10 @@ function vectorOfCursor(cursor: string): Vector {
   return new Map(noOrigin.test(origin) ? [] : [[origin, seq + 1]]);
 }
 
-/** For example, a node that has started with an empty directory is missing even the log of its own earlier origin. */
+/**
+ * Whether this node may not know all logs of its own cell yet, because it is not ready or is catching up. For example,
+ * a node that has started with an empty directory is missing even the log of its own earlier origin.
+ */
 function mayMissLogs(service: ClusterNode): boolean {
   const self = service.members().find(({ name }) => name === service.name);
   return service.unready() !== undefined || service.catchUp() !== null || self?.catchingUp === true;

@@ -23,7 +23,10 @@ const maxFetches = 4;
 /** More objects are fetched at once if they are small: each message of a quiet topic may be in another object. */
 const maxSmallFetches = 16;
 const smallBytes = 1024 * 1024;
-/** The most fetches that may wait. Beyond that, reads fail at once instead of waiting longer than their callers do. */
+/**
+ * The most fetches that may wait for their turn. Additional reads fail at once, because their callers would give up
+ * before their turn came.
+ */
 const maxWaiting = 4_096;
 /**
  * While the archive has returned nothing for `stalledMs`, only this many reads wait for it, and additional reads fail
@@ -37,7 +40,7 @@ const maxWaitMs = 120_000;
 const maxCachedBytes = 32 * 1024 * 1024;
 /** Milliseconds between two log lines about failed reads. During an outage, every read of an old message fails. */
 const logEveryMs = 60_000;
-/** Broken objects that a node's report names. `grapevine fsck --archive` lists all. */
+/** The most broken objects that a node's report lists by name. `grapevine fsck --archive` lists all of them. */
 const maxNamed = 10;
 
 interface Cached {
@@ -75,7 +78,10 @@ export class ArchiveReader implements Bodies {
   #running = 0;
   /** Reads that wait for objects. */
   #reads = 0;
-  /** The callbacks of the reads that keep waiting for as long as any fetch makes progress. */
+  /**
+   * One callback for each waiting read whose caller has passed `onProgress`. Whenever any fetch makes progress, the
+   * callback extends the time limit of its read.
+   */
   readonly #patient = new Set<OnProgress>();
   /**
    * Since when this node has been waiting for a response of the archive; undefined if no fetch is waiting for a

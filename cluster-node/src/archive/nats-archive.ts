@@ -40,7 +40,7 @@ export interface NatsOptions {
   readonly client: string;
 }
 
-/** Time limit of one request to the servers. Reads are repeated after it. */
+/** Time limit of one request to the servers, in milliseconds. A read that exceeds this limit is retried. */
 const requestMs = 2_000;
 const retryMs = 250;
 /** Interval of pings, in milliseconds. After two without a response, the node connects to another server. */

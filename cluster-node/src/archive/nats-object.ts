@@ -102,7 +102,8 @@ export async function writeNatsObject(
   const stored = await bucket.uploads
     .transfer(bucket.call, chunks, Math.min(chunkBytes, bytes.length), publish)
     .catch(async (error: unknown) => {
-      // Safe only here: once the description is sent, NATS may store it without a confirmation.
+      // Removing the uploaded chunks is safe only here, before the object's description is sent. After a failed write
+      // of the description, NATS may have stored it anyway, and the object would need these chunks.
       await purgeChunks(bucket, nuid).catch(() => undefined);
       throw error;
     });

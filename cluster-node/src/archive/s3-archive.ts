@@ -100,7 +100,8 @@ export class S3Archive implements Archive {
     this.#unconfirmed.add(name);
     const written = await this.#bucket.write(name, write);
     if (written === undefined) {
-      // A key never returns to an earlier state, so no other attempt of this write can succeed either.
+      // S3 has refused the write because the object has another version. Versions never repeat, so a delayed attempt of
+      // this write cannot succeed either, and the write no longer counts as unconfirmed.
       if (!wasUnconfirmed) this.#unconfirmed.delete(name);
       return false;
     }

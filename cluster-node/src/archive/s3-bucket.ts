@@ -51,7 +51,7 @@ const labelKey = 'grapevine-label';
 /** A longer body is sent in slices of this many bytes, to see its progress. */
 const sliceBytes = 64 * 1024;
 
-/** In milliseconds. */
+/** The time limits for requests to S3, in milliseconds. */
 export interface S3Times {
   /** How long one read or write, with its retries, may take without progress. */
   readonly callMs: number;

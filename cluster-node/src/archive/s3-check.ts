@@ -13,7 +13,10 @@ const permissions =
 const otherRegion = 'it is in another region. Correct archive.s3.region';
 /** The errors for a request to the wrong region. The second comes from regions that accounts have to enable first. */
 const refusalsOfRegion = new Set(['AuthorizationHeaderMalformed', 'IllegalLocationConstraintException']);
-/** Refusals that can end without a change of the configuration: clocks are set, and tokens are renewed. */
+/**
+ * The error codes of S3 for refusals that can end without a change of the configuration, once the clock is corrected or
+ * the token is renewed.
+ */
 const passingRefusals = new Set(['RequestTimeTooSkewed', 'ExpiredToken', 'TokenRefreshRequired']);
 
 /**

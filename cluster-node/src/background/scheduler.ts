@@ -63,7 +63,8 @@ export class Scheduler {
 
   #hurry(task: Task, afterMs: number): void {
     const isWaiting = this.#timers.has(task);
-    // Otherwise frequent events would put the step off forever.
+    // A step that was already brought forward keeps its timer. If each event restarted the timer, frequent events would
+    // put the step off forever.
     if (isWaiting && this.#hurried.has(task)) return;
     this.#hurried.set(task, afterMs);
     if (isWaiting) this.#schedule(task, afterMs);

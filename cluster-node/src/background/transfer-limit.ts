@@ -1,8 +1,14 @@
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 
-/** This many bytes have to pass within each time limit. With a limit of 5 s, that is 26 kbit/s. */
+/**
+ * The time limit starts again each time this many bytes were transferred. With a limit of 5 s, a transfer therefore
+ * needs at least 26 kbit/s.
+ */
 export const stepBytes = 16 * 1024;
-/** A peer's response with the largest segment has far fewer bytes. */
+/**
+ * The default for the most bytes that can extend a time limit. A peer's response with the largest segment has far fewer
+ * bytes.
+ */
 const maxPeerBytes = 4 * 1024 * 1024;
 
 /**

@@ -15,7 +15,7 @@ interface Closing {
   readonly count: number;
 }
 
-/** The entry of a closing in vectors. */
+/** How a closing appears in a vector: as one pair of origin and size, which stands for all logs that it closes. */
 export type NewestClosing = Readonly<OriginSize>;
 
 /** Returns the number of flushed entries of a log. */
@@ -31,7 +31,7 @@ export type SizeOf = (origin: string) => number;
  */
 export class ClosedLogs {
   readonly #flushedSize: SizeOf;
-  /** By entry in a vector: see `keyOf`. */
+  /** The usable closings, by the origin and size under which vectors name them: see `keyOf`. */
   readonly #known = new Map<string, Closing>();
   /** Records that cannot be used yet, by what they wait for: entries of a log, or the closing before. */
   readonly #waiting = new Map<string, LocalEntry[]>();
@@ -60,7 +60,7 @@ export class ClosedLogs {
     return this.#sizes;
   }
 
-  /** Replaces everything by what these entries contain. */
+  /** Forgets all closings, and loads the closings in these entries instead. */
   load(entries: Iterable<LocalEntry>): void {
     for (const all of [this.#known, this.#waiting, this.#lastOf, this.#sizes]) all.clear();
     this.#chain = [];
@@ -104,9 +104,9 @@ export class ClosedLogs {
   }
 
   /**
-   * Returns the vector without logs that its closing covers, if the vector's only closing is the newest closing. A log
-   * that is then missing has been read as far as `closed` says. Returns undefined for vectors with other closings that
-   * this node knows.
+   * Shortens a vector that names the newest closing: the result leaves out the logs that this closing covers. For such
+   * a log, the reader's position is the size in `closed`. Returns undefined if the vector does not name the newest
+   * closing, or names another closing that this node knows. If there is no closing yet, no log is left out as closed.
    */
   withNewest(vector: Vector): Map<string, number> | undefined {
     const rest = new Map<string, number>();
@@ -221,7 +221,7 @@ export class ClosedLogs {
   }
 }
 
-/** Returns the entry in vectors for the closings of this writer. */
+/** Returns the pseudo-origin under which vectors name the closings of this writer. */
 function entryOf(writer: string): string {
   return closingPrefix + writer.slice(0, -closingPrefix.length);
 }

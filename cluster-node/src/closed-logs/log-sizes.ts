@@ -9,7 +9,9 @@ export class LogSizes {
   readonly #closedLogs: ClosedLogs;
   readonly #all = new Map<string, number>();
   #summary = new Map<string, number>();
-  /** The closing in `#summary`. Undefined even if the summary must be made again. */
+  /**
+   * The closing for which `#summary` was built. Undefined if there is no closing, or the summary must be built again.
+   */
   #closing: NewestClosing | undefined;
 
   constructor(closedLogs: ClosedLogs) {
@@ -47,7 +49,8 @@ export class LogSizes {
     const { newest, closed } = this.#closedLogs;
     if (newest === undefined) return this.#all;
     if (newest !== this.#closing) {
-      // The store can be a commit ahead. Peers rely on all sizes being from the same moment (`StableClocks`).
+      // `closedLogs` may already include a commit that `#all` does not have yet. The summary would then mix sizes from
+      // two moments, but peers rely on all sizes being from the same moment (`StableClocks`). So list each log instead.
       if (!covers(this.#all, closed)) return this.#all;
       this.#closing = newest;
       this.#summary = new Map([[newest.origin, newest.size]]);

@@ -31,7 +31,7 @@ const bodyLengthBytes = 4;
 /** Returns the record without its body. */
 export function withoutBody(bytes: Uint8Array, { body }: Entry, leafHash: Uint8Array): ArchivedRecord {
   const length = bytes.length - body.length;
-  // From Node's pool, because an array of its own would cost more than the rest.
+  // `allocUnsafe` takes the memory from Node's pool. A separate array would cost more than the rest of this function.
   const fields = Buffer.allocUnsafe(length);
   fields.set(bytes.subarray(0, length));
   fields.fill(0, length - bodyLengthBytes);

@@ -66,7 +66,8 @@ export type SegmentRecord =
   | ArchivedRecord;
 
 /**
- * With this limit, one byte identifies a record within its segment. Signing larger segments would hardly save any time.
+ * The most records in a segment. With this limit, one byte identifies a record within its segment. Larger segments
+ * would need fewer signatures, but that would hardly save any time.
  */
 export const maxSegmentRecords = 256;
 /** Limit for the records of a segment with more than one record, in bytes. That is about 50 datagrams. */
@@ -84,7 +85,9 @@ const headerBytes = countAt + 2 + (6 + hashBytes + 8 + publicKeyBytes + signatur
 const entryHeaderBytes = 1 + 4;
 const wrongLength = 'A hash, key or signature of the segment has the wrong length.';
 
-/** Size of a pruned range with one hash. Records take more. */
+/**
+ * The size of the shortest possible segment, in bytes: a pruned range with one hash. Any record is longer than a hash.
+ */
 export const minSegmentBytes = headerBytes + hashBytes;
 
 /** Encodes a pruned range. `hashes` are the hashes of its `prunedRangeNodes`. */

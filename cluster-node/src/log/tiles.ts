@@ -18,11 +18,16 @@ export const tileLevels = 6;
 export const tileWidth = 2 ** tileLevels;
 /** Number of hashes in a full tile. */
 export const maxTileHashes = 2 * tileWidth - 2;
-/** Enough groups for level 48. With this limit, `keyOf` can combine a tile's two coordinates in one number. */
+/**
+ * The most groups of six tree levels, which is enough for a tree with 48 levels. With this limit, `keyOf` can combine a
+ * tile's two coordinates in one number.
+ */
 const maxGroups = 16;
 
 export interface TileId {
-  /** The tile's lowest level is six times this. */
+  /**
+   * Which six levels of the tree the tile contains: group 0 has levels 0 to 5, group 1 has levels 6 to 11, and so on.
+   */
   readonly group: number;
   readonly tile: number;
 }

@@ -1,6 +1,6 @@
 import type { Effort } from './effort.ts';
 
-/** Writing a value, and sorting it among its neighbours, takes as long as this many steps. */
+/** The steps of `Effort` that each value is charged, for converting it to text and sorting it among its siblings. */
 const stepsPerValue = 8;
 
 /** Returns equal texts for equal JSON values, whatever the order of their properties. `effort` counts the steps. */

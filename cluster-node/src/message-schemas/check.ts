@@ -56,7 +56,10 @@ export function every(checks: readonly Check[], effort: Effort): Check {
   };
 }
 
-/** Returns a check that sees only what it evaluates itself, and passes that on only if the value matches. */
+/**
+ * Wraps a check so that it starts with an empty `Evaluated` set. The properties or items that the check evaluates are
+ * added to the caller's set only if the value matches.
+ */
 export function isolated(check: Check, effort: Effort): Check {
   return (value, evaluated) => {
     const own: Evaluated = new Set();

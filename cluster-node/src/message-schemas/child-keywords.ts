@@ -15,7 +15,10 @@ import {
 import type { Failure } from './mismatch.ts';
 import type { Schema } from './schema.ts';
 
-/** In the order in which they apply. The last two need the results of all other keywords. */
+/**
+ * The compilers of these keywords, in the order in which their checks run. The two `unevaluated` keywords come last,
+ * because they need the results of all other keywords.
+ */
 export const childKeywords: Keywords = {
   prefixItems: (schemas, compiler) => namedChildren(forArrays, [...schemas.entries()], compiler),
   items(schema, compiler, { prefixItems: { length } = [] }) {

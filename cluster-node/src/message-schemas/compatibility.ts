@@ -74,8 +74,9 @@ class Comparison {
   readonly #next: SchemaDocument;
   readonly #current: SchemaDocument;
   /**
-   * Pairs of a definition and facts that are being compared: recursive schemas meet them again further down in the
-   * value.
+   * The comparisons of a definition with facts that are assumed to succeed, because they are in progress or have
+   * succeeded. A recursive schema leads to the same comparison again further down in the value, and this set ends that
+   * recursion.
    */
   readonly #assumed = new Set<string>();
   readonly #effort = new Effort();
@@ -195,7 +196,8 @@ class Comparison {
     const known = this.#assumed.size;
     this.#assumed.add(pair);
     const problem = this.#compare(this.#next.definitions[number] ?? true, facts, place);
-    // What was found since then may depend on the wrong assumption.
+    // The assumption was wrong. Forget it, and all comparisons that were added since, because they may have relied on
+    // it.
     if (problem !== undefined) for (const one of [...this.#assumed].slice(known)) this.#assumed.delete(one);
     return problem;
   }
@@ -216,7 +218,8 @@ class Comparison {
     const known = namesOf(facts).filter((name) => this.#inNext.matches(pattern, name));
     const others = facts.flatMap(({ patternProperties, additionalProperties = true }) => {
       if (patternProperties === undefined) return [additionalProperties];
-      // Whether a name matches another pattern is unknown.
+      // Only the schema for the very same pattern is sure to apply. Whether these names match other patterns is
+      // unknown.
       return Object.hasOwn(patternProperties, pattern) ? [patternProperties[pattern] ?? true] : [];
     });
     return (

@@ -50,7 +50,7 @@ export class DocumentCompiler implements Compiler {
   }
 
   checkOf(schema: Schema): Check {
-    // Booleans are always known.
+    // The cast is safe: `#checks` contains the schemas `true` and `false` from the start.
     const check = this.#checks.get(schema) ?? this.#compile(schema as SchemaObject);
     this.#checks.set(schema, check);
     return check;

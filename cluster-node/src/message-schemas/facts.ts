@@ -2,7 +2,10 @@
 import type { Compiler } from './check.ts';
 import type { Schema, SchemaObject } from './schema.ts';
 
-/** Schemas that all accept the same values, without `$ref` and `allOf`. */
+/**
+ * What is known about a value: a list of schemas that the value is known to match. `$ref` and `allOf` are resolved into
+ * additional items of the list.
+ */
 export type Facts = readonly SchemaObject[];
 
 const allTypes: readonly string[] = ['null', 'boolean', 'object', 'array', 'number', 'string'];
@@ -27,7 +30,10 @@ export function factsIn(schemas: readonly Schema[], compiler: Compiler): Facts |
   return facts;
 }
 
-/** These two keywords allow what the other keywords evaluate, so they do not hold for a part of their schema. */
+/**
+ * Removes `unevaluatedItems` and `unevaluatedProperties`. Their meaning depends on the keywords beside them, so they
+ * would reject too much once `$ref` and `allOf` are split off from their schema.
+ */
 function withoutUnevaluated(schema: SchemaObject): SchemaObject {
   const { unevaluatedItems: _items, unevaluatedProperties: _properties, ...rest } = schema;
   return rest;
@@ -93,7 +99,7 @@ export function schemasAtIndex(facts: Facts, index: number): readonly Schema[] {
 
 type Limit = 'minLength' | 'minItems' | 'minProperties' | 'maxLength' | 'maxItems' | 'maxProperties';
 
-/** The smallest number that is certainly reached. */
+/** The highest lower limit that the facts set with this keyword, such as `minLength`; 0 if they set none. */
 export function leastOf(facts: Facts, limit: Limit): number {
   return Math.max(0, ...facts.flatMap((fact) => fact[limit] ?? []));
 }

@@ -19,7 +19,7 @@ export const textFormats: ReadonlyMap<string, (text: string) => boolean> = new M
     'uri-reference': isUriReference,
     uuid: (text) => /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text),
     'json-pointer': (text) => /^(?:\/|$)/.test(text) && !/~(?![01])/.test(text),
-    // OpenAPI's: Base64, and two that allow every text.
+    // The next three formats come from OpenAPI: `byte` is Base64, and `binary` and `password` allow every text.
     byte: (text) => text.length % 4 === 0 && /^[A-Za-z\d+/]*={0,2}$/.test(text),
     binary: () => true,
     password: () => true,

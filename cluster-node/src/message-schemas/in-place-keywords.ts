@@ -3,7 +3,7 @@ import { type Check, type Compiler, every, forObjects, isolated, type Keywords }
 import type { Failure } from './mismatch.ts';
 import type { Schema } from './schema.ts';
 
-/** In the order in which they apply. */
+/** The compilers of these keywords, in the order in which their checks run. */
 export const inPlaceKeywords: Keywords = {
   $ref(number, compiler) {
     // Compiled at its first use, because definitions can refer to themselves.
@@ -24,7 +24,7 @@ export const inPlaceKeywords: Keywords = {
       for (const check of checks) {
         const failure = check(value, evaluated);
         if (failure !== undefined) alternatives.push(failure);
-        // Additional alternatives that match can only evaluate more.
+        // The first match is enough, unless the caller collects what was evaluated: later matches can add to that set.
         else if (evaluated === undefined) break;
       }
       return alternatives.length < checks.length ? undefined : noneOf('anyOf', alternatives, compiler);
@@ -69,7 +69,10 @@ function branch(schema: Schema, compiler: Compiler): Check {
   };
 }
 
-/** The failure keeps the failures of all alternatives in memory, which the steps limit too. */
+/**
+ * Returns the failure for a value that matches no alternative. It keeps the failures of all alternatives in memory, so
+ * it is charged steps for them. The limit on steps then limits the memory too.
+ */
 function noneOf(keyword: 'anyOf' | 'oneOf', alternatives: readonly Failure[], { effort }: Compiler): Failure {
   effort.spend(16 + 4 * alternatives.length);
   return { keyword, alternatives };

@@ -16,7 +16,10 @@ import type { SchemaVersion, TopicSchemas } from '../views/records/topic-schemas
 import type { Validator } from './compile-schema.ts';
 import type { Mismatch } from './mismatch.ts';
 
-/** Patterns with a schema. Each node keeps all schemas in memory: 64 MiB if all have the maximum length. */
+/**
+ * The most topic patterns that can have a schema. Each node keeps all schemas in memory: 64 MiB if all have the maximum
+ * length.
+ */
 const maxSchemas = 1_000;
 /** Validators in memory. A validator with many patterns takes megabytes. */
 const maxValidators = 200;
@@ -187,7 +190,10 @@ function isSealed({ body, contentType }: Draft): boolean {
   return contentType === sealedType && body.startsWith('"');
 }
 
-/** `1234` and `true` are both JSON and base64, and the header makes readers decode the latter. */
+/**
+ * Whether readers would decode the body as base64 instead of JSON. A body such as `1234` or `true` is valid as both,
+ * and the header `content-transfer-encoding` makes readers choose base64.
+ */
 function isReadAsBytes({ body, headers }: Draft): boolean {
   return headers['content-transfer-encoding']?.toLowerCase() === 'base64' && /^[\s\w+]+$/.test(body);
 }

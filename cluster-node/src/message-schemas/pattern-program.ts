@@ -19,7 +19,9 @@ export interface Instruction {
 export interface Program {
   readonly instructions: readonly Instruction[];
   readonly start: number;
-  /** By the slot in which their group begins. */
+  /**
+   * The pattern's lookarounds. An empty capture group stands in for each, and its start slot is the key in this map.
+   */
   readonly lookarounds: ReadonlyMap<number, Lookaround<Program>>;
   /** For each instruction, the last round that reached it. */
   readonly reached: Float64Array;

@@ -4,7 +4,7 @@ import { RE2JS } from 're2js';
 /** A regular expression in the syntax of RE2. In the place of each lookaround, it has an empty group. */
 export interface TranslatedPattern {
   readonly source: string;
-  /** By the names of their groups. */
+  /** The pattern's lookarounds, by the name of the empty group that stands in for each. */
   readonly lookarounds: ReadonlyMap<string, Lookaround<TranslatedPattern>>;
 }
 
@@ -132,7 +132,7 @@ function escapeInClass(token: string): string {
 
 function escapeAnywhere(token: string): string {
   if (token === '\\k<') throw new PatternError(`invalid escape sequence: ${token}`);
-  // Two escapes that are one character.
+  // A surrogate pair, such as `\uD83D\uDE00`: the two escapes are replaced by the one character that they encode.
   if (/^\\u.{10}$/.test(token)) return JSON.parse(`"${token}"`);
   const [, letter, name] = /^\\([pP])\{(?:(?:General_Category|gc|Script|sc)=)?(.*)\}$/.exec(token) ?? [];
   return name === undefined ? token : `\\${letter}{${properties.get(name) ?? name}}`;

@@ -5,7 +5,9 @@ import { PatternError, type TranslatedPattern, translatePattern } from './patter
 
 /** Maximum length of a pattern in characters. Repetitions can make its program a thousand times as long. */
 const maxLength = 2_000;
-/** The limit of re2js. */
+/**
+ * The start of the error message for an invalid repeat count, such as `a{2000}`. The limit of 1,000 comes from re2js.
+ */
 const expectedCounts = 'expected ascending counts of at most 1,000, where nested counts are multiplied; found';
 /**
  * An alternative that never matches. It keeps re2js from preparing its one-pass engine, which takes up to seconds for a

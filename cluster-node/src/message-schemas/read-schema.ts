@@ -25,7 +25,7 @@ const maxWarnings = 20;
 
 const types = ['null', 'boolean', 'object', 'array', 'number', 'integer', 'string'];
 
-/** What a value may be, and the check for it. */
+/** Whether a keyword's value is a valid size: a whole number, 0 or more. */
 const isSize = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
 const isText = (value: unknown): value is string => typeof value === 'string';
 const isTexts = (value: unknown): value is string[] => Array.isArray(value) && value.every(isText);

@@ -11,7 +11,7 @@ export interface Target {
 
 /** The address of a schema without `$id`. Like all other addresses, it is never fetched. */
 const defaultBase = 'schema://grapevine/';
-/** Keywords with a schema for each name that are no applicators of draft 2020-12. */
+/** Keywords whose value maps names to schemas, but that are not among the `applicators` of draft 2020-12. */
 const containers: ReadonlySet<string> = new Set(['$defs', 'definitions', 'dependencies']);
 
 /**
@@ -19,7 +19,10 @@ const containers: ReadonlySet<string> = new Set(['$defs', 'definitions', 'depend
  * 8.2).
  */
 export class References {
-  /** By address, with the fragment of an anchor. Generators repeat a schema with its `$id` wherever it is used. */
+  /**
+   * The subschemas by their address, which includes the fragment if it names an anchor. An address can have several
+   * subschemas, because schema generators repeat a schema with its `$id` wherever it is used.
+   */
   readonly #targets = new Map<string, Target[]>();
   /** The address that applies in each subschema. */
   readonly #bases = new Map<unknown, string>();

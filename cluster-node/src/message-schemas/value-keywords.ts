@@ -5,7 +5,7 @@ import type { Effort } from './effort.ts';
 import { numberFormats, textFormats } from './formats.ts';
 import { isMultipleOf } from './multiple-of.ts';
 
-/** In the order in which they apply. */
+/** The compilers of these keywords, in the order in which their checks run. */
 export const valueKeywords: Keywords = {
   type: (types) => rule(`must be ${types.join()}`, (value) => types.some((type) => hasType(value, type))),
   enum(allowed, { effort }) {

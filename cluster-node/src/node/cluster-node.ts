@@ -362,7 +362,10 @@ export class ClusterNode {
   }
 }
 
-/** The kind of write as which records are charged to the disk's reserve, if their writer names no kind. */
+/**
+ * Returns the `WriteKind` of records whose writer names none. The kind decides how much of the disk's reserved space
+ * the records may use.
+ */
 function kindByTopic(records: readonly EntryDraft[]): WriteKind {
   if (records.every(({ topic }) => topic === revocationsTopic)) return 'revocation';
   return records.every(({ topic }) => topic === closedLogsTopic) ? 'upkeep' : 'new';

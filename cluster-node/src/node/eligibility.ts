@@ -46,7 +46,8 @@ export interface EligibilityFacts {
   readonly comparison: ComparisonFacts | undefined;
   readonly isAtReserve: boolean;
   /**
-   * By how much the timestamp of this node's next entry would exceed what other nodes' clocks follow, in milliseconds.
+   * By how many milliseconds the timestamp of this node's next entry would be too far in the future. Other nodes move
+   * their hybrid clocks forward only up to `maxForwardMs`. Zero or negative if the timestamp is acceptable.
    */
   readonly timestampsAheadMs: number;
   /** See `QueueFacts.isSlow`. */
@@ -118,7 +119,10 @@ function withPause(found: string, { erasingPause }: MemberFacts): string {
   return erasingPause === undefined ? found : `${found} ${erasingPause}`;
 }
 
-/** At an owner that erases nothing, no job or key would expire. */
+/**
+ * Returns a fault while this node erases nothing by rule, because most members may have other settings. If such a node
+ * owned a slot, no job or key of that slot would expire.
+ */
 function settingsFault(facts: MemberFacts | undefined): Ineligibility | undefined {
   const found = facts?.erasingPause;
   if (found === undefined) return undefined;
@@ -148,7 +152,10 @@ function writingFault({ isAtReserve, timestampsAheadMs }: EligibilityFacts): Ine
   );
 }
 
-/** This check covers every cause that makes an owner wait, so no such cause needs a separate reason. */
+/**
+ * Returns a fault if this node is much slower than the other voters. One measurement covers all causes, such as the
+ * disk, the CPU and the network, so these causes need no separate reasons.
+ */
 function progressFault({ isSlow }: EligibilityFacts): Ineligibility | undefined {
   if (!isSlow) return undefined;
   const found = 'This node takes much longer than other voters to exchange entries with a majority.';
@@ -160,8 +167,8 @@ function ineligible(reason: IneligibilityReason, found: string, remedy: string |
 }
 
 /**
- * A node that is ineligible for such a reason still makes no wrong decisions. If no voter is eligible, the node keeps
- * its slots and lets workers finish their jobs, which frees space.
+ * Returns an ineligibility that still lets the node own slots as a last resort, because the node would make no wrong
+ * decisions. If no voter is eligible, the node keeps its slots and lets workers finish their jobs, which frees space.
  */
 function lastResort(reason: IneligibilityReason, found: string, remedy: string | null = null): Ineligibility {
   return { reason, found, remedy, isLastResort: true };

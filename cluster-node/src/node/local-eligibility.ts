@@ -15,8 +15,8 @@ import type { ReplicaDriver } from './replica-driver.ts';
  */
 const reserveHoldMs = 5_000;
 /**
- * A clock that follows the clocks of other nodes stays within `maxForwardMs`. The rest allows for small corrections by
- * NTP.
+ * How far this node's timestamps may be ahead of its wall clock, in milliseconds. Following the entries of other nodes
+ * moves them ahead by up to `maxForwardMs`. The additional second allows for small corrections by NTP.
  */
 const maxLeadMs = maxForwardMs + 1_000;
 

@@ -37,11 +37,11 @@ export interface NodeStore {
 }
 
 export interface OpenDatabase {
-  /** Takes all reads and writes. */
+  /** The store through which all reads and writes go. */
   readonly data: KeyValueStore & Pick<JournaledKeyValue, 'space' | 'wipe' | 'pack'>;
   /** Reports what occupies the disk space. */
   readonly database: Pick<LmdbKeyValue, 'usedBytes' | 'reusableBytes' | 'sizes'>;
-  /** Checks the records below `data`. */
+  /** Checks the records in the database file against their parity, for the scrub and for repairs. */
   readonly parity: ParityCheck;
   /** Called after `data` is closed. */
   release(): void;

@@ -31,8 +31,8 @@ interface NodeEvents {
 }
 
 /**
- * Only a longer time without free space for replicated segments is a stall, in milliseconds. Shorter times come from
- * bursts.
+ * The node is treated as stalled once it has had no free space for other nodes' segments for longer than this many
+ * milliseconds. Shorter shortages come from bursts of writes.
  */
 const shortestStallMs = 2_000;
 const stallReason = 'It copies no messages of other nodes until there is free space.';

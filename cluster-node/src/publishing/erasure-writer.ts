@@ -100,12 +100,13 @@ function erasureRecords(
 const bytesPerMessage = 2_048;
 
 /**
- * Returns the kind of write as which an erasure is charged to the disk's reserve. An erasure that erases nothing is
- * only more data.
+ * Returns the `WriteKind` of an erasure, which decides how much of the disk's reserved space the erasure may use. An
+ * erasure that finds nothing to erase only adds data, so it is treated like a new message.
  */
 function erasureKind(views: Views, messages: readonly ErasedMessage[]): WriteKind {
   const stored = messages.flatMap(({ id }) => views.message(id)?.entry ?? []);
-  // A late copy cannot be read, but has a known topic, and no record names it yet.
+  // A late copy is a retry of a publish that arrived after the message was erased. The views hide it, so `stored` does
+  // not have it. It is recognised by having a known topic although no erasure record names its id yet.
   const isLateCopy = ({ id, topic }: ErasedMessage): boolean =>
     topic !== '' && unlessCorrupted(() => views.erasureOf(id)) === undefined;
   if (stored.length === 0 && !messages.some(isLateCopy)) return 'new';

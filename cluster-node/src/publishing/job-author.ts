@@ -62,7 +62,8 @@ function isCopy(message: Draft, group: string, { entry }: CompleteEntry): boolea
   const { topic, headers } = redrivenCopy(group, entry);
   const hasHeader = ([name, value]: readonly [string, string]): boolean =>
     message.headers[name] === value ||
-    // If the group of the dead letters is ordered across authors, that group delivers the letters with this key.
+    // The job's key may also be in the form that `writtenKey` returns. If the group that reads the dead letters is
+    // ordered across authors, its workers get the key in that form.
     (name === jobKeyHeader && message.headers[name] === writtenKey(value));
   return (
     message.topic === topic &&

@@ -43,7 +43,7 @@ type Repeated = SettledOutcome & { readonly messages: readonly KnownEntry[] };
 interface Plan {
   /** The messages to write. */
   readonly drafts: EntryDraft[];
-  /** The indexes in `drafts` by claim; see `claimOf`. */
+  /** The index in `drafts` of each message with an idempotency key, by the `claimOf` its author and key. */
   readonly claims: Map<string, number>;
   /** Messages of earlier requests whose idempotency keys this request repeats. */
   readonly earlier: (KnownEntry | PendingMessage)[];
@@ -119,7 +119,10 @@ const maxWaitsForReplicas = 4_096;
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
-  /** Messages with idempotency keys whose publishes are in progress, by claim. Limited by the replica's queue. */
+  /**
+   * Messages with idempotency keys whose publishes are in progress, by the `claimOf` their author and key. The
+   * replica's queue limits their number.
+   */
   readonly #pending = new Map<string, PendingMessage>();
   readonly #waitsForReplicas = new Quota('writes that wait for copies', Number.POSITIVE_INFINITY, maxWaitsForReplicas);
   #queue: PublishOrder[] = [];
@@ -451,7 +454,7 @@ function requireRepeatable({ mayRepeat }: Pick<Publication, 'mayRepeat'>, topic:
   throw new GrapevineError('FORBIDDEN', detail, { extensions: { message: index } });
 }
 
-/** Idempotency keys belong to their authors. */
+/** Returns a *claim*: one string for an author and an idempotency key. Different authors can use the same key. */
 function claimOf(author: string, idempotencyKey: string): string {
   return `${author}\0${idempotencyKey}`;
 }

@@ -15,7 +15,10 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
  */
 const sessionsPerPrincipal = 5;
 
-/** The most copies of lists. A BFF has one copy, and for a few seconds two. Each BFF limits the length of its list. */
+/**
+ * The most copies of presence lists on this node. Each BFF has one copy here, and for a few seconds two. Each BFF
+ * limits the length of its own list.
+ */
 const maxCopies = 1_024;
 
 interface Copy {
@@ -25,11 +28,11 @@ interface Copy {
   expiresMs: number;
 }
 
-/** What all lists say about one topic. */
+/** What the presence lists of all BFFs say about one topic. */
 interface Room {
   /** The source of each entry that watches the topic. */
   readonly watches: Map<ListEntry, string>;
-  /** By the id of the member. */
+  /** What the lists claim about the state of each present member, by the member's id. */
   readonly claims: Map<string, Set<Claim>>;
   /** By id, in the order in which they joined. */
   readonly members: Map<string, RelayedMember>;
@@ -134,7 +137,9 @@ export class ListCopies {
     if (room.watches.size + room.claims.size === 0) this.#rooms.delete(topic);
   }
 
-  /** Makes a member what its newest claim says. */
+  /**
+   * Sets a member's state to the state in the newest claim about it, or removes the member if there is no such state.
+   */
   #settle(topic: string, { claims, members, watches }: Room, id: string): void {
     const newest = newestOf(claims.get(id) ?? []);
     if (newest === undefined) claims.delete(id);

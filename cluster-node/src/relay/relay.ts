@@ -27,7 +27,7 @@ interface Following {
  */
 export class Relay {
   readonly #clock: Clock;
-  /** By source. */
+  /** The open stream of each BFF, by the BFF's `source` id. */
   readonly #following = new Map<string, Following>();
   readonly #copies = new ListCopies((source, topic) => this.#following.get(source)?.due.add(topic));
   #expiry: Timer | undefined;

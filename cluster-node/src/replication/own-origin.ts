@@ -53,8 +53,8 @@ export function openOwnOrigin(parts: OriginParts, heads: readonly SignedHead[], 
 
 /**
  * Retires the origin of a data directory that was copied, such as a restored backup. The original may have written
- * more, and the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
- * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
+ * more, and the peers that have those entries may be down, so continuing its log could fork it (invariant R4 of
+ * `Replica`). Call it before `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
  */
 export function retireCopiedOrigin({ directory, random, logger }: OriginParts): void {
   const recorded = readOriginDatabase(directory);
@@ -68,7 +68,8 @@ export function retireCopiedOrigin({ directory, random, logger }: OriginParts): 
   try {
     directory.write(originDatabaseFile, identity);
   } catch (error) {
-    // Serving reads matters more than the record, which the next start writes.
+    // On a full disk, the node starts without recording the identity, so that it can serve reads. The next start
+    // retries.
     if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;
   }
 }

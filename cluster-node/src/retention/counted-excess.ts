@@ -4,8 +4,9 @@ import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { postedBytes, postingsOf } from '../views/postings.ts';
 
 /**
- * A topic's stored total is trusted without counting if it exceeds the limit by at most this share. So steady
- * publishing needs no counts, and a wrong total can erase only the oldest messages of a topic that is nearly full.
+ * A topic's stored total of bytes is trusted without a recount if it exceeds the topic's size limit by at most this
+ * share of the limit. So steady publishing needs no recounts, and a wrong total can erase only the oldest messages of a
+ * topic that is nearly full.
  */
 const trustedShare = 1 / 16;
 /** Postings that one slice counts. Commits wait a few milliseconds meanwhile. */

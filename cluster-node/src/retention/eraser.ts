@@ -135,8 +135,8 @@ export class Eraser implements Task {
 function eraseMessages(slice: Slice, batch: Batch, indexes: Indexes, messages: readonly DueErasure[]): void {
   const bySegment = new Map<string, { readonly segment: Segment; readonly seqs: Set<number> }>();
   const add = ({ origin, seq }: { readonly origin: string; readonly seq: number }, isNew: boolean): void => {
-    // The entry may be a hash-only entry that is not marked as requested, if the node stopped before it processed the
-    // request.
+    // If the node stopped before it processed the request, the body may be gone already, while the entry is not yet
+    // marked as erased on request. The mark and the wipe of the files are then still due.
     const isUnnoted = isNew || !wasRequested(batch, origin, seq);
     if (forgetCorruptedBytes(batch, origin, seq) || isUnnoted) noteRemains(batch, origin, seq);
     const segment = segmentAt(batch, origin, seq);

@@ -1,6 +1,6 @@
 /**
- * What the tasks need that erase messages which a request covers without naming their ids: earlier versions of a key,
- * and late copies of a message.
+ * The parts that `versionEraser` and `lateCopyEraser` share. Both tasks erase messages that a request covers without
+ * naming their ids: earlier versions of a key, and late copies of a message.
  */
 import type { Task } from '../background/scheduler.ts';
 import type { Views } from '../views/views.ts';
@@ -18,10 +18,12 @@ export interface ErasingNode {
 const gatherMs = 50;
 /** Time until the next attempt, in milliseconds, for example while the node cannot write yet. */
 const retryMs = 1_000;
-/** New work wakes the task, so its regular pause can be as long as timers allow. */
+/**
+ * The regular pause between two steps of a task, in milliseconds. It can be very long, because new work wakes the task.
+ */
 const idleMs = 24 * 3_600_000;
 
-/** The timing of such a task. `listen` gets the function to call when messages become due. */
+/** Returns the timing of a task that runs when messages become due. `listen` gets the function that wakes the task. */
 export function onDemand(listen: (wake: () => void) => void): Omit<Task, 'name' | 'step'> {
   return { everyMs: idleMs, firstMs: gatherMs, retryMs, hurryWith: (hurry) => listen(() => hurry(gatherMs)) };
 }

@@ -57,7 +57,10 @@ export function endOtherRules(batch: Batch, rules: Uint8Array, nowMs: number): v
   if (hadOtherRules(batch, rules)) resumeProgress(batch, rules, nowMs);
 }
 
-/** A corrupted cursor is 0, so that the log is checked again. */
+/**
+ * Returns how many entries of a log were checked for this maximum age. Returns 0 if the stored value is missing or
+ * corrupted, so that the whole log is checked again.
+ */
 export function readAgeCursor(reader: KeyValueReader, maxAgeSeconds: number, origin: string): number {
   const value = reader.get('retention', ageKey(maxAgeSeconds, origin));
   return value === undefined ? 0 : decodeNumber(value);

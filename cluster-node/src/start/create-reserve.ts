@@ -15,7 +15,7 @@ export async function createReserve(
     try {
       return { reusableBytes: store.database.reusableBytes, usedBytes: store.database.usedBytes };
     } catch {
-      // A database that cannot be read fails its next write, which reports the cause.
+      // The error is ignored here: if the database cannot be read, its next write fails too, and reports the cause.
       return { reusableBytes: 0, usedBytes: 0 };
     }
   };

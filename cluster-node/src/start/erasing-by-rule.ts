@@ -18,7 +18,8 @@ export function erasingByRule(parts: UpkeepParts, metrics: Registry, onProgress:
   const tasks = [
     ...expiringMessages(parts, metrics, onProgress),
     ...expiringRecords(parts),
-    // The rules say which stale messages go without a vote, and without being set aside.
+    // This task depends on the retention rules too: it erases an expired stale message without asking the other
+    // members, and without saving a copy.
     removingStaleMessages(node.comparison, node),
     pruningEntries(node.pruning),
   ];
@@ -45,7 +46,8 @@ function expiringRecords(parts: UpkeepParts): Task[] {
   const { node, queues, members } = parts;
   const { pruneAfterSeconds } = members.settings.own;
   const grace = pruneAfterSeconds === undefined ? undefined : { ms: pruneAfterSeconds * 1_000, history: node.pruning };
-  // The voters need not be asked: this node knows all groups that were waiting for a message of the common history.
+  // Unlike `checkedWork`, `work` does not ask the voters for groups that this node may be missing. That is safe here:
+  // this node knows all groups that were waiting for a message that every member has (see `CommonHistory`).
   const work = queues?.work;
   return createSweepers({ ...erasing(parts), grace, work }, members.settings.rules, queues?.records);
 }

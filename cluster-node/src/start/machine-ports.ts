@@ -45,7 +45,7 @@ async function finishLeftWork(dataDir: string, log: LogStore, logger: Logger): P
     try {
       work();
     } catch (error) {
-      // A node starts on a full disk too.
+      // The failure is only logged, because a node has to start even on a full disk.
       logger.warn({ err: error }, failure);
     }
   };

@@ -19,7 +19,7 @@ export function measuringUsage({ clock }: Startup, { store, reserve }: NodeData,
     try {
       node.diskUsage = meter.measure();
     } catch {
-      // A database that cannot be read fails its next write, which reports the cause.
+      // The error is ignored here: if the database cannot be read, its next write fails too, and reports the cause.
       node.diskUsage = undefined;
     }
   };

@@ -37,7 +37,8 @@ export interface NodePorts {
   /** Opens the database, for this process only. */
   openStore(observer: StoreObserver, onProgress: OnProgress): Promise<NodeStore>;
   /**
-   * Completes what commands and earlier releases have left in the directory. The call is repeated after `DISK_FULL`.
+   * Finishes or cleans up interrupted work in the data directory: a rebuild, a compaction, or a commit that release
+   * 0.2.0 left unsigned. The call is repeated after `DISK_FULL`.
    */
   finishLeftWork(log: LogStore): Promise<void>;
   /** Resolves with undefined if there is no archive. */

@@ -101,7 +101,9 @@ export function blockName(reader: KeyValueReader, origin: string, start: number)
 }
 
 /**
- * The starts of the segments in a peer's pruned range whose archived bodies may not be found once `range` is pruned.
+ * A block's archive object is named after the block's last segment, so pruning that segment makes the object impossible
+ * to find. If `range` contains that segment, returns the starts of the block's segments before `range` that have bodies
+ * in the archive and lie within the peer's `prunedRange`.
  */
 export function archivedNamedBy(reader: KeyValueReader, range: EntryRange, prunedRange: PrunedRange): number[] {
   const { origin, firstSeq, endSeq } = range;

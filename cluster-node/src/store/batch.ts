@@ -63,7 +63,9 @@ export class Batch implements KeyValueReader {
     return this.#changes.size === 0;
   }
 
-  /** Replaces the base. The new base must contain the same data as the old base. */
+  /**
+   * Replaces the reader on top of which the changes lie. The new reader must contain the same data as the old reader.
+   */
   rebase(base: KeyValueReader): void {
     this.#base = base;
   }

@@ -16,11 +16,14 @@ const searchesPerSort = 16;
  * bytes.
  */
 export class ChangeMap {
-  /** By the hash of the key, or the next free number after it. Nothing is deleted, so a free number ends a search. */
+  /**
+   * The changes by *slot*. A key's slot is its hash or, after a collision, the next free number. Nothing is deleted, so
+   * a search for a key can end at the first free number.
+   */
   readonly #changes = new Map<number, Change>();
   /** Slots in the order of their keys. */
   #sorted: number[] = [];
-  /** The other slots; undefined until the first sort. */
+  /** The slots that were added since the last sort; undefined until the first sort. */
   #unsorted: number[] | undefined;
   #searches = 0;
 

@@ -27,7 +27,7 @@ export const lastKey = new Uint8Array(64).fill(0xff);
 export const firstKey = Uint8Array.of(0);
 export const everything: KeyRange = { from: firstKey, to: lastKey };
 
-/** The longest keys are the keys of postings. */
+/** The length of the longest key, a posting's: a topic of 200 bytes, a byte 0, a clock value, an origin and a seq. */
 const maxKeyBytes = 200 + 1 + 8 + 16 + 6;
 /** Greater than every sequence number. */
 export const seqLimit = 2 ** 48 - 1;

@@ -25,8 +25,8 @@ import { settlePrunedRange } from './stored-pruned-ranges.ts';
 export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment): void {
   const { segment, nodes } = checked;
   const { origin, firstSeq, head } = segment;
-  // The tree can keep the leaf at each end of a pruned range. At the next start, the index of ids gets these two leaves
-  // like any other id.
+  // A pruned range needs space for two ids in the index. The tree can keep the leaf at each end of the range, and the
+  // next start adds these two leaves to the index like any other id.
   indexes.reserve(batch, isPrunedRange(segment) ? 2 : segment.records.length);
   const last = readHead(batch, origin);
   // A peer sends a segment without its bodies if the archive has lost them.

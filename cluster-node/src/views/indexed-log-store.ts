@@ -121,7 +121,8 @@ export class IndexedLogStore implements LogStore {
           this.revocations.committed(checked);
           this.closedLogs.committed(checked.segment.origin, checked.entries);
         }
-        // The erasures of all segments come first, because they name most copies.
+        // This runs after the erasure records of all segments were applied. These records name most copies by id, and
+        // only the remaining copies have to be treated as late copies.
         for (const checked of fitted) hideLateCopiesIn(this.#lateCopyParts, checked);
         resolve();
       };

@@ -13,8 +13,9 @@ import type { Clocks } from './reading/read-progress.ts';
 export type LogEnd = Pick<SignedHead, 'origin' | 'size' | 'hlc'>;
 
 /**
- * A cursor has watermarks for the `maxWatermarks` logs with the highest clock values, and one value for all other logs.
- * A cursor can also take over as many older watermarks from the previous cursor.
+ * How many of the newest closed logs `clocks` has to include, so that cursors can be built. A cursor has watermarks for
+ * the `maxWatermarks` logs with the highest clock values, and one value for all other logs. It can also take over up to
+ * `maxWatermarks` older watermarks from the previous cursor.
  */
 const clocksInCursors = 2 * maxWatermarks + 1;
 

@@ -36,7 +36,10 @@ export interface PageQuery {
 export interface Page {
   /** In topic order, for both directions. */
   readonly items: readonly StoredEntry[];
-  /** The flag for the direction of reading counts only the messages between `after` and `before`. */
+  /**
+   * Whether messages follow the page (`hasNext`) or precede it (`hasPrevious`). In the direction of reading, only
+   * messages between `after` and `before` count.
+   */
   readonly hasNext: boolean;
   readonly hasPrevious: boolean;
   /**

@@ -31,7 +31,10 @@ export function encodeTopicRecord({ count, bytes, digest, lastHlc }: TopicRecord
   return writer.finishPooled();
 }
 
-/** A total that comes from a corrupted record can be out of range. It must be storable until the scrub recounts it. */
+/**
+ * Forces a total into the 48 bits of its field. A total that comes from a corrupted record can be out of range, and
+ * must be storable until the scrub recounts it.
+ */
 function withinField(total: number): number {
   if (total < 0) return 0;
   return total < 2 ** 48 ? total : total - 2 ** 48;

@@ -4,7 +4,7 @@ import type { Handlers } from '../dispatcher.ts';
 import { type CompareOptions, compareWith } from './compare-with.ts';
 import { requireMember } from './require-member.ts';
 
-/** What operators ask of a node. */
+/** Returns the handlers for operators' requests about the cluster, and for the comparisons between nodes. */
 export function clusterHandlers(
   options: CompareOptions,
 ): Handlers<'members' | 'forks' | 'compare' | 'repair' | 'forget' | 'pruningState' | 'holdings'> {

@@ -20,7 +20,9 @@ import { getsResult, isNeededAsJob } from './job-keys.ts';
 interface Plan {
   /** One record erases these messages, so they disappear together. */
   readonly ids: readonly string[];
-  /** Versions that are erased before `ids`, in parts. */
+  /**
+   * Earlier versions of the key that are erased before `ids`. There can be any number, so they take several records.
+   */
   readonly inParts: readonly Versions[];
   /** Versions that all nodes erase when they find them, because this node may be missing some versions. */
   readonly elsewhere: readonly Versions[];
@@ -102,7 +104,8 @@ async function eraseEarlier(
       return isJob || named.includes(id);
     });
     await eraseVersions(node, versions, () => requireErasureQuota(views, entry.author));
-    // The record for other nodes covers all earlier messages of the key, so it would erase jobs.
+    // `elsewhere` becomes a record that makes other nodes erase all earlier messages of the key. That record cannot
+    // spare jobs, so it is left out if an earlier message may be a job.
     if (!mayHaveJobs) elsewhere.push(versions);
   }
   return elsewhere;

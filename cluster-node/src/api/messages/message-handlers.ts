@@ -68,7 +68,7 @@ export function messageHandlers(
       const isWanted = (entry: LocalEntry): boolean => selects(selection, entry);
       const access = topicAccess(identity, 'messages:read').within(selection.topics);
       const kinds = query.since === undefined ? [] : kindsOf({ newestPerKey, erasures });
-      // Views without other topics can skip them by the index.
+      // These views contain only the selected topics, so the read can use the topic index to skip all other topics.
       const views = readableViews(service.views, access);
       if (newestPerKey) await awaitPosition(service, since);
       for (let most = limit; ; ) {

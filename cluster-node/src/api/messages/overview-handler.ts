@@ -16,8 +16,8 @@ import { countThatFits } from './response-size.ts';
 import { countUnreadMessages } from './unread-messages.ts';
 
 /**
- * How long a first screen waits for the archive, in milliseconds. The fetches go on, so a later request can return
- * more.
+ * How long a request for the overview of topics waits for bodies from the archive, in milliseconds. The fetches
+ * continue afterwards, so a later request can return more bodies.
  */
 const archiveWaitMs = 2_000;
 

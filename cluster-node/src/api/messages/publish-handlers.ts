@@ -26,7 +26,7 @@ const { path, scope } = operations.publish;
 
 export interface PublishParts {
   readonly service: ClusterNode;
-  /** Absent without voters. */
+  /** Records topics that get jobs but have no group yet. Absent if no voters are configured. */
   readonly newQueues?: Pick<NewQueues, 'note'> | undefined;
 }
 

@@ -73,7 +73,7 @@ function pageHandler(service: ClusterNode, newestPerKey: boolean) {
       const { items, hasNext, hasPrevious, stop } = page;
       const { vector, clocks } = views.reach();
       const messages = (await service.bodies.complete(items, stillWorking(response, clock))).map(messageJson);
-      // A backward page keeps its end.
+      // If not all messages fit into the response, a backward page keeps its last messages. So count from the end.
       const fitting = countThatFits(identity, query.direction === 'backward' ? messages.toReversed() : messages);
       if (fitting < messages.length) {
         limit = fitting;

@@ -7,7 +7,8 @@ import { isEdit } from './edits.ts';
 /** The most messages that one count reads: far more than the edits that a chat room has between 99 new messages. */
 const maxExamined = 1_000;
 /**
- * Passing this many read messages in the index takes as long as examining one message. Callers are charged for both.
+ * Skipping this many already read messages in the index takes as long as examining one unread message. The count
+ * reports both kinds of work in `examined`, for which the caller is charged.
  */
 const readPerExamined = 6;
 

@@ -9,8 +9,8 @@ import { requireGroupAccess } from './queue-access.ts';
 export type Sender = Pick<LeaseWait, 'calls' | 'signal'> & { readonly random: Random };
 
 /**
- * Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs
- * themselves are checked.
+ * Leases jobs for a worker. The group's topics may change while the request waits, so the caller's permissions are
+ * checked afterwards, against the topics of the leased jobs.
  */
 export async function leaseFor(
   queues: WorkerRequests,

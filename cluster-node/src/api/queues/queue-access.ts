@@ -24,7 +24,8 @@ export function requireInspection(identity: Identity, group: string, topics: rea
 
 function requireTopics(identity: Identity, group: string, topics: readonly string[]): void {
   if (mayReadAll(identity, topics)) return;
-  // The caller knows the name of the group, but must not learn the names of other topics.
+  // The error must not reveal the group's topics. It names the missing scope only if the sole forbidden topic has the
+  // name of the group, which the caller knows already.
   const isOnlyOwnForbidden = mayReadAll(
     identity,
     topics.filter((topic) => topic !== group),

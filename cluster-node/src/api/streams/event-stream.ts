@@ -25,7 +25,7 @@ const maxFullBeats = 3;
 
 /** The stream of one reader, and its position. */
 export class EventStream {
-  /** Undefined for all topics. */
+  /** The topic that the stream follows; undefined if it follows all topics. */
   readonly topic: string | undefined;
   /** The topics that the reader may see. */
   readonly access: TopicAccess;

@@ -37,7 +37,8 @@ export function messageParts(messages: readonly CompleteEntry[], since: Vector):
   const parts: StreamPart[] = [];
   let content = '';
   for (const [i, stored] of messages.entries()) {
-    // Entries of an origin are in order, so this covers the skipped entries of other topics too.
+    // The messages of one origin come in log order. So the token can move directly past this message, which also covers
+    // the earlier entries of other topics that the stream has skipped.
     seen.advance(stored.entry.origin, stored.entry.seq + 1);
     const token = seen.toString();
     content += event('message', token, messageJson(stored));

@@ -223,7 +223,8 @@ function wakingTopic({ topic, ofErasures }: EventStream): string | undefined {
 
 /** Reads the next erasures of a stream. */
 function readErasures(views: ReadableViews, stream: EventStream, topics: Set<string>, items: number): StreamPage {
-  // No reader has access to the topic of these records, so this finds no messages, only how far one page reaches.
+  // No reader may read the internal topic of erasures, so this call returns no messages. It is used only for its
+  // `vector`, which says how far the next page of erasures reaches.
   const { vector, more } = views.since(stream.vector, new Set([erasuresTopic]), items);
   const token = encodeToken(vector);
   const erased = views.erasures(stream.vector, vector, topics);

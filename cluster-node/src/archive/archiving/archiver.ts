@@ -56,11 +56,14 @@ export interface ArchiverParts extends ObjectUpdaterParts, Pick<ObjectEraserPart
 
 /** Time between passes in milliseconds. A pass that finds nothing to do takes a tenth of a millisecond. */
 const pauseMs = 250;
-/** Time after a failure, in milliseconds. */
+/** Pause after a failed step, and before the first repair and the first search for orphans, in milliseconds. */
 const retryMs = 1_000;
 /** Time between two looks at the broken objects, in milliseconds. */
 const repairMs = 15_000;
-/** Time from the end of a search until all logs are searched again for bodies that had to stay, in milliseconds. */
+/**
+ * Time in milliseconds from the end of a search for removable bodies until all logs are searched from their start
+ * again. The new search finds the bodies that could not be removed before, for example because a job needed them.
+ */
 const searchAgainMs = 10 * 60_000;
 /**
  * Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all
@@ -75,7 +78,7 @@ const shownMs = 500;
  * the node prepares the next. A single block can exceed this: it has up to 16 MiB, and its large messages.
  */
 const batchBytes = 8 * 1024 * 1024;
-/** Blocks in a batch, if their messages are short. */
+/** The most blocks that one step uploads or removes. With long messages, `batchBytes` ends the step earlier. */
 const batchBlocks = 16;
 /** Bytes of segments to verify before other work of the node continues: a millisecond. */
 const sliceBytes = 512 * 1024;

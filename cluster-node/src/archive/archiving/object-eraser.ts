@@ -18,7 +18,10 @@ import { prunedRangeAt } from '../../store/stored-log.ts';
 import { type ErasedEverywhere, erasableBodies } from './erasable-bodies.ts';
 import type { ObjectUpdater } from './object-updater.ts';
 
-/** Time between two passes over the urgent notes, in milliseconds. Erasures that follow each other share a write. */
+/**
+ * Time in milliseconds between two passes over the *urgent notes*: the stored marks of bodies that have to leave the
+ * archive within seconds (`archived-remains.ts`). Erasures that follow each other closely then share one write.
+ */
 const urgentPauseMs = 5_000;
 /**
  * Time before each pass over the blocks with expired messages, in milliseconds. By the first pass, S3 no longer accepts
@@ -30,7 +33,10 @@ const usualExpiryPauseMs = 15 * 60_000;
  * for long.
  */
 const prunedPauseMs = 30_000;
-/** Passes that may skip a block because its messages are still expiring. So expired text stays for about an hour. */
+/**
+ * The most passes that skip a block because its messages are still expiring. The next pass cleans the block anyway, so
+ * an expired body stays in the archive for about an hour at most.
+ */
 const maxSkips = 3;
 /**
  * The most objects that one turn cleans (as many as the archiver uploads in one step), and the most notes that one turn
@@ -52,7 +58,8 @@ export interface ObjectEraserParts {
 }
 
 /**
- * A walk over the notes of one kind, in several turns. A pass skips notes that fail; the next pass tries them again.
+ * A walk over the notes of one kind, in several turns. A *note* is a stored mark that an archive object may still have
+ * erased bodies (`archived-remains.ts`). If cleaning fails for a note, the pass skips it, and the next pass retries it.
  */
 interface Pass {
   readonly pauseMs: number;

@@ -40,7 +40,7 @@ export class OldBlocks {
     this.#found.clear();
   }
 
-  /** Looks for blocks in logs that had none left. */
+  /** Searches for the next block with bodies in each log for which no such block is known at present. */
   async search(): Promise<void> {
     for (const { head } of readHeads(this.#reader)) {
       if (!this.#found.has(head.origin)) await this.#searchLog(head.origin, head.size);

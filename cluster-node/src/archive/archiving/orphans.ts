@@ -1,6 +1,7 @@
 /**
- * Cleans up after interrupted writes. Release 0.2.0 could lose the content of an object that way; the previous version
- * is then an orphan.
+ * Removes *orphans*: content that interrupted writes have left in the archive, and that belongs to no object. In
+ * release 0.2.0, an interrupted write could lose an object's content, whose previous version then survives as an
+ * orphan.
  */
 
 import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';

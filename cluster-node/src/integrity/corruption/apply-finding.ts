@@ -21,7 +21,8 @@ export function applyFinding(batch: Batch, finding: Finding, nowMs: number): boo
   if (!equalBytes(present ?? new Uint8Array(0), bytes)) return false;
   // A segment that seems missing may be sound, and only hidden by the corrupted key of another segment.
   if (present !== undefined) replaceSegments(batch, { kind: 'quarantine', key });
-  // Bytes outside the log's segments leave nothing missing, so their record needs no repair.
+  // An empty range means that the corrupted bytes belong to no segment of the log, as with a corrupted key. No entry is
+  // missing then, so the quarantine record is marked as repaired at once.
   const repairedMs = endSeq === firstSeq ? nowMs : undefined;
   putQuarantined(batch, { origin, firstSeq, endSeq, foundMs: nowMs, repairedMs, reason, bytes });
   return true;

@@ -2,9 +2,12 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { type HeadVerifier, headBytes, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { sha256 } from '../../network/crypto/node-tree-hash.ts';
 
-/** With this length, nobody can find another head that has the same fingerprint. */
+/** Length of a head's fingerprint in bytes. It is long enough that nobody can find two heads with one fingerprint. */
 const fingerprintBytes = 16;
-/** These slots take 4 MiB. With many more segments than slots, most signatures are verified again in each pass. */
+/**
+ * The default number of remembered fingerprints, which take 4 MiB. If the logs have many more segments than that, most
+ * signatures are verified again in each pass of the scrub.
+ */
 const defaultSlots = 2 ** 18;
 
 /**

@@ -71,7 +71,8 @@ export class RepairRun implements RepairTask {
 
   async run(): Promise<void> {
     const { store, repairer } = this.#parts;
-    // The repair of a segment needs the manifests of the indexes. Reads correct their other records meanwhile.
+    // The manifests of the indexes are repaired first, because the repair of a segment needs them. Other corrupted
+    // records of the indexes can wait: each read corrects them with the parity.
     this.indexes = this.#request.dryRun
       ? indexNumbers.filter((index) => !isManifestSound(store.flushed, index)).length
       : await repairer.repairManifests();

@@ -99,7 +99,10 @@ export class Scrubber implements Task {
   #hasUnreadableIndex = false;
   /** The pause that has added up since the last pause, and the number of checks that caused it. */
   #owed = { ms: 0, checks: 0 };
-  /** When the pass should have come this far, and how many entries and how much time it has left. */
+  /**
+   * The schedule that spreads a pass over `passMs`. `dueMs` is the time at which the pass should have reached its
+   * current position. The other fields are the entries and the time that are left after that position.
+   */
   #schedule = { dueMs: 0, entriesLeft: 0, msLeft: 0 };
   /** When the position in this pass is saved next. */
   #saveAtMs = 0;
@@ -116,7 +119,10 @@ export class Scrubber implements Task {
     parts.store.onCorruption((corruption) => this.suspect(corruption));
   }
 
-  /** Lasts until `stop`, because a pass keeps its own pace and handles reports during its pauses. */
+  /**
+   * Runs passes until `stop` is aborted. The scrub is one long step of the scheduler, because it sets its own pace, and
+   * handles reported corruption during its pauses.
+   */
   async step(stop: AbortSignal): Promise<undefined> {
     const { parity, repairer } = this.#parts;
     repairer.count();

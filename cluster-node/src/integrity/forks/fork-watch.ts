@@ -63,7 +63,7 @@ const checkIntervalMs = 1_000;
 const minIntervalMs = 5_000;
 /** Suspected peers that wait for a comparison. Additional suspects are compared in their turn. */
 const maxSuspects = 256;
-/** Members remembered as compared: more than a node compares with in an hour. */
+/** The most peer processes in `#comparedMs`. That is more than a node compares its logs with in an hour. */
 const maxRemembered = 4_096;
 
 /**

@@ -14,8 +14,8 @@ export function checkParity(database: ScannedReader, problems: Problems, onProgr
       lost: ({ name }) => problems.add(`Stripe ${name}: several records are corrupted.`),
       stripesCorrupted,
     });
-    // The reader does not report this stripe, without which the reader cannot tell whether the other stripes are
-    // current.
+    // The stripe that covers the journal's position is checked separately. The reader needs that stripe to tell whether
+    // all other stripes are current, but does not report its corruption.
     if (reader.stripes.areComplete() && reader.stripes.read('meta', positionKey) === undefined) stripesCorrupted();
     using stripes = new StepCounter(onProgress, 'checking stripes of the parity', database.count('parity'));
     for (const _ of reader.checkAll(false)) stripes.add(1);

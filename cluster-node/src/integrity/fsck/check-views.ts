@@ -104,7 +104,7 @@ export class ViewsCheck {
     }
   }
 
-  /** Finds extra records, like `#checkCount`. */
+  /** Counts the records in the states of topics, and reports a problem if the counts do not match the logs. */
   #checkStates(records: StepCounter): void {
     const found = { newest: 0, older: 0, shown: 0, ended: 0 };
     for (const record of this.#data.range('meta', allRecords)) {

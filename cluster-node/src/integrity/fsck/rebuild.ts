@@ -187,7 +187,10 @@ class ViewsRebuild {
     }
   }
 
-  /** The messages of spent keys are erased, so only the notes have these keys. */
+  /**
+   * Adds the spent idempotency keys of a log to the index of keys. Their messages are erased, so the segments no longer
+   * have these keys. They come from the notes that `spent-keys.ts` describes.
+   */
   async #indexSpentKeys(origin: string, ordinal: number): Promise<void> {
     for (let from = 0; ; ) {
       const notes = spentKeysFrom(this.#target, origin, from).take(maxSegmentRecords).toArray();

@@ -48,7 +48,7 @@ interface KnownKey {
   readonly key: KeyObject;
 }
 
-/** More than the members of a large cluster. Each key takes less than 1 KiB. */
+/** The most public keys in `knownKeys`: more than a large cluster has members. Each key takes less than 1 KiB. */
 const maxKnownKeys = 1_024;
 /**
  * Keys that belong to their origins, by origin. Creating a key object takes a tenth of the time of verifying a

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { hashLength, treeHashWith } from '@grapevine/shared/merkle/tree-hash.ts';
 
-/** With the length given, Node does not have to check whether the algorithm needs one. */
+/** The options for `hash`. Passing `outputLength` saves Node the check whether the algorithm needs a length. */
 const output = { outputEncoding: 'latin1', outputLength: hashLength } as const;
 
 /** Copies the digest out of a string: for a tree node, that takes 0.3 µs, and a digest in a new Buffer 0.9 µs. */

@@ -1,14 +1,18 @@
 import { platform } from 'node:os';
 import { maxDatagramBytes } from '../wire/limits.ts';
 
-/** Fits every path without fragmentation: Ethernet leaves 1,472 bytes for UDP, tunnels a little less. */
+/**
+ * The datagram size in bytes that fits every network path without fragmentation. Ethernet leaves 1,472 bytes for UDP,
+ * and tunnels a little less.
+ */
 const anyPath = 1_400;
 /**
- * The largest that UDP allows. A segment is pushed only if it fits into one datagram; otherwise each peer has to be
- * nudged and to pull it, which makes a batch of 100 jobs a tenth more expensive.
+ * The datagram size on loopback under Linux and Windows: the largest that UDP allows. A segment is pushed only if it
+ * fits into one datagram. Otherwise each peer has to be nudged and to pull it, which makes a batch of 100 jobs a tenth
+ * more expensive.
  */
 const loopback = maxDatagramBytes;
-/** Works on every system. BSDs, including macOS, send at most 9,216 bytes by default. */
+/** The datagram size on loopback under other systems. BSDs, including macOS, send at most 9,216 bytes by default. */
 const loopbackAnywhere = 8_192;
 
 /**

@@ -7,7 +7,10 @@ import type { Address, NodeMessage } from '../wire/messages.ts';
 import { speaks, spokenVersions } from '../wire/version.ts';
 import type { Transport } from './transport.ts';
 
-/** Requests for news that are recognised if they return to this node: about as many as one round sends at most. */
+/**
+ * How many of its latest requests for news this node remembers, to recognise a request that it has sent to its own
+ * address. One round of gossip sends about this many at most.
+ */
 const maxRecentRequests = 32;
 
 /** `sender` is the origin that sealed the message, and `from` the address that it came from. */
@@ -16,7 +19,10 @@ export type MessageListener = (message: NodeMessage, sender: string, from: Addre
 /** Called for messages with a protocol version that this node does not support. */
 export type ForeignVersionListener = (version: number, sender: string) => void;
 
-/** Supplies and receives the attested times of datagrams, in milliseconds since 1970. 0 stands for none. */
+/**
+ * Supplies the *attested time* for outgoing datagrams, and receives it from incoming datagrams. That is a time which at
+ * least half of all clocks have reached (see `MemberClocks`), in milliseconds since 1970; 0 stands for none.
+ */
 export interface TimeExchange {
   attestedMs(): number;
   /** Called before the listener gets the message. */
@@ -133,7 +139,10 @@ export class SealedTransport {
     return this.#transport.close();
   }
 
-  /** Compares all bytes, because the opener refuses such a datagram before it checks the tag. */
+  /**
+   * Reports a received datagram if it is one of this node's own recent requests. The opener refuses a datagram with
+   * this node's origin before it authenticates it, so only a comparison of all bytes shows that it is not forged.
+   */
   #noteOwn(received: Uint8Array): void {
     const request = this.#recentRequests.find(({ datagram }) => equalBytes(datagram, received));
     if (request !== undefined) this.#onOwnRequest(request.requestId);

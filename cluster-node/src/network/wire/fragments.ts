@@ -69,8 +69,8 @@ interface Assembly {
 }
 
 /**
- * Enough for three segments of the maximum size or a hundred of the usual 64 KiB: as many as a few peers send at a
- * time.
+ * The default limit for the bytes of unfinished segments. That is enough for three segments of the maximum size, or 64
+ * of the usual 64 KiB: as many as a few peers send at a time.
  */
 const defaultMaxBytes = 4 * 1024 * 1024;
 

@@ -5,18 +5,21 @@
 import { maxEntryBytes } from '@grapevine/shared/log/entry.ts';
 import type { MemberDigest, PartialSegment } from './messages.ts';
 
-/** 65,535 bytes without the IPv4 and UDP headers. */
+/** The largest payload of a UDP datagram: 65,535 bytes minus the IPv4 and UDP headers. */
 export const maxDatagramBytes = 65_507;
 
 /** Sealed header (33 bytes) and authentication tag (16 bytes); see `seal.ts`. */
 export const sealedOverheadBytes = 49;
 
-/** One entry at all its limits, about 1.04 MiB; the signed head and the lengths around it take less than 1 KiB. */
+/**
+ * The size of the largest segment. It has one entry of the maximum size, about 1.04 MiB. The signed head and the length
+ * fields take less than 1 KiB more.
+ */
 export const maxSegmentBytes = maxEntryBytes + 1_024;
 
 /**
- * A little less than the 474 bytes that fit into the smallest datagrams that the configuration allows, of 576 bytes.
- * Smaller fragments would only make bitmaps larger and reassembly slower.
+ * The smallest allowed fragment size, in bytes. The configuration allows datagrams as small as 576 bytes, which have
+ * space for a fragment of 474 bytes. Smaller fragments would only make bitmaps larger and reassembly slower.
  */
 export const minFragmentBytes = 448;
 

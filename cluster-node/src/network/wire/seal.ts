@@ -37,7 +37,10 @@ const label = new TextEncoder().encode('grapevine-datagram-v1');
 /** Counters have 48 bits. One more would reuse a nonce, which reveals plaintext and lets an attacker forge tags. */
 const counterLimit = 2 ** 48;
 
-/** Far more nodes than a cluster has, including restarts with lost disks. Each takes about 500 bytes. */
+/**
+ * The most senders that `Opener` remembers, at about 500 bytes each. That is far more than a cluster has nodes, even if
+ * nodes that restart with a lost disk are counted again.
+ */
 const maxSenders = 4_096;
 
 export interface SealerOptions {

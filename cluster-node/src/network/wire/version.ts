@@ -11,15 +11,16 @@ export interface VersionRange {
  */
 export const spokenVersions: VersionRange = { lowest: 3, highest: 4 };
 
-/** From this version on, a node endorses entries in its nudges. */
+/** From this protocol version on, nudges contain `recognizedSlots`, by which a voter endorses an owner's entries. */
 export const endorsingVersion = 4;
 
 /** From this version on, each message ends with the time that its sender attests. */
 export const attestingVersion = 4;
 
 /**
- * Turns for which a node with an unknown range gets the same version. Such a node usually responds to the lowest
- * version within a turn, and logs a warning about a version that it does not support.
+ * For how many turns (rounds of gossip) `versionFor` keeps the same version for a node whose versions are unknown. The
+ * lowest version is tried first, and such a node usually responds to it within one turn. Trying higher versions sooner
+ * would make that node log a warning if it does not support them.
  */
 export const turnsPerVersion = 10;
 

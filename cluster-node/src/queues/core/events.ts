@@ -78,7 +78,9 @@ export type QueueEvent =
       readonly sizes: readonly { readonly origin: string; readonly size: number }[];
       /** All records among the new entries. At the start of the process, all that are on disk. */
       readonly records: readonly PlacedRecord[];
-      /** The same for plans. */
+      /**
+       * All plans of conditional publishes among the new entries. At the start of the process, all that are on disk.
+       */
       readonly plans?: readonly StoredPlan[];
       /** Topics of the new messages. */
       readonly topics: readonly string[];
@@ -202,7 +204,7 @@ export type QueueEffect =
       readonly writeId: number;
       readonly records: readonly (QueueRecord | JobResult)[];
       readonly deadLetters: readonly DeadLetter[];
-      /** The kind of write as which the records are charged to the disk's reserve. */
+      /** Decides how much of the disk's reserved space the records may use: see `reserveShares`. */
       readonly kind: WriteKind;
     }
   /**

@@ -43,7 +43,10 @@ export interface GroupPorts extends ResultPorts {
   readonly hasPredecessorsOf: (position: LogPosition) => boolean;
   /** Whether a replay of the group is being written. */
   readonly isReplaying: () => boolean;
-  /** Without `kind`, the records decide as which kind the write is charged to the disk's reserve. */
+  /**
+   * Writes records and dead letters, and calls `confirmed` with the outcome. `kind` decides how much of the disk's
+   * reserved space the write may use. By default, `writeKindOf` derives it from the records.
+   */
   readonly write: (
     records: readonly (GroupRecord | JobResult)[],
     deadLetters: readonly DeadLetter[],

@@ -4,7 +4,7 @@ import type { Repetition } from '@grapevine/shared/contracts/queues/repetition.t
 import type { LogPosition } from '../../log/log-position.ts';
 import type { LogRanges, Token } from './records/records.ts';
 
-/** 0 is delivered first, 1 is usual. */
+/** The priority of a job. Lower numbers are delivered first, and 1 is the default. */
 export type Priority = 0 | 1 | 2;
 
 /** What the queue needs to know of a stored message. Its body stays on disk. */

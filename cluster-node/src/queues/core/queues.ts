@@ -306,8 +306,10 @@ export class Queues {
   }
 
   /**
-   * An ineligible node must read no backlog, because a settlement also covers the hash-only entries before its job.
-   * Backlogs are read only for waiting workers. Afterwards, hash-only entries may have been filled.
+   * Applies a change of this node's eligibility. An ineligible node may have only the hashes of some jobs. It must read
+   * no backlog then, because settling a later job would also settle these jobs. Backlogs are read only for waiting
+   * workers, so the workers are refused. Once the node is eligible again, it rereads the backlogs, because the missing
+   * jobs may have been fetched meanwhile.
    */
   #useEligibility(mayDecide: boolean, now: Now): void {
     this.#ownership.mayDecide = mayDecide;

@@ -6,7 +6,10 @@ import type { LogPosition } from '../../log/log-position.ts';
 import { slotOf } from '../core/ownership/slots.ts';
 import type { LogRanges, QueueRecord } from '../core/records/records.ts';
 
-/** A group with watched jobs is forgotten after a minute without a request. A request waits for at most 25 s. */
+/**
+ * The options of the cache of groups with watched jobs. A group is forgotten after a minute without a request, which is
+ * longer than the 25 s for which a request can wait.
+ */
 const followed = { max: 10_000, ttl: 60_000, updateAgeOnGet: true } as const;
 /**
  * The most jobs of a group that are watched at once, about 200 bytes each. Beyond that, all watches are dropped and

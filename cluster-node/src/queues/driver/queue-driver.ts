@@ -151,7 +151,10 @@ export class QueueDriver {
   readonly #deadLetters: DeadLetterDrafts;
   readonly #majorityWait: MajorityWait;
   readonly #ownSizeAtStart: number;
-  /** Decided once, when this node has joined. After that, its own writes make its log grow. */
+  /**
+   * Whether this node's disk was restored from a backup, which shows in its own log having grown by entries from peers.
+   * This is decided only once, when the node has joined, because its own writes make the log grow afterwards.
+   */
   #wasRestored: boolean | undefined;
   /** Undefined until this node knows that its own log is complete and has read all records. */
   #queues: Queues | undefined;
@@ -161,7 +164,7 @@ export class QueueDriver {
   readonly #applied = new Map<string, number>();
   /** How many entries of this node's log each voter had when the queues were last told. */
   readonly #held = new Map<string, number>();
-  /** The same for their endorsements. */
+  /** The endorsement of each voter that the queues were last told. */
   readonly #endorsements = new Map<string, Endorsement>();
   readonly #open = new Map<number, (response: QueueResponse) => void>();
   readonly #stop = new AbortController();
@@ -460,7 +463,8 @@ export class QueueDriver {
     this.progress.review(this.queues.stalledSinceMs, othersMs, nowMs, cpu.isBusy);
     const takesPart = this.#available.includes(options.name) && this.#rank !== 'unfit';
     if (!takesPart || !this.progress.needsProbe(othersMs, nowMs)) return;
-    // An empty list of refusals says nothing, and all releases erase it. A probe that fails is simply repeated.
+    // The probe is a record with an empty list of refusals, because that has no effect, and all releases erase it. A
+    // probe that fails is simply repeated.
     void this.#appendTimed(refusalDrafts([], usualMs(), options.name), 'new');
   }
 
@@ -573,7 +577,8 @@ export class QueueDriver {
         this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] });
       },
       (error: unknown) => {
-        // A full disk is logged once, by the reserve. Plans are retried often, and their senders get the error.
+        // Two failures are passed on to the callers instead of being logged: a full disk, which `DiskReserve` logs
+        // once, and a failed write for conditional publishes (`append`), which is retried often.
         const isPassedOn = error instanceof GrapevineError && (error.code === 'DISK_FULL' || effect.type === 'append');
         if (!isPassedOn) this.#parts.logger.warn({ err: error }, 'records of the work queues were not written');
         this.#step({ type: 'write-failed', writeId }, isPassedOn ? error : undefined);

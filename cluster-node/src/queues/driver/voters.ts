@@ -7,7 +7,7 @@ import type { GroupTopics } from '../core/groups/groups.ts';
 import type { VoteRequest, VoteResponse } from '../core/ownership/voter.ts';
 import { type Doubts, VoterDoubts } from './voter-doubts.ts';
 
-/** `leaving`: the node that asks, if it is about to stop. */
+/** A request for a vote as it is sent to another voter. `leaving` names the asking node if it is about to stop. */
 export interface VoteQuestion extends VoteRequest {
   readonly leaving?: { readonly name: string; readonly boot: number } | undefined;
   /** Whether the vote should have `groups`. */

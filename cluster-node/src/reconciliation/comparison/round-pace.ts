@@ -2,9 +2,10 @@
 export const usualPauseMs = 1_000;
 
 /**
- * While a member is down, each round reads the same entries and leaves them undecided again. Such a search pauses nine
- * times as long as its last round took, so that it runs for only a tenth of the time. `maxPauseMs` lets the search
- * finish within a minute once the votes have changed.
+ * The pace of a search that has left something undecided in `fromRounds` consecutive rounds, as while a member is down.
+ * Each round then reads the same entries in vain. Such a search pauses nine times as long as its last round took, so
+ * that it runs for only a tenth of the time. `maxPauseMs` lets the search finish within a minute once the votes have
+ * changed.
  */
 const stuck = { fromRounds: 2, pauseFactor: 9, maxPauseMs: 60_000 };
 

@@ -90,8 +90,8 @@ export class StaleMessageSearch {
     for (const { name } of absent) openCases.awaited.add(name);
     if (absent.length === statuses.length) return false;
     const sinceMs = Math.max(...statuses.map((one) => (absent.includes(one) ? 0 : one.keptSinceMs)));
-    // An absent member has most likely dropped no newer records than this node. So its return will probably show that
-    // no search is needed.
+    // An absent member cannot say since when it has kept all records of erasures. Assume that it has kept them at least
+    // as long as this node. The missed entries stay recorded until that member is back and can confirm this.
     if (absent.length > 0) return hasMissed(store.flushed, Math.max(sinceMs, keptSinceMs(store.flushed)));
     return !(await store.maintain((batch) => forgetMissedSince(batch, sinceMs)));
   }

@@ -52,7 +52,8 @@ export async function walkRange(
       endSeq = Math.min(endSeq, poll.endSeq);
       const undecided = await decide({ origin, firstSeq, endSeq, segments, poll });
       for (const seq of undecided) {
-        // `rest` includes the remainder of the segment. Pruning checks only a segment's last entry, and must wait too.
+        // The range to compare again extends to the end of the entry's segment. Pruning checks only whether a segment's
+        // last entry is in that range, and must not prune a segment with an undecided entry.
         const end = segments.find(({ head }) => seq < head.size)?.head.size ?? endSeq;
         rest = spanning({ origin, firstSeq: seq, endSeq: end }, rest);
       }

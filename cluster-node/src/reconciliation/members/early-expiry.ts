@@ -33,11 +33,17 @@ export class EarlyExpiry {
   followsOwnClock = false;
   readonly #store: EarlyExpiryParts['store'];
   readonly #stopWaitingMs: number;
-  /** For the first case: the highest agreed time since the hash-only entries were last marked as unconfirmed. */
+  /**
+   * The highest agreed time since the hash-only entries were last marked as unconfirmed. It shows whether the agreed
+   * time has gone back.
+   */
   #latestMs = 0;
   /** The agreed time when a majority of the clocks last agreed with the local clock. */
   #confirmedMs = 0;
-  /** For the second case: the highest agreed time since `#confirmedMs`. No majority has confirmed this time. */
+  /**
+   * The highest agreed time since `#confirmedMs`. No majority has confirmed this time, so it shows whether this node
+   * has erased by a time that was ahead.
+   */
   #reachedMs = 0;
   #hasRunAhead = false;
 

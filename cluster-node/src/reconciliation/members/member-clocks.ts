@@ -21,8 +21,8 @@ export interface MemberClocksParts extends EarlyExpiryParts {
  */
 const attestForMs = 20_000;
 /**
- * Minimum time between two status polls that hints trigger, in milliseconds. A BFF with a wrong clock gives a hint with
- * each call.
+ * Minimum time in milliseconds between two status polls that `hint` triggers. A hint is any sign that some clock is
+ * wrong, and a BFF with a wrong clock causes one with each request.
  */
 const hintEveryMs = 2_000;
 

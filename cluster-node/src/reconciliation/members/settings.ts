@@ -15,7 +15,8 @@ export function sharedRulesAmong(
 
 /** The digests of the retention rules of the members that have responded. */
 export function retentionOf(statuses: readonly Pick<PeerStatus, 'rules'>[]): string[] {
-  // The rest of `rules` is about pruning, which erases no message that a decision could need.
+  // `rules` has the form `DIGEST/pruneAfterSeconds`. The second part is ignored, because pruning removes only entries
+  // that are erased already, and so no message that a decision could need.
   return statuses.flatMap(({ rules }) => rules?.split('/', 1) ?? []);
 }
 

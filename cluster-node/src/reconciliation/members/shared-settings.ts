@@ -132,7 +132,11 @@ export class SharedSettings {
     });
   }
 
-  /** The rules can have changed since the confirmation, while this node ran with other settings or as 0.6.0. */
+  /**
+   * Whether a majority has confirmed this node's settings, and its retention rules are still the majority's rules. The
+   * second check is needed because the majority's rules can have changed since the confirmation, while this node ran
+   * with other settings or with release 0.6.0.
+   */
   get #areShared(): boolean {
     return this.#confirmed === this.#digest && (this.hasSharedRules || this.#parts.isInsecure);
   }

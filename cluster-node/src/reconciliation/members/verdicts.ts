@@ -34,7 +34,8 @@ function isMajorityOfAll(votes: readonly Vote[], counts: (vote: Vote) => boolean
 }
 
 function countsForGivingUp(vote: Vote): boolean {
-  // At a member that has yet to compare, a stale message may have displaced the message under a rule by size or key.
+  // A member that has not searched for its own stale messages yet may have erased this message wrongly: under a rule by
+  // size or key, one of its stale messages may have displaced this message.
   const hasCompared = vote.comparison !== 'due';
   return hasConfirmedErasure(vote) && isOfUnforkedLog(vote) && hasCompared && vote.isCurrent;
 }
@@ -48,7 +49,8 @@ function knowsReasonToErase(vote: Vote): boolean {
 }
 
 function maySettleLater(votes: readonly Vote[]): boolean {
-  // One member's confirmed hash-only entry lets the other members confirm their hash-only entries too.
+  // If a majority has only the hash, and one of these members has confirmed the erasure, the others can follow it and
+  // confirm too. Their votes would then make a majority for erasing.
   const mayGetMajority = votes.some(hasConfirmedErasure) && isMajorityOfAll(votes, hasOnlyHash);
   const mayGetAuthoritativeVote = votes.filter(keepsMessage).some(({ comparison }) => comparison === 'done');
   const mayChangeRules = votes.some(({ hasSameRules }) => !hasSameRules);

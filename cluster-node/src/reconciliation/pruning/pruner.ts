@@ -28,9 +28,11 @@ export interface PrunerParts extends PruneParts {
 
 /** Maximum time until a block that has to wait is tried again, in milliseconds. */
 const retryMs = 60_000;
-/** Moving a block in the queue takes as long as reading this many bytes. */
+/**
+ * What a slice is charged for moving one block in the pruning queue. The move takes as long as reading this many bytes.
+ */
 const noteCost = 2 * 1024;
-/** Blocks that one transaction removes from the queue, as many as a slice moves. */
+/** The most blocks that one transaction of `turnOff` removes from the pruning queue: as many as one slice can move. */
 const maxDequeued = 64;
 
 /** Replaces entries that have been erased for long enough by pruned ranges, in slices of one transaction each. */

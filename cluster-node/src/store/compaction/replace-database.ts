@@ -55,7 +55,8 @@ async function passOnIdentity(dataDir: string, note: string): Promise<void> {
   const [before = '', after] = note.split(/(?<=\n)/);
   for (const path of [originDatabaseFile, votesFile].map((name) => join(dataDir, name))) {
     const recorded = readIfPresent(path);
-    // A directory that was copied before or after the replacement must still be recognized as a copy (R4).
+    // A directory that was copied before or after the replacement must still be recognized as a copy. Otherwise its
+    // node would keep its origin, and could fork its log.
     if (!isOriginal(recorded, before) || !isOriginal(after, identity)) continue;
     const unfinished = `${path}.new`;
     rmSync(unfinished, { force: true });

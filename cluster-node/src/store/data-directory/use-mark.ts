@@ -25,6 +25,6 @@ function attempt(change: () => void): void {
   try {
     change();
   } catch {
-    // At worst, one warning is missing or needless.
+    // The error is ignored. At worst, the next start omits its warning about a crash, or warns without a crash.
   }
 }

@@ -5,13 +5,16 @@ import { reserveShares, type WriteKind } from './reserve-shares.ts';
 import { type DiskSpace, overheadBytes, spaceFor } from './write-space.ts';
 
 const mebibyte = 1024 * 1024;
-/** The last eighth of the reserve, which only upkeep may use, must hold one transaction of retention. */
+/**
+ * The lower limit for the default size of the *reserve*: the last free space of the disk, which is kept for essential
+ * writes. Only writes of the kind `upkeep` may use its last eighth, which must hold one transaction of retention.
+ */
 const leastReserveBytes = 16 * mebibyte;
-/** Enough for millions of records, and little of a large disk. */
+/** The upper limit for the default size of the reserve: enough for millions of records, and little of a large disk. */
 const mostReserveBytes = 1024 * mebibyte;
 /**
- * The share of the reserve into which the last write of new messages may reach. Otherwise a node that refuses messages
- * would still report free space, and no alert would fire.
+ * The share of the reserve that the last admitted write of new messages may use. Without this allowance, a write that
+ * is larger than the remaining space would be refused while the node still reports free space, and no alert would fire.
  */
 const lastWriteShare = 1 / 8;
 

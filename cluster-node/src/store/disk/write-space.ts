@@ -1,4 +1,4 @@
-/** How much space writes need on a disk. The store and the reserve both count this way. */
+/** Estimates how much space writes need on a disk. The store and `DiskReserve` both use these estimates. */
 import { changeLength } from '../journal/changes.ts';
 import type { Change } from '../key-value.ts';
 

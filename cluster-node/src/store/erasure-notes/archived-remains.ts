@@ -34,7 +34,9 @@ const mark = metaKey('archive used');
 const urgentPrefix = metaKey('archive without ');
 const expiryPrefix = metaKey('archive expired ');
 const prunedPrefix = metaKey('archive pruned ');
-/** The mark and all notes. */
+/**
+ * The range of all keys in `meta` that begin with "archive ", including the mark "archive used" and the notes above.
+ */
 export const archiveNotes = keysUnder(metaKey('archive '));
 
 /** The values of urgent notes. `large`: the message may have an object of its own. */

@@ -36,7 +36,7 @@ export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
     const isNeeded = (position: IndexedPosition): boolean =>
       isUnpruned(position) || (unfinished === keysIndex && isSpent(batch, position));
     continueFullMerge(batch, unfinished, recentMessages, isNeeded);
-    // The filters in memory follow the runs after each flush.
+    // The merge has ended, and has replaced the runs. Only a flush brings the Bloom filters in memory up to date.
     if (!isInFullMerge(batch, unfinished)) indexes.flush(batch);
     return true;
   }

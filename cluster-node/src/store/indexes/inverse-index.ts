@@ -6,7 +6,10 @@ import { mergedRecords } from './sorted-runs.ts';
 
 /** Log positions in one array. The pruned ranges of a log must take no memory. */
 const positionsPerPage = 1_024;
-/** 256 MiB, for 67 million messages. Callers search the runs for any additional messages. */
+/**
+ * The most arrays in memory. They take 256 MiB, and cover 67 million messages. Callers search the runs for any
+ * additional messages.
+ */
 const maxPages = 65_536;
 
 /**

@@ -9,7 +9,7 @@ import { readManifest, type SortedRun } from './run-manifest.ts';
  * attacker chose the hashes.
  */
 const maxGuesses = 3;
-/** Fills one LMDB overflow page: 4,096 bytes minus its header of 24. */
+/** Records in one chunk of a run. They fill one LMDB overflow page: 4,096 bytes minus its header of 24. */
 export const recordsPerChunk = 254;
 
 /** The records of index `index` that start with `prefix`, in no particular order. May contain duplicates. */

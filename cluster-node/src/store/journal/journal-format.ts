@@ -25,7 +25,10 @@ export interface JournalRecord {
   readonly payload: Uint8Array;
 }
 
-/** A restart reads at most two files of this size. The same amount may wait in memory for the database. */
+/**
+ * The size of each of the journal's two files, in bytes. It limits how much a restart has to read, and how many changes
+ * can wait in memory for the database.
+ */
 export const fileBytes = 4 * 1024 * 1024;
 /** The unit in which disks and file systems write: one page of the page cache, or eight sectors. */
 export const blockBytes = 4096;

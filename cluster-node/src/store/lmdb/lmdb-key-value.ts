@@ -42,7 +42,10 @@ const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 /** With an empty start, the cursor begins at the first record without a search. */
 const wholeTable: RangeOptions = { start: new Uint8Array(0) };
 
-/** With less free space, in bytes, the file must not grow without need. It is as much as four full journals. */
+/**
+ * If the disk has fewer free bytes than this, `#commit` makes LMDB reuse freed pages before a large transaction, so
+ * that the file does not grow without need. The value is the size of four full journals.
+ */
 const tightBytes = 32 * 1024 * 1024;
 /**
  * `#commit` adds two empty transactions before a transaction that is larger than this. Smaller transactions make the
@@ -249,8 +252,8 @@ export class LmdbKeyValue implements RawDatabase {
     this.#requireFile();
     // LMDB prints to standard error when a page does not fit, calls it an I/O error, and sometimes ends the process.
     const freeBytes = await this.#requireSpace(changes);
-    // The margin counts twice, because this transaction may have been allowed to use one margin; see
-    // `transactionSpace`.
+    // `marginBytes` is subtracted twice: once to keep it free for later transactions, and once because this transaction
+    // may have been allowed to use it (see `transactionSpace`).
     this.spareBytes = freeBytes - 2 * marginBytes;
     if (freeBytes < tightBytes && usualSpace(changes) > largeBytes) {
       // LMDB uses a free page only after two more transactions. Without them, the file would grow in spite of the pages

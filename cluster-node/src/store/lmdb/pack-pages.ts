@@ -39,7 +39,7 @@ const minRun = 16;
 const neighbours = 64;
 /** The part of a page that one spacer takes. LMDB keeps values of up to half a page within the page. */
 const spacerShare = 0.4;
-/** This many values and two spacers do not fit into one page. */
+/** The spacer is replaced after this many values. So many values and two spacers overflow a page, which splits it. */
 const valuesPerSpacer = 5;
 
 /** Returns the transaction that packs the values of `range`, which should have about a thousand keys at most. */
@@ -111,7 +111,7 @@ function insertAgain(run: readonly Change[], filling: Uint8Array): Change[] {
   return [...changes, deleted(spacer(spacers))];
 }
 
-/** As long as half of the largest page that LMDB supports. */
+/** The zeros that stand in for values while they move. The length is half of the largest page that LMDB supports. */
 const zeros = new Uint8Array(32 * 1024);
 
 function blank(stored: Stored): Change {

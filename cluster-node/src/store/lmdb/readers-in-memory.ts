@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 
 /** Linux keeps the files of this directory in memory. */
 const sharedMemory = '/dev/shm';
-/** This is more than LMDB needs for its 126 readers, so it does not enlarge the file. */
+/** The size with which `lock.mdb` is created. LMDB needs less for its 126 readers, so it never enlarges the file. */
 const tableBytes = 16 * 1024;
 
 /**

@@ -61,7 +61,7 @@ const firstSteps = 3;
  * that the file grows by at most a page.
  */
 const reserve = 16;
-/** The header of a page with a large value. */
+/** The length of the header of an LMDB page that holds a large value, in bytes. */
 const pageHeaderBytes = 24;
 
 const fillers = allFillers.from;

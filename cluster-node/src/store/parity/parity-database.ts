@@ -43,7 +43,7 @@ export class ParityDatabase implements Database, ParityCheck {
   readonly #database: RawDatabase;
   readonly #reader: CheckedReader;
   readonly #onProgress: OnProgress;
-  /** By their names. */
+  /** The corrupted stripes that wait for their repair, by `Stripe.name`. */
   readonly #corrupted = new Map<string, Stripe>();
   #segmentOrder: SegmentOrder = 'unknown';
   #isRepairDue: boolean;
@@ -122,7 +122,8 @@ export class ParityDatabase implements Database, ParityCheck {
 
   async reopen(): Promise<void> {
     await this.#database.reopen();
-    // After a loss, the journal tries this every second, and no write changes the stripes.
+    // Once records are lost, the journal calls `reopen` every second. No write changes the stripes then, so the cached
+    // stripes can stay.
     if (this.#loss === undefined) this.#reader.stripes.forget();
   }
 
@@ -168,7 +169,8 @@ export class ParityDatabase implements Database, ParityCheck {
       this.#isRepairDue = this.#corrupted.size > 0;
     } catch (error) {
       if (!isDiskFull(error)) throw error;
-      // Writes that free space must go on. The next check makes the repair due again.
+      // The disk has no space for the repair. Put it off, so that writes which free space can continue. The next check
+      // of the parity makes the repair due again.
       this.#isRepairDue = false;
     }
   }

@@ -18,7 +18,7 @@ import { sumOf } from './checksum.ts';
 
 /** The two lengths before a record in the parity. */
 const headerBytes = 6;
-/** The parity of no records. */
+/** The value of each byte of the parity while a stripe has no records. */
 const blank = 0xff;
 const noParity = new Uint8Array(0);
 

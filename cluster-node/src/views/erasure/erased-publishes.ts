@@ -11,7 +11,10 @@ import type { KeyValueReader } from '../../store/key-value.ts';
 import { compareMessages } from '../postings.ts';
 import type { StoredEntry } from '../stored-entry.ts';
 
-/** The highest number that a note can hold. A plain publish can have any number in the header of the version. */
+/**
+ * The highest version that the note of a spent key can store. Higher versions are capped: an unconditional publish can
+ * put any number in the version header.
+ */
 const maxVersion = 2 ** 48 - 1;
 
 /**

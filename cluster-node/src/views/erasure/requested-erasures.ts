@@ -11,7 +11,7 @@ import { EndedRepetitions } from './ended-repetitions.ts';
 import { type ErasedKey, ErasedKeys } from './erased-keys.ts';
 
 const textEncoder = new TextEncoder();
-/** The id, and the length and name of the topic. */
+/** The most bytes that one message takes in an erasure record: its id, the length of its topic, and the topic. */
 const maxItemBytes = hashLength + 1 + 255;
 
 /**
@@ -78,8 +78,8 @@ export class RequestedErasures {
   /** Messages whose bodies may be in the store, by id. Each start and each repair adds all requested messages. */
   readonly #due = new Map<string, DueErasure>();
   /**
-   * By id. The size is limited by the number of erased messages: each node has accepted at most one copy of each
-   * message.
+   * The late copies that are hidden until a record erases them, by id. The number of erased messages limits the size of
+   * the map, because each node has accepted at most one copy of each message.
    */
   readonly #lateCopies = new Map<string, LateCopy>();
   readonly endedRepetitions = new EndedRepetitions();

@@ -28,7 +28,8 @@ export function firstEntryAfter(
     if (segment.head.hlc > after) found = segment;
     else earlier = segment;
   }
-  // A check can cost a signature. If these two neighbours are sound, the other segments make no difference.
+  // Checking a segment's clock value can require verifying a signature, so only the two segments around the result are
+  // checked. If both are sound, the result is right.
   if (found === undefined || !hasSoundClock(found)) return undefined;
   if (earlier !== undefined && !hasSoundClock(earlier)) return undefined;
   const firstHlc = segmentFirstHlc(found);

@@ -15,7 +15,10 @@ const stepsPerEntry = 4;
  * nearly up to date.
  */
 const maxMissesOfPattern = 256;
-/** Each topic needs a search of its own. Patterns that match more topics are served sooner by reading the logs. */
+/**
+ * The most topics for which a read uses the topic index, where each topic needs its own search. If a pattern matches
+ * more topics, reading the logs is faster.
+ */
 const maxTopics = 1_024;
 
 /**
@@ -52,7 +55,8 @@ export class LogSearch {
     if (this.#named.size === 0 && this.#missed < maxMissesOfPattern) return head.size;
     this.#topics ??= this.#listTopics();
     if (this.#topics === 'too many') return head.size;
-    // Records of erasures end a skip too. That limits the work of a reader who then asks what was erased in between.
+    // The seeker also stops at erasure records. A reader may afterwards ask what was erased in the part of the log that
+    // this read has covered, and stopping there limits the work for that question.
     if (this.#seeker?.log !== log) this.#seeker = new TopicSeeker(this.#reader, log, [...this.#topics, erasuresTopic]);
     const { steps } = this.#seeker;
     const next = this.#seeker.next(segment);

@@ -22,7 +22,7 @@ import { decodedBytes } from './decoded-bytes.ts';
 const maxCachedBytes = 8 * 1024 * 1024;
 /** Approximate memory of the objects that describe a segment, and each of its records. */
 export const overheadBytes = { segment: 2_000, record: 200 };
-/** The same for one slot of the cache. */
+/** Approximate memory of one `CachedSegment` before anything is decoded, in bytes. */
 const slotBytes = 500;
 
 /**

@@ -12,7 +12,10 @@ import { maxSkipped } from './message-filter.ts';
 import type { ReadProgress } from './read-progress.ts';
 import { unreadFrom } from './unread-from.ts';
 
-/** Logs in which a count looks for the first unread entry: as many as a cluster can have nodes. */
+/**
+ * The most logs in which a count looks up the first unread entry: as many as a cluster can have nodes. With more unread
+ * logs, the count walks the topic without a lower bound.
+ */
 const maxUnreadLogs = 64;
 
 /** What a reader has not read. */

@@ -1,4 +1,4 @@
-/** Enough for the requests that can wait in the sockets of a node while it is stalled. */
+/** The most call ids that are remembered: enough for all requests that can wait in the sockets of a stalled node. */
 const most = 10_000;
 
 /**

@@ -21,7 +21,7 @@ export function isSettlementAwaited(
     (rules.isOrdered && job.hasKey) ||
     // Runs of a cron job do not overlap.
     job.runMs !== undefined ||
-    // Suspects are delivered one at a time.
+    // A job that has failed before may be one of the `Suspects`. These are delivered one at a time, so others may wait.
     job.attempt > 1 ||
     // If the worker crashed before reporting, the job would become a dead letter although it has succeeded.
     rules.maxAttempts === 1 ||

@@ -1,7 +1,7 @@
 import type { DeliveryOutcome, Receipt, Settlement } from '../events.ts';
 import { compareTokens } from '../records/records.ts';
 
-/** Enough settlements for the responses that can be lost when a connection breaks. */
+/** The most settlements that are remembered: enough for all responses that can be lost when a connection breaks. */
 const most = 1_000;
 
 /**

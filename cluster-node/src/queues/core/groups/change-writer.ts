@@ -22,7 +22,7 @@ export interface ChangeWriterPorts {
 /** Time after which a restatement is tried again if the disk has refused it, in milliseconds. */
 const retryMs = 1_000;
 
-/** `held` if the change has happened. */
+/** Called when a change has ended: with `held` if the change has happened, and otherwise with the refusal. */
 type Ended = (result: 'held' | Refusal) => void;
 
 /**

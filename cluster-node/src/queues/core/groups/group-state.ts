@@ -17,13 +17,15 @@ import {
 import { Replays } from './replays.ts';
 
 const usualAttempts = 5;
-/** Below this number of entries, the entries of settled messages are not worth removing. */
+/**
+ * While `#failures` and `#holds` together have fewer items than this, the items of settled messages are not removed.
+ */
 const smallMap = 64;
 /** The highest position that a record can name. */
 const endOfLog = 2 ** 48 - 1;
 /**
- * No request has a token with this counter. It marks the definition that restates the usual rules of a group that was
- * never defined.
+ * A token counter that no request ever gets. Restating a group writes a definition even if the group was never defined.
+ * That definition gets this counter, so that the group can still be recognised as never defined.
  */
 const undefinedCounter = 0;
 

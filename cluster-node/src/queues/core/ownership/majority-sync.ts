@@ -5,7 +5,7 @@ import { noteVector } from '../../../replication/core/members/owed-vectors.ts';
 import type { VoteResponse } from './voter.ts';
 
 interface Round {
-  /** Responses to this request and to later requests count. */
+  /** The request for votes with which the round began. Only responses to this request and to later requests count. */
   readonly requestId: number;
   /** What this node had when it sent that request. */
   readonly applied: Vector;

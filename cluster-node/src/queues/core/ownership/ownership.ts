@@ -51,7 +51,7 @@ type TenureState = 'writing' | 'claiming' | 'waiting' | 'sampling' | 'active' | 
 interface Tenure {
   readonly claim: Claim;
   state: TenureState;
-  /** When this process began to write the claim, or to sample. */
+  /** When the tenure entered the state `writing` or `sampling`. */
   waitingSinceMs: number;
   /** For each voter, when this node sent the last request to which that voter agreed. The agreement lasts from then. */
   readonly agreedMs: Map<string, number>;
@@ -267,7 +267,10 @@ export class Ownership {
     return this.#tenures.size > 0 || this.#ports.voter.isRecovering || this.#isBehind;
   }
 
-  /** Longer than any agreement from before the first majority can last, even on a slow clock. */
+  /**
+   * How long a claimant waits after a majority has first agreed to its claim, in milliseconds. By then, every agreement
+   * that voters gave to an earlier owner has lapsed, even if that owner's clock is slow.
+   */
   get #waitMs(): number {
     return this.#options.voteMs * clockTolerance;
   }
@@ -289,7 +292,8 @@ export class Ownership {
     if (highest !== undefined && compareClaims(highest, claim) > 0) {
       this.#giveWay(tenure, highest, nowMs);
     } else if (state !== 'active' && board.isHighest(claim) && board.isTied(claim.slot)) {
-      // Tokens begin with the epoch, so the next owner needs an epoch that no earlier owner can have had.
+      // Another node has claimed the slot with the same epoch, and may have delivered under it. Delivery tokens begin
+      // with the epoch, which must differ between owners. So drop this claim, and claim again with a higher epoch.
       this.#tenures.delete(claim.slot);
       this.#nextClaimMs.delete(claim.slot);
     } else if (state === 'writing' && board.isHighest(claim)) {

@@ -92,7 +92,7 @@ export class Progress {
   held(size: number, nowMs: number): void {
     const [oldest] = this.#writes;
     if (oldest === undefined || oldest.size > size) return;
-    // Only the oldest write is timed. Later writes that end together with it were only lucky.
+    // Only the oldest write is timed. Later writes that end together with it would understate how long the wait was.
     this.#noteWait(oldest.startedMs, nowMs);
     for (const write of this.#writes) if (write.size <= size) this.#end(write, nowMs);
   }

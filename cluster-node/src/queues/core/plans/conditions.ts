@@ -83,7 +83,7 @@ export interface Round {
   readonly decided: Decided[];
   /** The requests among `decided` that no later attempt may store. Their refusals are written with the plan. */
   readonly refused: RefusedCall[];
-  /** The messages have to get higher clock values, or they would not be the newest of their keys. */
+  /** The clock value that the winners' messages have to exceed, or they would not be the newest of their keys. */
   floor: bigint;
 }
 

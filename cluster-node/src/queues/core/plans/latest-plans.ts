@@ -1,6 +1,9 @@
 import { ceilingOf, compareRanks, type PlanRank, type StoredPlan } from './plan.ts';
 
-/** What the plans on this node's disk say. Nodes reach the same state in whatever order they receive them. */
+/**
+ * Tracks the latest `Plan` of conditional publishes for each slot, among the plans on this node's disk. Nodes reach the
+ * same state in whatever order they receive the plans.
+ */
 export class LatestPlans {
   readonly #latest = new Map<number, StoredPlan>();
   readonly #renewals = new Map<number, StoredPlan>();
@@ -20,7 +23,7 @@ export class LatestPlans {
     }
   }
 
-  /** Only this plan of a slot counts. */
+  /** Returns the latest plan of a slot, which replaces all its earlier plans. */
   of(slot: number): StoredPlan | undefined {
     return this.#latest.get(slot);
   }

@@ -31,11 +31,14 @@ export interface RoundPorts {
 const maxWaitingBytes = 4 * maxPlannedBytes;
 /** What a waiting request takes besides its message. */
 const requestBytes = 512;
-/** Time until the second empty plan, in milliseconds. If requests come meanwhile, that plan is not needed. */
+/**
+ * Idle time before the owner writes a second plan without messages, in milliseconds. That plan lets nodes erase the
+ * earlier plans (see `#emptyPlans`). If requests come meanwhile, their plans serve that purpose.
+ */
 const idleMs = 3_000;
 /** Time after a failed write, in milliseconds. A full disk or a wrong clock lasts longer than that. */
 const retryMs = 250;
-/** No write fits into this window, and it does not move the clock. */
+/** A range of clock values that no write fits into, and that does not move the clock. It makes a write fail. */
 const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
 
 /**
@@ -56,7 +59,7 @@ const closedWindow: ClockWindow = { floor: 0n, ceiling: 0n };
 export class Rounds {
   readonly #claim: Claim;
   readonly #ports: RoundPorts;
-  /** Above all clock values that earlier owners can have given to messages. */
+  /** This owner's plans get clock values above this value, which no message of an earlier owner can exceed. */
   readonly #floor: bigint;
   /**
    * The monotonic time before which plans fail. The extra time of an inherited plan has to pass instead of being
@@ -70,9 +73,9 @@ export class Rounds {
   #number = 1;
   /** The monotonic time at which the write of the latest plan began. */
   #plannedAtMs = 0;
-  /** For the next plan. Longer than usual only while the messages of `#round` need more time. */
+  /** The `validMs` of the next plan. It is longer than usual only while the messages of `#round` need more time. */
   #validMs = usualValidMs;
-  /** The same for the next renewal, and the time at which the write of the latest renewal began. */
+  /** The `validMs` of the next renewal. `#renewedAtMs` is the time at which the write of the latest renewal began. */
   #renewalMs = usualValidMs;
   #renewedAtMs: number | undefined;
   #waiting: ConditionalPublish[] = [];
@@ -123,12 +126,15 @@ export class Rounds {
   /** Call this once at the start, unless there is a request, and then as `wakeAt` says. */
   wake(now: Now): void {
     this.#isBusy = false;
-    // Repeating a large plan would only delay the renewals of all slots even more.
+    // If this owner's renewal is on disk, only the renewal is repeated. Sending the large plan again would delay the
+    // renewals of all slots even more.
     if (this.#renewedAtMs !== undefined && this.#ownLimit()?.role === 'renewal') this.#renew(now);
     else if (this.#isBinding || this.#waiting.length > 0 || this.#emptyPlans < 2) this.#plan(now);
   }
 
-  /** Steps 1 and 2. */
+  /**
+   * Decides the waiting requests unless `isDecided`, and writes the plan with the refusals (steps 1 and 2 of a round).
+   */
   #plan(now: Now, isDecided = this.#isBinding): void {
     const { name, keys, refusals, usualMs, wakeAt } = this.#ports;
     const { slot, epoch } = this.#claim;
@@ -151,7 +157,10 @@ export class Rounds {
     this.#append(drafts, kind, window, (then) => this.#publish(then));
   }
 
-  /** Step 3. */
+  /**
+   * Runs once a majority has the plan. Responds to the requests that store nothing, and to the winners of the previous
+   * round (step 3 of a round). Then continues with the plan's messages, if it has any.
+   */
   #publish(now: Now): void {
     const { keys, effects, wakeAt } = this.#ports;
     const { messages, decided, refused } = this.#round;
@@ -183,7 +192,7 @@ export class Rounds {
     this.#append([draft], 'upkeep', planWindow([], usualMs()), () => this.#store());
   }
 
-  /** Step 4. */
+  /** Appends the plan's messages to the log (step 4 of a round). Once a majority has them, the next round begins. */
   #store(): void {
     const { winners, messages } = this.#round;
     const plan = this.#ownLimit();
@@ -223,7 +232,8 @@ export class Rounds {
       return;
     }
     for (const { ticket } of [...decided, ...this.#waiting]) effects.refuse(ticket, 'store-failed');
-    // One outage must not make the next owner wait for long, so this time grows step by step.
+    // The next owner may have to wait out a renewal's time. So that time at most doubles with each failure, and a
+    // single long outage does not make it long.
     if (this.#renewedAtMs !== undefined)
       this.#renewalMs = Math.min(2 * this.#renewalMs, validMsAfter(now.monotonicMs - this.#renewedAtMs));
     if (this.#isBinding) this.#validMs = validMsAfter(now.monotonicMs - this.#plannedAtMs);

@@ -1,8 +1,9 @@
 import type { KeyReader } from './conditions.ts';
 
 /**
- * Requests can wait for their round while this node becomes ineligible. The newest message of a key may then be a
- * hash-only entry.
+ * Wraps `keys` so that the newest message of a key is reported as unreadable while this node may not decide. The node
+ * can become ineligible while requests wait for their round. It may then have only the hash of a key's newest message,
+ * and would check the condition against an older message.
  */
 export function unlessIneligible(keys: KeyReader, mayDecide: () => boolean): KeyReader {
   return {

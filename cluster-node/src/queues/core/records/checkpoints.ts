@@ -16,7 +16,7 @@ export interface NewCheckpoint {
 const minRecords = 16;
 /** A group with workers is treated as idle once it has had no record for this long, in milliseconds. */
 const quietMs = 10_000;
-/** Failures and leases that take about as much space in a checkpoint as one record with its signature. */
+/** This many failures or leases in a checkpoint take about as much space as one separate record with its signature. */
 const itemsPerRecord = 4;
 
 /** Decides when the owner of groups summarizes their records, so that older records can be erased. */

@@ -72,7 +72,10 @@ const kinds = [
 ] as const;
 
 const callBytes = 8;
-/** With 96 bits, no call is ever mistaken for another call. Authors are only counted. */
+/**
+ * The lengths in bytes of the two digests in a `RefusedCall`. With 96 bits, no call is ever mistaken for another call.
+ * The author's digest can be shorter, because it serves only to count the refusals per author.
+ */
 export const refusalBytes = { author: 6, call: 12 } as const;
 /**
  * Ranges, failures, holds or refusals in one entry. With the longest reasons, 256 failures take 215 KB, which fits into

@@ -4,8 +4,8 @@ import type { JobResult } from '../jobs/job-result.ts';
 import type { GroupRecord } from './records.ts';
 
 /**
- * Returns the kind of write as which records about jobs are charged to the disk's reserve. Without any records, only a
- * checkpoint is written.
+ * Returns the `WriteKind` of records about jobs, which decides how much of the disk's reserved space they may use.
+ * Empty `records` mean that only a checkpoint is written.
  */
 export function writeKindOf(
   records: readonly (GroupRecord | JobResult)[],
@@ -17,7 +17,7 @@ export function writeKindOf(
 
 function isWork(record: GroupRecord | JobResult): boolean {
   if (record.kind === 'result') return record.value === undefined;
-  // A repeated job that is done gets its next run by a failure without attempts.
+  // The next run of a repeated job is scheduled by a `retry` record with no attempts and no reason. That is no failure.
   if (record.kind === 'retry') return record.failures.every(({ reason, attempts }) => reason === '' && attempts === 0);
   return ['settle', 'finish', 'hold', 'call'].includes(record.kind);
 }

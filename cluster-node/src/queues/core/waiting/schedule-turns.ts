@@ -2,8 +2,8 @@ import type { Message } from '../message.ts';
 
 interface Turn {
   /**
-   * The messages of the series that workers have. There are several only if the previous owner had delivered a message
-   * that this node did not know then.
+   * The repeated messages of one `Repetition.series` that workers have now. There are several only if the previous
+   * owner had delivered a message that this node did not know then.
    */
   readonly running: Set<Message>;
   readonly waiting: Set<Message>;

@@ -17,7 +17,7 @@ interface Line {
   heldUntilMs: number;
 }
 
-/** Below this number of queued messages, the messages that are gone are not worth removing. */
+/** While the heaps have fewer messages than this, messages in the state `gone` are not worth removing from them. */
 const smallHeap = 4_096;
 
 interface Timed {

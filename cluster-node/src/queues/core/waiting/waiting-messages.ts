@@ -134,7 +134,7 @@ export class WaitingMessages {
       if (confirmation === 'failed') this.#backlog.readAgain(then);
       effects.emit({ type: 'expired', ticket, count: confirmation === 'held' ? decided + jobless.length : 0 });
     };
-    // The last of the two writes responds.
+    // There can be two writes. Only the last gets `confirmed`, so that the request gets exactly one response.
     if (jobless.length > 0) write([settlementOf(state, jobless)], [], decided > 0 ? () => {} : confirmed, 'freeing');
     if (decided > 0 || jobless.length === 0)
       this.#inFlight.decide({ gone, failed: expired }, now, confirmed, 'freeing');

@@ -73,7 +73,7 @@ const sliceGroups = 8;
  */
 const maxFirstRuns = 100;
 
-/** Reasons that do not end by themselves or by the work in progress: more workers are needed. */
+/** The reasons for waiting that mean that a message is ready, and that the workers do not keep up with their group. */
 const needsWorker: ReadonlySet<WaitingReason['kind']> = new Set(['no-worker', 'in-flight-limit', 'backlog']);
 
 /** What the last count found at a group. */

@@ -16,7 +16,10 @@ export interface DepthLimitsParts extends DepthEstimateParts {
 type Message = Pick<EntryDraft, 'topic' | 'key' | 'author' | 'headers'>;
 type StoredMessage = Message & { readonly origin: string };
 
-/** Callers may retry soon: a refusal costs little, and a queue with fast workers should not run empty meanwhile. */
+/**
+ * How soon a caller may retry after `QUEUE_FULL`. The time is short, because a refusal costs little, and a queue with
+ * fast workers should not run empty meanwhile.
+ */
 const retryAfterSeconds = 1;
 
 /**

@@ -33,11 +33,12 @@ const claimMs = 2_000;
 const recountMs = 1_000;
 
 /**
- * Knows the topics that have jobs, but no group yet, by a note in the log. A note only makes the queue visible. A note
- * is not a group, so retention keeps nothing for it. The note ends permanently once any group reads the topic.
+ * Tracks *new queues*: topics that have jobs, but no group yet. For each such topic, a node writes a *note*, an
+ * internal record in its log that only makes the queue visible. A note is not a group, so retention keeps no messages
+ * for it. The note ends permanently once any group reads the topic.
  */
 export class NewQueues {
-  /** A service that keeps inventing topics would otherwise fill the disks with notes. */
+  /** Lets retention erase obsolete notes. A service that keeps inventing topics would otherwise fill the disks. */
   readonly expiringNotes: ExpiringRecords = {
     name: 'notes of new queues',
     topic: newQueuesTopic,
@@ -101,7 +102,7 @@ export class NewQueues {
     this.#claimAtMs = driver.clock.monotonicMs() + claimMs;
     for (const topic of this.#notes()) if (this.#hasHadGroup(topic)) this.#noted?.delete(topic);
     for (const topic of this.names().filter((name) => driver.queues.ownerOf(name) === undefined)) {
-      // The request fails at all nodes but the node that should be the owner.
+      // Every node tries to give the queue an owner. Only the node that should own it succeeds, so errors are ignored.
       new OwnerRequests(this.#parts).requireOwnership(topic).catch(() => undefined);
     }
   }

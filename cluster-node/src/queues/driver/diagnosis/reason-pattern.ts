@@ -6,8 +6,8 @@ const comparedCharacters = 120;
 
 const sealed = /^"gv1:[^"]+"$/;
 /**
- * A terminal shows these characters as escapes, so a pattern that an operator copies from the terminal would differ
- * from the original.
+ * Control characters, which are replaced by spaces. A terminal shows them as escapes, so a pattern that an operator
+ * copies from the terminal would differ from the original.
  */
 const controls = /[\p{Cc}\p{Bidi_Control}]/gu;
 const mailAddress = /[\w.+-]{1,64}@[\w-]+(?:\.[\w-]+)+/g;
@@ -36,7 +36,8 @@ function simplified(reason: string): string {
     .replace(/\s+/g, ' ')
     .trim();
   if (pattern.length <= comparedCharacters) return pattern.toWellFormed();
-  // Half of a word could look like an id.
+  // Cut at a space. The first part of a word could look like an id, and be replaced when the pattern is simplified
+  // again.
   const end = pattern.lastIndexOf(' ', comparedCharacters);
   return pattern.slice(0, end === -1 ? comparedCharacters : end).toWellFormed();
 }

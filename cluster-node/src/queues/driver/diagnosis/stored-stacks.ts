@@ -13,7 +13,8 @@ import type { DiagnosisParts } from './diagnosis-parts.ts';
 import { decodeStack, encodeStack, type StackRecord } from './stack-bytes.ts';
 
 /**
- * Once a job has this many stacks, only the stacks of its last attempts are stored. Later retries mostly fail alike.
+ * Once a job has this many stack traces, another is stored only for a final attempt: one that is rejected or reaches
+ * `maxAttempts`. The retries in between mostly fail in the same way as the first attempts.
  */
 const maxOfRetries = 10;
 /** The most stacks that a group keeps of one job. A repeated or replayed job can have any number of last attempts. */

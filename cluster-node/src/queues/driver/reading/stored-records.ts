@@ -12,7 +12,7 @@ import type { PlacedRecord } from '../../core/records/records.ts';
 
 /** Entries that are read at once, in some milliseconds. A busy cluster has millions from its last hour. */
 const pageRecords = 500;
-/** A plan can have 1 MiB. */
+/** Plans of conditional publishes that are read at once. The number is lower because one plan can have 1 MiB. */
 const pagePlans = 50;
 
 /**

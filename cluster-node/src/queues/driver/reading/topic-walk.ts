@@ -127,8 +127,9 @@ export function startAfter(reader: KeyValueReader, covered: Vector): OrderPositi
  * count only if a later, readable entry comes before that value too.
  */
 export function entriesBefore(reader: KeyValueReader, origin: string, size: number, hlc: bigint): number {
-  // A check can cost a signature. If the two segments around the result are sound, the other segments make no
-  // difference.
+  // Checking a segment's clock value can require verifying a signature. So search without these checks first, and check
+  // only the two segments around the result. If both are sound, the result is right. Otherwise search again with
+  // checks.
   const count = searchByClock((seq) => readableFrom(reader, origin, seq, checkedIfPrunedRange), size, hlc);
   const around = [count - 1, count].filter((seq) => seq >= 0 && seq < size);
   if (around.every((seq) => unlessCorrupted(() => clockCheckedSegmentAt(reader, origin, seq)) !== undefined))

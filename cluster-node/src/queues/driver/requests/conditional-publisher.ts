@@ -33,7 +33,10 @@ interface ConditionalPublisherParts {
   readonly admit: (author: string, message: ConditionalDraft) => Promise<AdmittedDraft>;
 }
 
-/** Stands in for the version while a message is measured. */
+/**
+ * The longest possible value of the version header. It stands in for the real version, which is not known yet, while
+ * the size of a message is checked.
+ */
 const longestVersion = String(Number.MAX_SAFE_INTEGER);
 
 /** Serves conditional publishes at this node. */
@@ -96,7 +99,7 @@ export class ConditionalPublisher {
     const duplicate = verdict.kind === 'repeated';
     const heldBy = majorityOf(this.#parts.voters);
     return {
-      // After a change of the owner, an earlier copy can still arrive.
+      // The id of a repeated publish may change: after a change of the owner, an earlier copy can still arrive.
       result: { ...knownEntry(message), duplicate, heldBy, idMayChange: duplicate, ...type },
       version,
       token: encodeToken(new Map([[origin, seq + 1]])),

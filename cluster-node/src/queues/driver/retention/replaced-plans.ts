@@ -8,7 +8,10 @@ import type { KeyReader } from '../../core/plans/conditions.ts';
 import { ceilingOf, type StoredPlan, usualValidMs } from '../../core/plans/plan.ts';
 import { planIn } from '../../core/plans/plan-bytes.ts';
 
-/** Plans contain messages, which users may erase. So they are kept for far less time than other records. */
+/**
+ * How long a replaced plan of conditional publishes is kept, in milliseconds. That is far shorter than for other
+ * records, because a plan contains copies of messages that users may erase.
+ */
 const keepMs = 60_000;
 
 /** The plans of conditional publishes that later plans have replaced. */

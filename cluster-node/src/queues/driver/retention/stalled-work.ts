@@ -3,7 +3,10 @@ import type { Poll } from '../../../reconciliation/members/poll.ts';
 import { isRightlyErased } from '../../../reconciliation/members/verdicts.ts';
 import type { UnfinishedWork } from '../../../retention/unfinished-work.ts';
 
-/** With more settled jobs than this, at about 150 bytes each, the node forgets them and asks again. */
+/**
+ * The most jobs that are remembered as settled, at about 150 bytes each. Beyond that, the node forgets them all and
+ * asks the other members again.
+ */
 const maxSettled = 100_000;
 
 export interface StalledWorkParts {

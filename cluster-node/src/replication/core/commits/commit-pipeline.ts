@@ -141,7 +141,10 @@ export class CommitPipeline {
     return this.#inFlight.some((one) => one.commitId === commitId);
   }
 
-  /** Checks R1: throws `RangeError` if sizes that are about to be advertised include a commit in progress. */
+  /**
+   * Throws `RangeError` if sizes that are about to be advertised include a commit in progress. A node may advertise
+   * only flushed entries (invariant R1 of `Replica`).
+   */
   requireFlushed(sizes: readonly OriginSize[]): void {
     for (const { firstSizes } of this.#inFlight) {
       for (const { origin, size } of sizes) {

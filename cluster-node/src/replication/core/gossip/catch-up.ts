@@ -6,7 +6,10 @@ import type { ReplicaEffect } from '../events.ts';
 import type { FlushedLog } from '../flushed-log.ts';
 import type { ReceivedSegments } from './puller.ts';
 
-/** Timeout for the next chunk (256 KiB) of a stream, in milliseconds. Even datagrams are faster than this. */
+/**
+ * Timeout for the next chunk (256 KiB) of a stream, in milliseconds. If a stream is slower than that, pulling datagrams
+ * is faster.
+ */
 const timeoutMs = 5_000;
 /**
  * No data is pulled while a stream brings data. But if a chunk is late by this many milliseconds, other peers are asked
@@ -36,7 +39,10 @@ const maxOrigins = 1_024;
  */
 const decay = 0.9;
 
-/** In a busy log, any peer can be ahead by this many entries for a moment. So few entries are not a backlog. */
+/**
+ * A peer that is ahead in a log by at most this many entries is not treated as having a backlog of that log. In a busy
+ * log, any peer can be that far ahead for a moment.
+ */
 const fewEntries = 64;
 
 /** The open stream. */

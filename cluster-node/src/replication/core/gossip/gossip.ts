@@ -100,7 +100,7 @@ export interface SettledOrder {
   readonly byPrompt: bigint;
 }
 
-/** Above every clock value, which has 64 bits. */
+/** A value above every clock value, because clock values have 64 bits. */
 const endOfTime = 2n ** 64n;
 
 /**
@@ -271,7 +271,9 @@ export class Gossip {
     return this.#pusher.awaitedSize;
   }
 
-  /** Whether this node knows which logs an entry of a vector stands for. */
+  /**
+   * Whether this node can interpret an entry of a vector: the entry names one log, or a closing that this node knows.
+   */
   #isClear(entry: OriginSize): boolean {
     return !isClosing(entry.origin) || this.#ports.log.closedLogs.knows(entry);
   }
@@ -356,8 +358,8 @@ export class Gossip {
   }
 
   /**
-   * Tells the guard how much of this node's log a peer has. A response names only logs of which the peer has more, so a
-   * log that is absent is treated as having size 0.
+   * Tells the `AmnesiaGuard` how much of this node's log a peer has. A response names only logs of which the peer has
+   * more than this node, so a log that is absent is treated as having size 0.
    */
   #noteOwnLog({ requestId, index, vector }: PullResponse, sender: string): void {
     if (index !== 0) return;
@@ -385,8 +387,9 @@ export class Gossip {
     const reachable = this.membership.reachable();
     // Where the origin pushes to everyone, a request for data would often cross a push of the same segments.
     const asksForData = !nudgesAll(reachable.length);
-    // A rest must not delay a suspicion. So the rounds before and after a rest ask every member, and the time of the
-    // rest counts towards their timeouts.
+    // A calm node *rests*: it leaves out some rounds (see `Rounds`). That must not delay the detection of a failed
+    // member. So the rounds before and after a rest ask every member, and the time of the rest counts towards their
+    // timeouts.
     const targets = new Set(isCalm || restedMs > 0 ? reachable : this.#sample(reachable, fanout));
     for (const unresponsive of this.#sample(this.membership.unresponsive(), unresponsivePerRound))
       targets.add(unresponsive);
@@ -406,8 +409,8 @@ export class Gossip {
   }
 
   /**
-   * Whether all members are healthy, and so few that asking each of them takes no more requests than the rounds that a
-   * rest leaves out.
+   * Whether this node may leave out rounds while nothing changes. All members have to be healthy, and so few that
+   * asking each of them once takes no more requests than the omitted rounds would.
    */
   #mayRest(): boolean {
     const peers = this.membership.reachable().length;

@@ -1,8 +1,8 @@
 import type { MembershipOptions } from '../members/membership.ts';
 
 /**
- * Rounds without a change before a node rests. Each of these rounds tells the peers of the last change again, in case
- * datagrams are lost.
+ * Number of rounds without a change after which a node begins to leave out rounds. Each of these rounds tells the peers
+ * of the last change again, in case datagrams are lost.
  */
 const roundsBeforeRest = 10;
 /**

@@ -1,4 +1,4 @@
-/** Far more than one rolling upgrade leaves behind. */
+/** The most incompatible peers that are remembered: far more than one rolling upgrade leaves behind. */
 const maxPeers = 64;
 /**
  * Time after the last message for which a peer is listed, in milliseconds. After that, the peer is gone or has been

@@ -31,8 +31,8 @@ export const maxMembers = 4_096;
 /** Incarnations are 32 bits on the wire. */
 const maxIncarnation = 2 ** 32 - 1;
 /**
- * A valid clock does not show the year 6429. Boot epochs have 48 bits, and a forged epoch must still leave space for a
- * later epoch.
+ * This node never raises its boot epoch to outbid an epoch this high. As a time, the value lies in the year 6429, so
+ * such an epoch is forged. The limit leaves space for later epochs within the 48 bits of the field.
  */
 const maxBootEpoch = 2 ** 47;
 /**
