@@ -5,7 +5,7 @@ const introduction = `# Errors
 Every error that a service or command returns has one of these codes: in REST responses it is the problem document's \`code\` (RFC 9457),
 in GraphQL responses \`extensions.code\`, and on the command line it is in brackets. Codes are never renamed or reused; messages may change.
 
-Where the remedy is an empty directory, follow [Reset a node](../operations/recover-a-node.md#reset-a-node).
+Where the remedy is an empty directory, follow [Reset a node](../operations/recover-a-node.md#reset-a-node). For a missing scope of your own service, \`grapevine token\` takes \`--own-scope\` instead of \`--scope\`.
 
 \`node tools/docs/main.ts\` generates this page from \`shared/src/errors/catalogue.ts\`.
 

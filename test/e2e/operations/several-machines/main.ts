@@ -118,8 +118,8 @@ function phasesOf(site: Site, application: Application): Readonly<Record<string,
       await site.pack(root);
       await site.pack(first, 'grapevine-0.7.0.tgz');
       await site.installCommandOf(root);
-      // This leaves out the last host.
-      await site.follow('Upgrade', { c: 'b' }).then(settle);
+      // The first block leaves out the last host.
+      await site.follow('Upgrade').then(settle);
       await unnoticed(site, 'Abandon an upgrade', gateways);
       assert.doesNotMatch((await site.check()).output, /different versions/);
     }),
@@ -127,7 +127,7 @@ function phasesOf(site: Site, application: Application): Readonly<Record<string,
       await site.pack(root);
       // The loop of the earlier release's manual has to end too.
       await site.installCommandAfterCheckOf(first);
-      await unnoticed(site, 'Upgrade', gateways);
+      await unnoticed(site, 'Upgrade', gateways, [0, 1]);
       await site.installCommandOf(root);
       await site.follow('Change options and credentials');
     }),
@@ -172,11 +172,14 @@ async function upgradeAndReturn(site: Site, earlier: string): Promise<void> {
 }
 
 /** Follows a section during which even a client without retries must get no error. */
-async function unnoticed(site: Site, title: Title, gateways: readonly string[]): Promise<void> {
+async function unnoticed(site: Site, title: Title, gateways: readonly string[], blocks = [0]): Promise<void> {
   const urls = gateways.map((host) => `https://${host}:8443`);
   const client = new SteadyClient(`steady-${steadyClients.length}`, urls, await site.operatorToken());
   steadyClients.push(client);
-  await client.runDuring(() => site.follow(title), Number(values['per-second']));
+  const follow = async (): Promise<void> => {
+    for (const block of blocks) await site.follow(title, {}, block);
+  };
+  await client.runDuring(follow, Number(values['per-second']));
 }
 
 /** Returns the nodes once they agree. Each must have every acknowledged message of the steady clients exactly once. */
