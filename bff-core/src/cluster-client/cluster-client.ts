@@ -321,8 +321,9 @@ export class ClusterClient implements Stoppable {
    * `consistency`, no covered message is reported as missing; throws `NOT_YET` instead.
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
-    // Only an erasure of versions depends on other messages, and so needs the consistency token. Other erasures are
-    // first sent without the token, so that they do not wait for a node that is behind.
+    // The consistency token is needed only if the erasure depends on other versions of a key (other messages with that
+    // key): with `allVersions`, or for a caller without `messages:erase`. Other erasures are first sent without the
+    // token, so that they do not wait for a node that is behind.
     const hasVersions = request.allVersions === true || !hasScope(caller.identity, 'messages:erase');
     try {
       const consistency = hasVersions ? request.consistency : undefined;

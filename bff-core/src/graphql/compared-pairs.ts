@@ -32,8 +32,8 @@ export function countComparedPairs(document: DocumentNode, most: number): number
       const before = selectors.size;
       for (const selector of part.selectors) selectors.add(selector);
       const added = selectors.size - before;
-      // A selector that is already known counts once, and so does each field of a fragment after the first, because
-      // graphql-js looks them up at each spread.
+      // Each new selector forms a pair with each earlier selector. A selector that was seen before adds 1, and so does
+      // each child field of `part` except the first, because graphql-js looks them up again at each fragment spread.
       pairs += before * added + (part.selectors.size - added) + Math.max(part.below.size - 1, 0);
       for (const [alias, position] of part.below) byAlias.getOrInsertComputed(alias, () => new Set()).add(position);
     }

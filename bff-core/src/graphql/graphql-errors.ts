@@ -65,7 +65,10 @@ export function presentResult(result: ExecutionResult, type: ResultType, report:
   return presented;
 }
 
-/** Whether REST would report one of the errors with a status that counts against this instance. */
+/**
+ * Whether one of the errors is a failure that the gateway should count against this BFF instance: an error that REST
+ * would report with a 5xx status, and without `partialFailureHeader`.
+ */
 function isServersFault({ errors = [] }: ExecutionResult): boolean {
   return errors.some((error) => {
     const cause = error.originalError;
@@ -105,7 +108,8 @@ function presentError(error: GraphQLError, report: ReportError): GraphQLError {
     return graphQLErrorOf(toGrapevineError(cause ?? error), error);
   }
   report(code);
-  // A refusal outside a resolver has passed `graphQLErrorOf` already.
+  // An error that was raised outside a resolver, such as a refusal by a quota, may come from `graphQLErrorOf`. Its
+  // `retryAfter` is kept.
   const { retryAfter } = error.extensions;
   return new GraphQLError(brief(error.message), {
     ...placeOf(error),

@@ -129,8 +129,8 @@ function collectRootFields(planned: PlannedOperation): readonly GraphQLField<unk
 }
 
 /**
- * Whether a response to the document's operations can change only when one of the topics changes whose pages were read
- * for that response.
+ * Whether the responses to this document depend only on the topics whose pages they read. Such a response can be cached
+ * until one of these topics changes.
  */
 export function standsWithTopics(schema: GraphQLSchema, document: DocumentNode): boolean {
   let stands = true;

@@ -9,7 +9,10 @@ import { ResultLimit, ResultSize } from './result-size.ts';
 import { selectedPositions } from './selected-positions.ts';
 import type { Transport } from './transport.ts';
 
-/** Smaller results are not charged to a quota again: their reads were charged, and aliases cannot have added much. */
+/**
+ * The size above which a query's or mutation's result is charged to an end user's quota of response bytes. The reads
+ * behind a result are always charged. Aliases can repeat the data of a read, but add little to a smaller result.
+ */
 const countedBytes = 256 * 1024;
 /** Fields whose size the author of an event chooses. */
 const largeFields: ReadonlySet<string> = new Set(['body', 'headers', 'state', 'result']);

@@ -118,8 +118,9 @@ export class PageCache<Response extends CachedResponse> {
   }
 
   /**
-   * Most tokens are newer than a cached page, because they cover all topics. But a page whose topic has not changed is
-   * also the page at the position of the followed node.
+   * Returns a cache hit if the response covers the `required` consistency tokens. Most tokens are newer than a cached
+   * page, because a write to any topic advances them. But if the page's topic has not changed, a read at the current
+   * position of the followed node would return the same page. The response is then sent with that position's token.
    */
   #covering(response: Response, required: readonly Vector[]): Hit<Response> | undefined {
     const coversAll = ({ vector }: { readonly vector: Vector }): boolean =>

@@ -40,8 +40,8 @@ export class FairClusterClient extends ClusterClient {
     const [{ identity }, { message }] = args;
     if (!isEndUser(identity)) return super.publishIf(...args);
     const bytes = messageBytes(message);
-    // A refused publish costs the overhead, because the owner still writes an empty plan. A failed publish costs its
-    // full size, because the next owner may store the message.
+    // A refused publish costs `overheadBytes`, because the topic's owner still writes a log record for its decision (an
+    // empty plan). A failed publish costs its full size, because the next owner may store the message.
     const spent = (error: GrapevineError): number => {
       if (mayBeStored(error) || (error.status >= 500 && error.code !== 'QUEUE_FULL')) return bytes;
       return error.code === 'RATE_LIMITED' ? 0 : overheadBytes;

@@ -1,6 +1,6 @@
 /**
- * The prices of `endUsers.parsingPerSecond`. At worst, a point takes about 3 µs of CPU time, so the default leaves an
- * end user a tenth of a BFF.
+ * The prices, in points, that parsing and validation charge to the quota `endUsers.parsingPerSecond`. At worst, a point
+ * takes about 3 µs of CPU time, so the default quota gives an end user a tenth of a BFF's CPU time.
  */
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 

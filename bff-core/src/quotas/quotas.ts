@@ -49,7 +49,7 @@ export class Quotas {
   readonly catchUps = new Turns(maxRunningReads);
   readonly #storedBytes: readonly Allowance[];
   readonly #parsing: Allowance;
-  /** Each text is counted before the next text of the same user is admitted. */
+  /** Parses one input per end user at a time, so that each input is charged before the user's next one is admitted. */
   readonly #parsingTurns = new Turns(1);
   readonly #subscriptions: Quota;
   readonly #reads: Quota;

@@ -63,7 +63,7 @@ const ofTheBody = new Set(['content-length', 'content-encoding', 'content-type',
  */
 export function updatedHeaders(stored: IncomingHttpHeaders, confirmed: IncomingHttpHeaders): IncomingHttpHeaders {
   const updated = { ...stored };
-  // The age refers to the previous validation.
+  // The stored `Age` was measured at the previous validation, so it no longer applies.
   delete updated.age;
   for (const name in confirmed) if (!ofTheBody.has(name)) updated[name] = confirmed[name];
   return updated;

@@ -66,7 +66,8 @@ function sharingOf(
   headers: IncomingHttpHeaders,
   directives: CacheDirectives,
 ): Sharing {
-  // Every status that reaches this line is understood (RFC 9111 section 5.2.2.3).
+  // `must-understand` overrides `no-store` if the cache knows the rules for the status, as it does for the statuses in
+  // `storable` (RFC 9111 section 5.2.2.3).
   const noStore = directives.has('no-store') && !(directives.has('must-understand') && storable.has(status));
   if (noStore || directives.has('private') || headers.vary?.includes('*') === true) return 'none';
   // A cookie is meant for one caller. The RFC would allow storing the response, which is hardly ever intended.

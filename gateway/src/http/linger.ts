@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
 
 /**
- * Interval between two checks whether the peer still sends. Ticks are counted instead of time, so that a process that
- * is late first reads what has arrived.
+ * Interval between two checks whether the peer still sends. Timeouts are measured in these ticks instead of elapsed
+ * time, so that after a stall of the event loop, waiting data is read before the peer is treated as silent.
  */
 const tickMs = 500;
 /** Ticks without data after which the peer has read the response, or never will: 2 s. */

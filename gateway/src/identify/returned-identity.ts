@@ -12,7 +12,10 @@ import type { Credentials } from './credentials.ts';
 import { rejectRevoked } from './revocations/revocations.ts';
 import { keyPairOf } from './service-identity.ts';
 
-/** An identity that a service with `actsForCaller` has sent back. See decision 77 for the threats. */
+/**
+ * A signed identity that the gateway sent to a service with `actsForCaller`, and that the service has sent back as its
+ * credential. docs/decisions/0077-a-service-acts-for-its-caller.md describes the threats.
+ */
 export interface ReturnedIdentity extends Proof {
   /** The service that the identity was signed for. */
   readonly upstream: string;

@@ -39,7 +39,10 @@ export interface PointSource {
 
 /** The burst recovers at `perSecond` divided by this number, which keeps the sustained rate near `perSecond`. */
 const burstRecovery = 10;
-/** 23 days. The library ends a window with a timer, and a timer of more than 2^31 ms would fire at once. */
+/**
+ * The longest window in which a burst recovers: 23 days. rate-limiter-flexible ends a window with a timer, and a timer
+ * of more than 2^31 ms would fire at once.
+ */
 const maxWindowSeconds = 2_000_000;
 
 /** Options of the library's limiters: `points` per `duration` in seconds. */

@@ -2,7 +2,10 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { Counts } from '../collections/counts.ts';
 import { rateKeyOf } from './address-key.ts';
 
-/** A socket waits for about one round trip, so this is enough for an office whose pages all reconnect at once. */
+/**
+ * The most WebSockets of one address that may wait to send their credentials. A socket waits for about one round trip,
+ * so this is enough for an office whose pages all reconnect at once.
+ */
 const maxPerAddress = 256;
 
 /** Limits the WebSockets of each address (IPv6: each /64 network) that have not sent their credentials yet. */

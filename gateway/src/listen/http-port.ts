@@ -55,7 +55,8 @@ function respond(httpsPort: number, thumbprint: string | undefined): RequestList
     if (token !== undefined && thumbprint !== undefined) {
       return void response.writeHead(200, { 'content-type': 'text/plain' }).end(`${token}.${thumbprint}`);
     }
-    // A client that came to port 80 finds HTTPS at 443, even where both ports are mapped to other ports.
+    // If `Host` has no port or port 80, redirect to 443 instead of the port on which the gateway listens: a container
+    // or a router may map the public ports 80 and 443 to other ports.
     const port = /:(?!80$)\d+$/.test(host ?? '') ? httpsPort : 443;
     const target = host !== undefined && url.startsWith('/') && URL.parse(`https://${hostNameOf(host)}:${port}${url}`);
     response.writeHead(target ? 308 : 400, target ? { location: target.href } : {}).end();

@@ -48,7 +48,7 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     const check = (): void => {
       if (request.complete || socket.destroyed) return;
       if (!keepsUploading(request, server.requestTimeout)) return void refuse(error, socket);
-      // A process that is late first reads what has arrived.
+      // After a stall of the event loop, `setImmediate` lets the process read waiting data before the check.
       timer = setTimeout(() => setImmediate(check), server.requestTimeout);
     };
     let timer: NodeJS.Timeout | undefined;

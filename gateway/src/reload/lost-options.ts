@@ -24,7 +24,7 @@ const guarded = [
   'gateway.upstreams.web',
   'gateway.upstreams.mobile',
 ];
-/** Entries may be removed from these options. */
+/** Lists and maps whose entries a reload may remove, as long as the option itself stays in the file. */
 const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
 /**
  * Changes in these sections are rejected when the new file is a prefix of the old file, because the new file was then

@@ -34,7 +34,7 @@ export interface OpenedPath {
  * hundred routes cover its path.
  */
 const maxComputingMs = 5_000;
-/** Requests get a turn after this time. */
+/** Milliseconds of computing after which the comparison yields to the event loop, so that requests are served. */
 const turnMs = 10;
 /** Removing 100 guards from a service with 100 prefixes opens 10,000 paths, which would bury the rest of the log. */
 const maxListedPaths = 500;
@@ -87,7 +87,10 @@ class Comparison {
     return { opened: [...opened.values()], isComplete: true };
   }
 
-  /** Yields each route that forwards now, with each reach that has protected something on its upstream. */
+  /**
+   * Yields the pairs to compare: each route of the new table that has an upstream, with each `Reach` (the upstream
+   * paths of a route) that was protected or blocked on that upstream before the reload.
+   */
   *#pairs(): Generator<readonly [Route, Judge, Reach]> {
     const reaches = new Set([...this.#before.judges.values()].flatMap(({ entry }) => entry.all));
     const guards = [...reaches].filter((reach) => reach.refuses || isConfidential(reach.route));
@@ -154,7 +157,7 @@ function accepts(route: Route, upstream: string | undefined, { method, headers }
   return route.config.upstream === upstream && route.methods.has(method) && route.matchesHost(headers.host);
 }
 
-/** Judges a path of the upstream, whichever spelling has led there. */
+/** Returns the checks that the sample has to pass at its upstream path, however the client has spelled the path. */
 function judged(judge: Judge, sample: Sample): Access | undefined {
   return accessOf(() => judge.verdictOn(sample, judge.cover([{ path: sample.path, hasClimbed: false }])));
 }

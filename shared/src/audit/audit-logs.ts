@@ -1,4 +1,4 @@
-/** Gives the audit, which only computes, the randomness and the timers of the platform. Also runs in browsers. */
+/** Connects the audit, which does no I/O itself, to the platform's randomness and timers. Also runs in browsers. */
 import type { AuditSource } from '../verifier/audit/audit-source.ts';
 import type { AuditReport } from '../verifier/audit/report.ts';
 import { type AuditOptions, runAudit } from '../verifier/audit/run-audit.ts';

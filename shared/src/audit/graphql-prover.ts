@@ -1,4 +1,7 @@
-/** Gives the proof of agreement, which only computes, the web API and the platform's time. Also runs in browsers. */
+/**
+ * Connects `AgreementProver`, which does no I/O itself, to the GraphQL API of bff-web and to the platform's clocks.
+ * Also runs in browsers.
+ */
 import type { ProofRequest } from '../contracts/cluster/audit.ts';
 import { AgreementProver } from '../verifier/agreement/agreement-prover.ts';
 import type { AgreementSource } from '../verifier/agreement/agreement-source.ts';
@@ -7,7 +10,7 @@ import { randomNonce } from './nonce.ts';
 /** Returns the `data` of a GraphQL document, and rejects if the result has errors. */
 export type SendDocument = (document: string, variables: object) => Promise<Readonly<Record<string, unknown>>>;
 
-/** Each proof takes an alias, of which bff-web allows 30 by default. */
+/** Proofs in one GraphQL document. Each proof is a root field with an alias, and bff-web allows 30 by default. */
 const proofsPerDocument = 16;
 
 /** Returns a prover that measures time with `elapsedMs`. */
@@ -26,7 +29,8 @@ export function elapsedMs(): number {
   const wallMs = Date.now();
   const stepMs = monotonicMs - last.monotonicMs;
   const wallStepMs = wallMs - last.wallMs;
-  // Smaller differences come from rounding, and would add up.
+  // The wall clock's step is used only if it is over 100 ms larger. Smaller differences come from rounding, and always
+  // taking the larger step would add them up.
   last = { elapsedMs: last.elapsedMs + (wallStepMs > stepMs + 100 ? wallStepMs : stepMs), monotonicMs, wallMs };
   return last.elapsedMs;
 }

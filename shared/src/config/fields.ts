@@ -50,8 +50,8 @@ export const passwordOptions = {
 export const cellName = z.string().regex(/^[a-z][a-z0-9-]{0,31}$/, 'expected a letter and up to 31 of a-z 0-9 -');
 
 /**
- * Fits a message with the largest body and all its headers, even if JSON escapes every byte of the message (6 bytes
- * each). Every hop must accept a message that a node accepts.
+ * The default size limit of a request. It fits a message with the largest body and all its headers, even if JSON
+ * escapes every byte of the message (6 bytes each). Every hop must accept a message that a node accepts.
  */
 export const largestRequestBytes = 2 * 1024 * 1024;
 
@@ -78,7 +78,7 @@ export const clientTls = z
   })
   .optional();
 
-/** The gateway searches these lists for every request. */
+/** The most entries in a list of networks, because the gateway searches these lists for every request. */
 const maxNetworks = 1_000;
 export const networks = z
   .array(

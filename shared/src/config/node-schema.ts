@@ -111,8 +111,8 @@ export type RetentionRule = z.output<typeof retentionRule>;
 const nodeName = z.string().regex(/^[a-z0-9-]{1,63}$/);
 
 /**
- * More would make every settlement slower. An even number is useful only while the voters are being changed: four
- * voters tolerate no more failures than three.
+ * The most voters of work queues. More voters would make every settlement of a job slower. An even number is useful
+ * only while the voters are being changed: four voters tolerate no more failures than three.
  */
 const maxVoters = 7;
 
@@ -198,7 +198,7 @@ export const node = z
       ),
   })
   .superRefine(({ registry: { kind }, seeds }, context) => {
-    // Other kinds ignore the seeds, even invalid seeds.
+    // Only the registry kind `static` uses the seeds. With other kinds, even invalid seeds are ignored.
     if (kind !== 'static') return;
     for (const [index, seed] of seeds.entries()) {
       try {

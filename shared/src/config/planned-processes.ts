@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { baseUrl, port } from './fields.ts';
 
-/** Enough for 200 hosts. bff-web asks all processes at once while a console is open. */
+/** The most planned processes: enough for 200 hosts. While a console is open, bff-web asks all of them at once. */
 const maxProcesses = 1_024;
 
 /** The file `bffWeb.processesFile`: the processes that a cluster should have. */

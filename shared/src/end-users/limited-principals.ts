@@ -4,7 +4,10 @@ import { exposeGauge } from '../telemetry/scraped-metrics.ts';
 
 export const limitedMetric = 'grapevine_limited_principal_refusals';
 
-/** Every entry is a series of a metric. An operator looks for the few principals with most refusals. */
+/**
+ * The most entries to keep, because every entry is a series of a metric. An operator looks only for the few principals
+ * with the most refusals.
+ */
 const maxEntries = 20;
 /** Milliseconds for which an entry stays after its last refusal: as long as the console's charts reach back. */
 const keepMs = 15 * 60_000;

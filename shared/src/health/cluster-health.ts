@@ -59,7 +59,10 @@ export interface Health extends HostFindings {
   readonly unchecked: readonly string[];
 }
 
-/** In these states, nothing else that the servers report can be trusted. */
+/**
+ * The wording for the states in which a proof has failed. In these states, nothing else that the servers report can be
+ * trusted.
+ */
 const disproofs: Partial<Record<ReplicaState, Pick<Problem, 'sentence' | 'headline'>>> = {
   invalid: { sentence: 'a statement does not verify', headline: 'A statement does not verify' },
   forked: { sentence: 'replicas have different histories', headline: 'Replicas have different histories' },
@@ -142,7 +145,10 @@ function uncheckedIn(facts: ClusterFacts): { readonly sentence: string; readonly
   ];
 }
 
-/** The server's word is enough for bad news. Good news needs a proof. */
+/**
+ * Returns the state of the replicas. A bad state, such as a fork, is accepted from the server's report alone. The state
+ * `proven` needs the nodes' signed statements.
+ */
 function replicaState(
   { nodes, consistency: { verdict }, finding: { kind } }: ClusterFacts,
   differ: boolean,

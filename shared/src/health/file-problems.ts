@@ -23,7 +23,10 @@ export function rejectedFileProblems(rejected: HostFacts['rejectedFiles']): Prob
   });
 }
 
-/** A change that is still being copied counts only if the cluster `isTroubled`, because it may then be the cause. */
+/**
+ * Returns the problems for files and settings that differ between hosts. A change that is still being copied to the
+ * hosts is a problem only if the cluster `isTroubled`, because the change may then be the cause.
+ */
 export function differenceProblems(differences: readonly Difference[], isTroubled: boolean): Problem[] {
   const problems = differences.flatMap((one) => {
     if (mayBeIntended(one) || isUnderWay(one, isTroubled)) return [];
@@ -47,7 +50,7 @@ export function splitsCluster({ option, state }: Difference): boolean {
   return option === 'secrets.clusterKeyFile' && (state === 'different' || state === 'spreading');
 }
 
-/** Gateways can serve different callers, such as customers and staff. */
+/** Whether a difference may be intended. Gateways can have different settings, as for customers and for staff. */
 function mayBeIntended({ option, isSetting }: Difference): boolean {
   return isSetting && option.startsWith('gateway.');
 }

@@ -72,7 +72,8 @@ function withObservations(processes: readonly ProcessFacts[], hosts: HostFacts, 
     const observers = failures.map(({ observer }) => observer);
     return { ...process, silentPort: failures[0]?.port ?? null, trouble: failures[0]?.trouble ?? null, observers };
   });
-  // These processes only seem to be down, because of a path or a key.
+  // Drops the problems about processes that run but seem to be down, because a network path is broken or because the
+  // hosts have different cluster keys.
   const isSplit = hosts.differences.some(splitsCluster);
   const excused = judged.filter(
     ({ name, url, trouble }) =>

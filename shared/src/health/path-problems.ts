@@ -31,7 +31,8 @@ export function judgePaths(silences: readonly HostSilence[], checked: readonly {
   const narrow = all
     .filter((path) => path.kind === 'large-packets' && affectsWholeHost(path, all, checked))
     .filter(({ observer, host }) => !isBusy(observer, all) && !isBusy(host, all));
-  // A handshake of TLS needs large packets too, so the other checks on such a path fail altogether.
+  // A path is *narrow* if it loses large packets. A TLS handshake needs large packets too, so other failed checks
+  // between the same two hosts are put down to the same cause, unless the connection was refused.
   const isNarrow = (path: Path): boolean =>
     path.kind !== 'refused' && narrow.some(({ observer, host }) => observer === path.observer && host === path.host);
   const isolated = isolatedObserver(all, checked);
@@ -73,8 +74,8 @@ function isolatedObserver(paths: readonly Path[], checked: readonly { host: stri
   const [observer, second] = new Set(paths.flatMap((path) => [path.observer, ...path.reachedBy]));
   if (observer === undefined || second !== undefined) return undefined;
   const others = checked.filter(({ host }) => host !== observer);
-  // A host that refuses a connection has been reached, so it does not count as missed. But if the plan does not even
-  // list the observer, refusals count too.
+  // A host that refuses a connection has been reached, so it does not count as missed. But if the observer is not among
+  // the planned hosts in `checked`, refusals count too.
   const isPlanned = others.length < checked.length;
   const missed = paths.filter(({ host, kind }) => host !== observer && (kind !== 'refused' || !isPlanned));
   return missed.length === others.length && new Set(others.map(({ host }) => host)).size > 1 ? observer : undefined;

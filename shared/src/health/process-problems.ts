@@ -56,7 +56,10 @@ export function withOutages(processes: readonly Observed[], problems: readonly P
   return [...outages, ...problems.filter((one) => !explains(allSilent, one))];
 }
 
-/** A node that has never been heard of, or has been forgotten, is in no list of members. */
+/**
+ * Returns a problem for each planned node that is not a member: the cluster has never heard of that node, or has
+ * forgotten it.
+ */
 export function strayNodes(processes: readonly ProcessFacts[], members: readonly string[]): Problem[] {
   return processes.flatMap((one): Problem | [] => {
     if (one.name === null || members.includes(one.name)) return [];

@@ -35,7 +35,10 @@ interface Check {
 
 /** A job that has waited for ten minutes is late, as in the alert. */
 const lateMs = 600_000;
-/** A fault of the cluster can hit every group, and would push all other problems out of sight. */
+/**
+ * The number of groups that are named per kind of problem; the rest are only counted. A fault of the cluster can hit
+ * every group, and would push all other problems out of sight.
+ */
 const namedPerCheck = 5;
 
 const checks: readonly Check[] = [

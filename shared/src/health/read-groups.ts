@@ -19,7 +19,10 @@ const pageSchema = z.object({
   }),
 });
 
-/** Nodes count the backlog of every group in a page, and a console asks every few seconds. */
+/**
+ * The most pages of groups to read. Pages are costly: nodes count the backlog of every group in a page, and a console
+ * asks every few seconds.
+ */
 const maxPages = 5;
 
 export interface ReadGroups {

@@ -43,7 +43,10 @@ function problemsIn(finding: Finding, nodes: Nodes): Problem[] {
   }
 }
 
-/** Only a node that streams from a peer is known to make progress. */
+/**
+ * Describes a node that lags. The node is called "catching up" only while it streams from a peer, because only then is
+ * it known to make progress.
+ */
 function lagProblem({ node, lagMs }: Lag, nodes: Nodes): Problem {
   const { catchUp = null, udp = '' } = nodes.find(({ name }) => name === node) ?? {};
   const outlook =

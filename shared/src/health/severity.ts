@@ -15,10 +15,13 @@ export const severityWords: Readonly<Record<Severity, string>> = {
   minor: 'minor: can wait',
 };
 
-/** Harm that is a day away can wait for working hours. */
+/** A warning is `urgent` if its harm is due within this time. Harm that is a day away can wait for working hours. */
 const imminentMs = 86_400_000;
 
-/** The kinds of problems, by their runbooks, that leave every process able to stand in for another process. */
+/**
+ * The severities of the problems that do not make a restart unsafe, by their runbooks. With these problems, every
+ * process can still take over from a process that restarts.
+ */
 const outsideCluster: Readonly<Partial<Record<Problem['runbook'], Severity>>> = {
   'docs/reference/runbooks.md#grapevinejobswait': 'urgent',
   'docs/reference/runbooks.md#grapevinejobsfail': 'urgent',

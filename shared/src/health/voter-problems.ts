@@ -31,7 +31,10 @@ function differentLists(nodes: readonly OwnerFacts[]): Problem[] {
   ];
 }
 
-/** For a node that does not vote, only these reasons matter, because they pause its retention. */
+/**
+ * Returns a problem for a node that is no voter, and whose rules or list of voters differ from the majority's. Other
+ * reasons for ineligibility do not matter for such a node, but these two pause its retention.
+ */
 function otherSettings({ name, voters, unfitness }: OwnerFacts): Problem | [] {
   if (voters?.includes(name) || unfitness?.remedy == null) return [];
   if (unfitness.reason !== 'other-rules' && unfitness.reason !== 'other-voters') return [];

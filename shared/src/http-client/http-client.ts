@@ -26,8 +26,8 @@ export interface HttpClientOptions {
 const defaultIdleMs = 4_000;
 
 /**
- * A sign-in can set a dozen cookies of 4 KiB. With the gateway's own headers, this still fits into the 64 KiB that Node
- * sends by HTTP/2.
+ * The size limit for the headers of a response. A sign-in can set a dozen cookies of 4 KiB. With the gateway's own
+ * headers added, this size still fits into the 64 KiB that Node sends by HTTP/2.
  */
 export const maxResponseHeaderBytes = 48 * 1024;
 

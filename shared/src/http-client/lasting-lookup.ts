@@ -10,7 +10,10 @@ interface Name {
   pending?: Promise<Addresses> | undefined;
 }
 
-/** The wait for the resolver counts towards the time for a connection, which can be as short as 500 ms. */
+/**
+ * How long to wait for the resolver before the name's last addresses are used. This wait is part of the timeout for a
+ * connection, which can be as short as 500 ms.
+ */
 const waitMs = 200;
 /** A cluster has at most 1,024 processes, and TCP and UDP ask with different options. */
 const maxNames = 4_096;

@@ -17,7 +17,10 @@ export interface PeerRequest {
  */
 export type PeerFetch = (url: URL | string, request: PeerRequest) => Promise<StreamedResponse>;
 
-/** As many as a cluster can have origins. A client that is dropped still finishes its requests. */
+/**
+ * The most peers with a cached client: as many as a cluster can have origins. A client that is dropped still finishes
+ * its requests.
+ */
 const maxPeers = 1_024;
 /** Frees the connection to a hung peer if the request has no signal that ends it earlier. */
 const silenceMs = 300_000;

@@ -17,14 +17,17 @@ const maxPerTurn = 128;
  */
 const accepting = { connections: 256, ms: 250 };
 /**
- * A wait has to last this many turns to be too long. A single pause, such as a garbage collection, is over before
- * refusing requests could help.
+ * The fewest turns of the event loop that a request must have waited before it is refused for its wait. So a single
+ * long pause, such as a garbage collection, causes no refusals: it is over before refusing requests could help.
  */
 const leastTurns = 4;
 /** Time after its last refusal for which a process is treated as overloaded. */
 const overloadedMs = 10_000;
 
-/** A burst that is worked off within this time loses no request, and a refusal still comes within a second. */
+/**
+ * The default for how long a request may wait before it is refused. A burst that is worked off within this time loses
+ * no request, and a refusal still comes within a second.
+ */
 export const defaultMaxWaitMs = 500;
 
 /** A request that cannot begin at once. Exactly one of its functions is called. */

@@ -192,7 +192,7 @@ interface DecodedText {
   readonly bytes: Uint8Array;
   readonly text: string;
 }
-/** Longer than any field, so it equals no field. */
+/** The initial value in `lastDecoded`. Its bytes are longer than any field, so they equal no field. */
 const nothing: DecodedText = { bytes: new Uint8Array(2 ** 10), text: '' };
 /**
  * The last value of fields that neighbouring entries mostly share: comparing the bytes takes a tenth of the time of

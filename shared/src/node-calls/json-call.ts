@@ -10,8 +10,8 @@ import { failureOf, NodeFailure } from './node-failure.ts';
 const maxResponseBytes = 192 * 1024 * 1024;
 
 /**
- * A node reports progress once a second at most, for two minutes. Later reports do not extend the timeout, in case the
- * node is faulty.
+ * The most progress reports (status 102) that restart the timeout of a call. A node reports once a second at most, for
+ * two minutes. More reports would come from a faulty node, and do not extend the timeout.
  */
 const maxReports = 128;
 

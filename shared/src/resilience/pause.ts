@@ -3,7 +3,7 @@ interface Timers {
   setTimer(callback: () => void, ms: number): { close(): void };
 }
 
-/** Unlike `systemClock`, these also work in browsers. */
+/** The default timers of `pause`. Unlike `systemClock`, they also work in browsers. */
 const globalTimers: Timers = {
   setTimer(callback, ms) {
     const timer = setTimeout(callback, ms);

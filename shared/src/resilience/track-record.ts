@@ -10,8 +10,8 @@ const flawlessShare = 0.002;
 /** The share of failures covers the last `calls` calls, or the last `ms` milliseconds if that time had fewer calls. */
 const shareMemory = { calls: 200, ms: 10_000 };
 /**
- * With a long memory, time alone is not enough. Failures are forgotten only after `successes` successes in a row, and
- * the share of failures covers at least `calls` calls.
+ * Settings for a `TrackRecord` with the memory `long`, which does not forget failures by time alone. It also needs
+ * `successes` successes in a row, and its share of failures covers at least `calls` calls.
  */
 const longMemory = { successes: 5, calls: 50 };
 /** A peer is small beside another peer that is meant to get more than twice as many calls, and tiny at eight times. */
@@ -33,7 +33,7 @@ const isSmall = (size = 1): boolean => size * sizeGaps.small < 1;
 /** How much a failure suggests a bad peer, if the best peer fails `share` of its calls: a log-likelihood ratio. */
 const evidenceOf = (share: number): number => Math.log(1 + (badShare * (1 - share)) / share);
 const fullEvidence = evidenceOf(flawlessShare);
-/** What a success takes back, as a part of a failure: 14 successes make up for one failure. */
+/** How much a success lowers the suspicion, in units of one failure: 14 successes make up for one failure. */
 const credit = -Math.log(1 - badShare) / fullEvidence;
 
 /**
@@ -155,7 +155,7 @@ export class TrackRecord {
     return this.suspicionAt(nowMs) >= limit && others.some(isBetter);
   }
 
-  /** Gives a peer that was left out another chance, under this much suspicion. */
+  /** Gives an excluded peer another chance, and sets its suspicion to `suspicion`. */
   retry(suspicion: number, nowMs: number): void {
     this.#suspicion = suspicion;
     this.#successesInARow = 0;

@@ -34,7 +34,10 @@ const textBeyondAscii = /(?!\p{ASCII})[\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}\p{Cf}]/u;
  */
 const pathEnds = [/\?/, /#/, new RegExp(`(?!${harmlessAscii.source}|${textBeyondAscii.source})[^?#]`, 'u')];
 
-/** Each step can double the work. A longer path that needs these steps is refused. */
+/**
+ * The most segments of a path that has several readings; a longer such path is refused. The limit is needed because
+ * each of the `steps` can double the number of readings.
+ */
 const maxSegments = 128;
 
 /** A dot segment with spaces at its end, which Windows ignores. */

@@ -13,7 +13,10 @@ const forbiddenInPath = ';';
  */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what this looks for.
 const forbiddenDecoded = /[\x00-\x1f\x7f\\;]|%[0-9a-fA-F]{2}/;
-/** An escape that is left after decoding was itself encoded digit by digit, which only serves to hide something. */
+/**
+ * What a raw path must not contain after decoding: a dot segment, a control character or another escape. An escape
+ * remains only if its digits were encoded too, as in `%%32%65`, which serves only to hide something.
+ */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what this looks for.
 const forbiddenInRaw = /[/\\]\.\.?[. ]*([/\\;?#]|$)|[\x00-\x1f\x7f]|%[0-9a-fA-F]{2}/;
 

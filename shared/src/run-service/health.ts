@@ -10,7 +10,10 @@ import { verifyGateway } from '../identity/verify-gateway.ts';
 import { release } from '../process/release.ts';
 import { serveMetrics } from '../telemetry/metrics.ts';
 
-/** A new connection tries the current certificates, but handshakes for every check would burden a busy host. */
+/**
+ * Time after which the connection of bff-web's padded health checks is closed. The next check then needs a new TLS
+ * handshake, which tests the current certificates. A handshake for every check would burden a busy host.
+ */
 const checkedConnectionMs = 60_000;
 const firstCheckMs = new WeakMap<object, number>();
 

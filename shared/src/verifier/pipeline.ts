@@ -103,7 +103,8 @@ export class ReceivedMessages {
    * if (message.key !== undefined) received.add({ id: message.key, body: message.body });
    */
   add({ id, body }: PipelineMessage): void {
-    // One message or byte more than a producer can send is enough to show a difference.
+    // To bound memory, keep at most one more message, and one more byte of an id, than a producer can send. That is
+    // enough to show a difference.
     if (this.#leaves.length > maxCheckpointMessages) return;
     this.#leaves.push(leafOf(encoder.encode(id).subarray(0, maxIdBytes + 1), body));
   }

@@ -45,7 +45,11 @@ export function differingFields(shown: ShownMessage, id: string, entry: Entry): 
   return Object.entries(isEqual).flatMap(([name, equal]) => (name in shown && !equal ? [name] : []));
 }
 
-/** The text `5` can be JSON for a number, or the parsed value of `"5"`. Only the library's messages have `endsKey`. */
+/**
+ * Whether the shown body equals the signed `text`. A string body is ambiguous: `5` can be the raw JSON of a number, or
+ * the parsed value of `"5"`. The client library parses bodies, and only its messages have `endsKey`, so that field
+ * tells the two cases apart.
+ */
 function hasBody({ body, bytes, endsKey }: ShownMessage, text: string, { contentType }: Entry): boolean {
   const isParsed = typeof body !== 'string' || endsKey !== undefined;
   if (!isParsed || bytes !== undefined || !isJsonType(contentType)) return body === text;

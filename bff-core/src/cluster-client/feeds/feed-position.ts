@@ -23,7 +23,7 @@ export class FeedPosition<Event extends FeedEvent> {
   readonly #kind: FeedKind<Event>;
   #token: string;
   #vector: Vector;
-  /** The position since which `#ends` is complete. */
+  /** The position of the feed at which `#ends` was last emptied. `#ends` has recorded every event since. */
   #base: Vector;
   /** Per topic and origin, the size that the origin's log had after the topic's last message in that log. */
   readonly #ends = new Map<string, Map<string, number>>();

@@ -46,7 +46,7 @@ interface Recording<Event> {
   bytes: number;
 }
 
-/** A step of the feed, between two tokens. */
+/** One advance of the feed, from the consistency token `from` to the token `to`. */
 interface Step<Event extends FeedEvent> {
   readonly from: string;
   readonly to: string;

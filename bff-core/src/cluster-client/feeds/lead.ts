@@ -29,8 +29,9 @@ export class Lead<Event extends FeedEvent> {
   }
 
   /**
-   * Whether these subscribers' token has the closing of a log whose entries the feed at `token` may still send. The
-   * feed could not skip these duplicates, because only nodes know which entries a closing stands for.
+   * Whether these subscribers' token has a closing that the feed at `token` has not reached. A closing is one item of a
+   * token that stands for several closed logs; see `closingPrefix`. The feed may still send entries of these logs, and
+   * could not skip them as duplicates, because only nodes know which entries a closing stands for.
    */
   hasClosingBeyond(token: string): boolean {
     if (this.endsAt(token)) return false;

@@ -17,7 +17,10 @@ export function timeCalls(registry: Registry): CallObserver {
   return ({ node, outcome, ms }) => calls.observe({ node, outcome }, ms / 1_000);
 }
 
-/** A node never sees the calls that a BFF refuses for it, so the node's metric `grapevine_overloaded` can stay 0. */
+/**
+ * Exposes the nodes that this BFF has found overloaded. The BFF refuses calls to such a node without sending them, so
+ * the node's own metric `grapevine_overloaded` can stay 0.
+ */
 export function exposeOverloadedNodes(registry: Registry, names: () => readonly string[]): void {
   exposeGauge(registry, {
     name: 'grapevine_node_overloaded',

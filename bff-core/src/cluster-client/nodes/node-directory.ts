@@ -34,8 +34,9 @@ const secondOpinionMs = 3_000;
 const maxOwners = 10_000;
 
 /**
- * The affinity of publishes, and of the feeds that wait for the published messages. Other nodes then have no callers,
- * and flush less often. BFFs of the previous release use the same value.
+ * The default `affinity` of publishes, and of the feeds that wait for the published messages. With one value for all,
+ * they go to the same node, so the other nodes have no callers and flush less often. The text itself is arbitrary, but
+ * BFFs of the previous release use the same value.
  */
 export const publishAffinity = 'keys';
 
@@ -64,7 +65,7 @@ export class NodeDirectory {
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
   #secondOpinionAtMs = Number.NEGATIVE_INFINITY;
   #known = false;
-  /** The counts of the last report that was believed. */
+  /** The numbers of live and of known members in the last membership report that this directory has accepted. */
   #believed: Connectivity = { reached: 0, known: 0 };
   #stopped = false;
 
@@ -237,7 +238,10 @@ export class NodeDirectory {
     return report;
   }
 
-  /** Only nodes that are still asked are considered: the last report of any other node may be long outdated. */
+  /**
+   * Returns the highest number of live members that any node has reported. Only nodes that are still asked for the
+   * membership are considered, because the last report of any other node may be long outdated.
+   */
   #mostLiveMembers(): number {
     const asked = [...this.#nodes.values()].filter(({ health }) => health.isAsked);
     return Math.max(0, ...asked.map(({ health }) => health.liveMembers));

@@ -116,7 +116,8 @@ export class Search<Name extends OperationName> {
     const mayTryOthers = call.repeatable && call.node === undefined && failed.length + 1 < maxFailures;
     // An attempt leaves half of the remaining time unused, so that another node can be tried if this node hangs.
     const spareMs = mayTryOthers && nodes.hasOthers(this.#spent) ? Math.max(0, leftMs - call.waitsMs) / 2 : 0;
-    // A caller can also shorten the time of later rounds, with a request that makes the earlier rounds wait.
+    // A timeout is not held against the node if the caller may have caused the lack of time: by a short deadline, or by
+    // a request that made earlier rounds wait until little time was left.
     const isHurried = leftMs < fairTimeMs && (this.#deadlineMs === this.#caller.deadlineMs || this.#rounds > 1);
     return { node, call, timeoutMs: leftMs - spareMs, isHurried };
   }
@@ -185,8 +186,8 @@ export class Search<Name extends OperationName> {
     if (isMoving || (mayRetryElsewhere(error, true) && !isPushback(error))) nodes.owners.set(call.ownerOf, named);
     if (!isMoving) return this.#failWith(error);
     this.#current = undefined;
-    // The other nodes name the last owner until they notice that this owner has stopped. Nodes that disagree name each
-    // other.
+    // Pause if no new owner was named, or if the named owner was already tried. That happens because nodes keep naming
+    // a stopped owner until they notice the stop, and because nodes that disagree name each other.
     const ms = named === undefined || this.#owners.includes(named) ? takeoverMs : 0;
     if (ms >= this.#leftMs || this.#caller.signal?.aborted === true) {
       return this.#failWith(named === undefined ? error : stillChanging(call.ownerOf));

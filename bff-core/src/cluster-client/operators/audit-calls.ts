@@ -58,7 +58,7 @@ export function checkpointOf(cluster: Calls, caller: Caller, { node, origin }: L
   return callAt(cluster, caller, node, 'checkpoint', { id: origin });
 }
 
-/** Returns what a node signs for the nonce. */
+/** Returns a node's statement: its members and the heads of its logs, signed together with the caller's nonce. */
 export function statementOf(cluster: Calls, caller: Caller, { node, nonce }: StatementRequest): Promise<FullStatement> {
   return callAt(cluster, caller, node, 'statement', { nonce });
 }

@@ -117,10 +117,12 @@ function deliver(
     const stored = asResponse(upstreamResponse, request.method, clock.monotonicMs());
     selected = notModifiedIfKnown(stored, request, upstreamResponse.policy.dateMs);
   } else if (verdict === 'miss') {
-    // Reads that may be stored are sent without the client's conditions.
+    // The cache has fetched this response without the client's conditions, such as `If-None-Match`, to get a body that
+    // it can store. So the conditions are evaluated here.
     selected = notModifiedIfKnown(upstreamResponse, request, clock.wallMs());
   }
-  // The members of caches behind the gateway come first (RFC 9211 section 2).
+  // Each cache appends its entry to `Cache-Status`, so this gateway's entry follows the entries of the caches behind it
+  // (RFC 9211 section 2).
   const { 'cache-status': previous } = selected.headers;
   if (previous === undefined) request.context.setResponseHeader('cache-status', status);
   else selected = { ...selected, headers: { ...selected.headers, 'cache-status': `${String(previous)}, ${status}` } };

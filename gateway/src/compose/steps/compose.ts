@@ -36,8 +36,9 @@ export function compose({ routes }: RouteTable, deadlineMs: number, ports: Compo
 }
 
 /**
- * Rejects a part whose route matches only because of the value of a parameter, or has no upstream. Parts therefore
- * never have parts.
+ * Guards the request for one part of a composed route. Rejects the part if the value of a parameter has led it to a
+ * route that does not cover the part's whole path template, or if its route has no upstream. A composed route has no
+ * upstream, so compositions cannot nest.
  */
 export function confinePart(): Step {
   return (request, _response, next) => {

@@ -165,8 +165,8 @@ async function logoutAtProvider(parts: EndpointParts, request: EdgeRequest): Pro
   await limitProviderUse(parts, request);
   const { provider, config, hints } = parts;
   const home = new URL(config.publicUrl);
-  // With `id_token_hint`, providers sign the user out without asking. Any site can link here, so the hint is sent only
-  // after the page has signed out.
+  // With `id_token_hint`, providers sign the user out without asking, and any site can link to this endpoint. So the
+  // hint is sent only if the browser's session at the gateway has already ended.
   if ((await sessionOf(parts, request)) !== undefined) return (await provider.logoutUrl(home, undefined)) ?? home;
   const url = await provider.logoutUrl(home, await hints.read(request));
   hints.remove(request);

@@ -8,7 +8,10 @@ import type { EdgeRequest } from '../../request/request-context.ts';
 import { offeredSession } from '../bearer-subprotocol.ts';
 import { type Sessions, signedOut } from './sessions.ts';
 
-/** The tag with which a page acts as whichever user is signed in. */
+/**
+ * A page sends a *tag* in the header `Grapevine-Session`: a hash of the user whom it expects to be signed in. This
+ * special tag accepts whichever user is signed in.
+ */
 const anyUser = 'any';
 
 /**
@@ -91,8 +94,9 @@ function isNavigation({ context, method, headers }: EdgeRequest): boolean {
 }
 
 /**
- * Links, forms and images cannot send a tag. On routes with `pages`, the browser's `Sec-Fetch-*` headers replace the
- * tag.
+ * Returns the tag to assume for a request without one; undefined if none may be assumed. Links, forms and images cannot
+ * send the header with the tag. So on routes with `pages`, a request is treated as having the tag `any` if the
+ * browser's `Sec-Fetch-*` headers show a navigation, or a request from the same origin.
  */
 function tagOfPage(request: EdgeRequest): string | undefined {
   const isOwnPage = request.context.verdict?.pages === true && request.headers['sec-fetch-site'] === 'same-origin';

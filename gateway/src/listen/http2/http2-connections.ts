@@ -235,7 +235,10 @@ export class Http2Connections {
     });
   }
 
-  /** Counts checks instead of time, so that a process that is late first reads what has arrived. */
+  /**
+   * Checks the limits and timeouts of all connections. Timeouts are measured in checks instead of elapsed time, so that
+   * after a stall of the event loop, waiting data is read before a client is treated as silent.
+   */
   #check({ keepAliveTimeout, requestTimeout }: ConnectionTimeouts, intervalMs: number): void {
     const allowedFrames = (controlFrameRate * intervalMs) / 1_000;
     for (const [session, connection] of this.#connections) {

@@ -14,7 +14,8 @@ export function matchRoute(table: RouteTable): Step {
   return (request, response, next) => {
     const { context } = request;
     const match = table.find(request);
-    // The route for OPTIONS can be different from the route for the method in question.
+    // A preflight request is forwarded only if the route that matches OPTIONS leaves CORS to its upstream too. That
+    // route can differ from the route for the method that the preflight request asks about.
     context.isPreflight &&= 'route' in match && match.leavesCorsToUpstream;
     if (request.method === 'OPTIONS' && !context.isPreflight && !reachesUpstream(match, request)) {
       const methods = table.methodsFor(request);

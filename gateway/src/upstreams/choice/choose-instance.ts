@@ -30,7 +30,10 @@ const maxSlowness = 16;
  * open requests between two instances is ignored.
  */
 const coldLoad = 3;
-/** The suspicion from which the instance with the largest weight gets fewer requests. */
+/**
+ * The suspicion from which the instance with the largest weight gets fewer requests. Suspicion measures how near an
+ * instance is to an ejection, from 0 to 1; see `InstanceHealth.suspicionOf`.
+ */
 const yieldsAt = 2 / 3;
 /** The factor for the weight of a standby, which is meant to get almost no requests. */
 const standbySize = 1e-9;
@@ -97,7 +100,8 @@ export function chooseInstance<Instance extends Candidate>(
     const ramp = health.warmUp.rampAt(peers.slowStartMs, nowMs);
     const canStandIn = (other: Instance): boolean =>
       rankOf(other).weight >= largest * standInShare && other.health.warmUp.rampAt(peers.slowStartMs, nowMs) > ramp;
-    // The ramp is a share of the largest weight, so it leaves the small share of a canary unchanged.
+    // During a warm-up, `ramp` grows to 1 and caps the instance's weight at that fraction of the largest weight. So the
+    // weight of a canary, which is below the cap anyway, stays unchanged.
     const ramped = ramp < 1 && candidates.some(canStandIn) ? Math.min(weight, largest * ramp) : weight;
     // The instance with the largest weight gives up requests before it reaches the limit of suspicion. Otherwise the
     // smaller instances would get too few requests to show whether they are better.

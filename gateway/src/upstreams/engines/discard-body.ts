@@ -1,6 +1,6 @@
 import { isWebSocket, type UpstreamResponse } from './upstream-response.ts';
 
-/** Beyond these limits, a new connection costs less than reading on. */
+/** The most bytes and time to spend on discarding a body. Beyond these limits, a new connection costs less. */
 const maxBytes = 64 * 1024;
 const maxMs = 1_000;
 

@@ -61,7 +61,7 @@ export class ProxyUpstream implements Upstream {
   }
 }
 
-/** In place of the client's connection, which the library must not close. */
+/** A dummy socket that http-proxy-middleware gets instead of the client's connection, which it must not close. */
 const closedSocket = new Socket().destroy();
 
 /** The request of one attempt. Reports to a `ResponseSink` what the library does with the request. */
@@ -103,7 +103,10 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
     }
   }
 
-  /** The library pipes a complete body too. A real pipe would cost a dozen listeners and several ticks. */
+  /**
+   * Writes a buffered body directly. http-proxy-middleware calls `pipe` even for such a body, and a real pipe would
+   * cost a dozen listeners and several ticks.
+   */
   override pipe<Outgoing extends NodeJS.WritableStream>(outgoing: Outgoing): Outgoing {
     const body = this.#body;
     // With a string, or with `end(body)`, Node would change the encoding of the headers.

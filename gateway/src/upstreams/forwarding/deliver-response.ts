@@ -33,7 +33,7 @@ export function deliverResponse(
   // A response without a body must not have a length (RFC 9110 section 8.6).
   const allowed = status === 204 ? { ...received.headers, 'content-length': undefined } : received.headers;
   const returned = returnedHeaders(allowed, context.responseHeaders, rules, context.refreshedCookies);
-  // These headers come last, so that no rule can undo these headers.
+  // `Vary` and the headers of `asPrivate` are applied after the route's header rules, so that no rule can undo them.
   if (dependsOnEncoding && rules?.dropped.has('vary') === true) returned.push('vary', 'accept-encoding');
   const mayDependOnCookie =
     context.hasSession || context.copiedHeaders !== undefined || context.refreshedCookies !== undefined;

@@ -147,7 +147,8 @@ export class Forwarder {
 function mayWait({ config: { longPoll, longPollWord: word } }: Route, url: string, body: RequestBody): boolean {
   if (!longPoll) return false;
   if (word === undefined || body instanceof StreamedBody) return true;
-  // A caller who could hide the word in an escape of JSON or of the URL could make any instance look as if it hung.
+  // Search the decoded URL, and treat any JSON escape `\u00…` as a match. Otherwise a caller could hide `longPollWord`
+  // in an escape. Its long poll would then be timed like an ordinary request, and make the instance look hung.
   return [decodeUrl(url), body ?? ''].some((text) => text.includes(word) || text.includes('\\u00'));
 }
 

@@ -55,8 +55,9 @@ export interface HealthCheckPorts {
  */
 const quickChecks = { perInterval: 10, most: 240 };
 /**
- * A BFF without a majority is checked more often, because its node may only be starting. The BFF keeps its streams for
- * two intervals, by which time the other BFFs have been checked again: these BFFs may have lost the same nodes.
+ * A BFF that reaches no majority of the nodes is checked `perInterval` times per interval, because its node may only be
+ * starting. An isolated BFF keeps its streams for `untilStreamsLeave` checks, which is two intervals. By then the other
+ * BFFs have been checked again, which shows whether they have lost the same nodes.
  */
 const minorityChecks = { perInterval: 5, untilStreamsLeave: 10 };
 /** With an interval this long, checks are as good as off, and no instance has to pass a check before it is used. */
@@ -144,14 +145,16 @@ export class HealthCheck {
     // The checks were stopped during this check.
     if (this.#timer === undefined) return;
     const { health } = this.#instance;
-    // The last instance keeps its requests while they succeed.
+    // A failed check takes the instance out of use only if another instance can replace it. The last instance keeps
+    // getting requests while they succeed.
     const shouldLeave = showsBroken(result) && this.#ports.hasSubstitute();
     // A timeout does not make the instance `unready`: the instance may only be busy, and may keep the clients that it
     // had before this process began to check it.
     if (health.checks.readiness === 'unknown' && result !== 'passed' && result !== 'timeout')
       health.checks.readiness = 'unready';
     const isQuick = health.checks.readiness !== 'ready' && result === 'failed' && this.#quickChecks < quickChecks.most;
-    // Quick checks must not make the instance unhealthy any sooner.
+    // Of the quick checks of a starting instance, only one per interval is recorded. Otherwise the instance would reach
+    // `unhealthyAfter` failures sooner than with regular checks.
     if (!isQuick || this.#quickChecks++ % quickChecks.perInterval === 0)
       health.checked(result === 'passed', shouldLeave);
     if (health.checks.readiness === 'ready') this.#quickChecks = 0;
@@ -186,8 +189,9 @@ export class HealthCheck {
   }
 
   /**
-   * Whether checks may come before their time. A BFF never blocks for seconds; other services may block that long for
-   * one slow request.
+   * Whether an instance that seems to hang may be checked at once, instead of at the next interval. That applies only
+   * to a BFF that has a substitute: a BFF never blocks for seconds, but other services may block that long for one slow
+   * request.
    */
   #mayHurry(): boolean {
     return this.#ports.signIdentity !== undefined && this.#ports.hasSubstitute();

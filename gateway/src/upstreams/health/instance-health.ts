@@ -255,7 +255,8 @@ export class InstanceHealth implements Disposable {
   failed(call: Call, nowMs: number): boolean {
     if (this.#trial === call) this.#trial = undefined;
     const wasOnTrial = this.breaker.state === 'half-open' && this.#cause === 'broken';
-    // A failed trial reopens the breaker of a broken instance. For an ejected instance, the comparison decides that.
+    // A failed trial request reopens the breaker of a broken instance. Whether an ejected instance is ejected again is
+    // decided by `#compare`, which compares its failures with the failures of the other instances.
     if (wasOnTrial || this.breaker.state === 'closed') this.breaker.record('failed');
     if (!call.isLate) this.#compare(call, nowMs);
     if (wasOnTrial) return true;

@@ -76,7 +76,7 @@ const serviceIdleMs = 1_500;
 /** A BFF keeps idle connections for longer, so short pauses need not cost new connections and handshakes of TLS. */
 const bffIdleMs = 4_000;
 
-/** What is open at one process, under all configurations together. */
+/** The open requests at one upstream instance, including requests that were sent under earlier configurations. */
 export interface InstanceLoad {
   open: number;
   /** How many of the open requests are streams. */

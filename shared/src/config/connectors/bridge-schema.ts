@@ -9,7 +9,7 @@ import { redisUrl, tlsIsUnused, tlsIsUsed } from '../redis-fields.ts';
 import { expressions } from './expressions-schema.ts';
 import { deletesRowsOfOthers, outbox } from './outbox-schema.ts';
 
-/** Each route waits for messages with a separate request. */
+/** The most routes of the bridge. Each route waits for messages with a separate request. */
 const maxRoutes = 256;
 
 const natsServer = {

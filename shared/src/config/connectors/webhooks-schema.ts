@@ -5,7 +5,7 @@ import { readableTopicSchema } from '../../contracts/messages/topic-name.ts';
 import { baseUrl, file, host, intBetween, networks, port } from '../fields.ts';
 import { expressions } from './expressions-schema.ts';
 
-/** Each endpoint waits for messages with a separate request. */
+/** The most endpoints for webhooks. Each endpoint waits for messages with a separate request. */
 const maxEndpoints = 256;
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;

@@ -2,7 +2,10 @@ import { z } from 'zod';
 import { cellName, file, hostPattern, intBetween } from '../fields.ts';
 import { upstream } from './upstream-schema.ts';
 
-/** Every worker of a gateway checks the health of each cell's BFFs, and has a long poll for each cell's revocations. */
+/**
+ * The most cells of a gateway. Each cell costs every worker the health checks of its BFFs, and a long poll for its
+ * revocations.
+ */
 const maxCells = 32;
 /** Values of the claim that one cell can list, such as the ids of its tenants. */
 const maxClaimValues = 10_000;

@@ -19,7 +19,7 @@ const part = z.strictObject({
   optional: z.boolean().default(false).describe('Whether the response is sent without this part if it fails.'),
   maxBytes: z
     .int()
-    // The document of an error must fit.
+    // The limit also applies to a part's error response, so it must leave space for a problem document.
     .min(4_096)
     .max(16 * 1024 * 1024)
     .default(1024 * 1024)

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { baseUrl, file } from '../fields.ts';
 import { claimsWithScopesIn } from './claims-schema.ts';
 
-/** Each issuer has a file that is watched, or a URL that is fetched, in every worker. */
+/** The most additional issuers. Each issuer costs every worker a file to watch, or a URL to fetch. */
 const maxIssuers = 32;
 
 /** Whether a response from `url` cannot be altered on its way: it uses TLS, or stays on this machine. */

@@ -70,7 +70,7 @@ const scopeRules = z.strictObject({
 
 const scopeForAll = scope.transform((needed): z.output<typeof scopeRules> => ({ read: needed, write: needed }));
 
-/** Each claim may take a part of the 16 KiB that most servers accept for all headers of a request. */
+/** The most headers that pass claims on. They share the 16 KiB that most servers accept for a request's headers. */
 const maxClaimHeaders = 16;
 
 /** Authentication proxies also name their user in headers such as `X-Forwarded-User`. */

@@ -58,7 +58,7 @@ const ownHealthCheck = z.union([
   z.strictObject({
     grpc: z
       .string()
-      // A longer name would need a second byte for its length in the request.
+      // The gateway encodes the name's length in one byte of protobuf, which allows at most 127 characters.
       .regex(/^[\w./-]{0,127}$/, "expected the name of a service, or '' for the whole server")
       .describe("Service to ask grpc.health.v1.Health about; '' for the whole server."),
     ...overridesOf(healthCheck.omit({ path: true }), 'gateway.healthCheck'),

@@ -114,7 +114,10 @@ function disputes(nodes: readonly NodeFindings[]): Disagreement[] {
   return Array.from(Map.groupBy(reports, ({ erasedAt }) => named(erasedAt)).values(), dispute);
 }
 
-/** `reports` come from the nodes that keep what the same other nodes have erased. */
+/**
+ * Describes a dispute: some nodes keep messages that other nodes have erased. `reports` come from the nodes that keep
+ * the messages, and all name the same erasing nodes.
+ */
 function dispute(reports: readonly (StaleMessagesReport & { readonly name: string })[]): Disagreement {
   const keptAt = reports.map(({ name }) => name);
   const erasedAt = [...new Set(reports.flatMap((report) => report.erasedAt))];
@@ -167,7 +170,10 @@ function hashOnlyProblem({ name, agreement }: NodeFindings, nodes: readonly Node
   return [{ headline: `${name} lacks messages ${kept}`, sentence, difference: 'readable messages' }];
 }
 
-/** Whether the hash-only entries of a node are only the other side of a dispute. */
+/**
+ * Whether every node that still keeps the messages of which `name` has only hashes already reports a `dispute` with
+ * `name`. Both reports then describe the same problem.
+ */
 function isDisputed(name: string, { keptAt }: HashOnlyReport, nodes: readonly NodeFindings[]): boolean {
   return keptAt.every((keeper) => {
     const staleMessages = nodes.find((node) => node.name === keeper)?.agreement?.leftovers;

@@ -25,7 +25,7 @@ export const ineligibilitySchema = z.object({
    * remedy.
    */
   remedy: z.string().nullable(),
-  /** Whether the node still owns slots while no voter is eligible. The node then serves what it can. */
+  /** Whether the node may still own groups as a last resort, if no voter is eligible. It then serves what it can. */
   isLastResort: z.boolean(),
 });
 export type Ineligibility = z.infer<typeof ineligibilitySchema>;

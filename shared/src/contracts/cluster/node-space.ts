@@ -17,7 +17,10 @@ export const diskUsageSchema = z.object({
   otherBytes: bytesSchema,
   /** Free pages inside the file. */
   reusableBytes: bytesSchema,
-  /** Free space and free pages, without the reserve; null if the file system does not report its space. */
+  /**
+   * Free disk space plus free pages in the file, minus the space that the node keeps free (`node.reserveBytes`). Null
+   * if the file system does not report its space.
+   */
   roomBytes: bytesSchema.nullable(),
   /** Negative if the data shrinks; null until the node has measured for long enough. */
   growthBytesPerDay: z.number().nullable(),

@@ -60,7 +60,10 @@ export const holdingsSchema = z.object({
   held: z.array(seq),
   /** The range of unconfirmed hash-only entries: the node may have erased these entries by mistake. */
   unchecked: range.optional(),
-  /** The unconfirmed entries that are also unverified lie in this range; null if there are none. */
+  /**
+   * The part of `unchecked` that is also *unverified*: not even one member has found that these messages were rightly
+   * erased. Null if there are no such entries.
+   */
   doubted: range.nullable(),
   /** Whether the node has an open fork in this log or in another log; absent without a fork. */
   fork: z.enum(['this-log', 'other-log']).optional(),

@@ -4,7 +4,7 @@ import type { DiskUsage, NodeSpace } from './node-space.ts';
 
 /** Two weeks leave time to get larger disks. */
 const warningDays = 14;
-/** The growth of one day says nothing about a later time. */
+/** The longest forecast that is shown as a number. The growth of one day says nothing about a later time. */
 const longestForecastDays = 365;
 
 /** Returns when the disk is full, such as `in 12 days`, or why there is no such time. */

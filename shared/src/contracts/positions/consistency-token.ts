@@ -7,9 +7,11 @@ import { limits } from '../limits.ts';
 export type Vector = ReadonlyMap<string, number>;
 
 /**
- * In vectors, a closing of logs looks like an ordinary log, so that every release and every client can combine such
- * vectors. Its origin is this prefix, followed by the start of its writer's origin. Its size is the sequence number of
- * its record + 1. Real origins are hashes, so with a probability of 99.98 %, none of 65,536 origins has this prefix.
+ * The prefix that marks a *closing* in a vector. A closing is a log record that lists closed logs, so that one item of
+ * a vector can stand for all of them. The item looks like an ordinary log, so that every release and every client can
+ * combine such vectors. The item's origin is this prefix, followed by the start of the origin that wrote the record.
+ * The item's size is the record's sequence number + 1. Real origins are hashes, so with a probability of 99.98 %, none
+ * of 65,536 origins has this prefix.
  */
 export const closingPrefix = 'f'.repeat(12);
 

@@ -50,8 +50,9 @@ export function splitCursor(cursor: string): { readonly position: string; readon
 }
 
 /**
- * Returns the position and the watermarks with which to request the next page. All messages after that position are
- * unread, even if the watermarks are detached. Throws `INVALID_CURSOR` for invalid watermarks.
+ * Returns the position and the watermarks with which to request the next page. All messages after the returned position
+ * are unread: with `Watermarks.detached`, the position is moved past the highest clock value that was read. Throws
+ * `INVALID_CURSOR` for invalid watermarks.
  */
 export function readingPlace(cursor: string): { readonly position: string; readonly watermarks: string } {
   const parts = splitCursor(cursor);

@@ -26,7 +26,7 @@ export function yearsWithRuns(pattern: CronPattern, afterMs: number): number[] {
   let year = pattern.year.indexOf(1, new Date(afterMs - dayMs).getUTCFullYear());
   for (; year !== -1 && found.length < searchedYears; year = pattern.year.indexOf(1, year + 1)) {
     const matches = (): boolean => pattern.month.some((isListed, month) => isListed && monthMatches(year, month));
-    // February shows the kind of its year.
+    // February's length and first weekday identify the calendar of the whole year, so they serve as the cache key.
     if (years.getOrInsertComputed(kindOf(year, 1), matches)) found.push(year);
     if (years.size === kindsOfYears && found.length === 0) break;
   }

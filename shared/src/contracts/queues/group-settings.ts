@@ -102,7 +102,7 @@ export const currentSettingsSchema = z.object({
 } satisfies Record<keyof GroupChanges, z.ZodType>);
 export type CurrentSettings = z.output<typeof currentSettingsSchema>;
 
-/** The settings that no vote has to list. */
+/** The settings that every supported release knows. Unlike `addedSettings`, nodes need not list them in votes. */
 type KnownToAll =
   | 'topics'
   | 'filter'

@@ -241,7 +241,10 @@ export interface ListPart {
 
 const origin = z.string().regex(/^[0-9a-f]{32}$/);
 
-/** A node asks a voter about its claims to slots. */
+/**
+ * A node asks a voter to vote on the node's claims. A *claim* asks to own a *slot*, which is a set of groups that have
+ * the same owner.
+ */
 export const voteRequestSchema = z.strictObject({
   requestId: count,
   /** The node that asks, if it is about to stop and hands its groups over. */

@@ -14,12 +14,16 @@ import { flawOfHistory, type Tips, tipsOf } from './one-history.ts';
 import { RecentRounds } from './recent-rounds.ts';
 import { type Heads, headsSchema, type SignedRound, signedRound } from './signed-round.ts';
 
-/** Each round sends one request per node at the same moment, and these requests are charged to the operator's rate. */
+/**
+ * The most nodes for a proof of agreement. Each round sends one request per node at the same moment, and these requests
+ * are charged to the operator's rate limit.
+ */
 const maxNodes = 32;
 /** Heads of all nodes together, about 600 kB a round. With more heads, only roots are compared. */
 const maxHeads = 4_096;
 /**
- * A changed response or history stays the result for this long, so that one bad round among many good rounds is seen.
+ * Milliseconds for which the finding `invalid` or `forked` stays the result, even if later rounds succeed. Otherwise
+ * one bad round among many good rounds could go unnoticed.
  */
 const holdMs = 10_000;
 
@@ -130,7 +134,10 @@ export class AgreementProver {
     return flaw;
   }
 
-  /** These heads can show a lag, but prove nothing. */
+  /**
+   * Returns the heads that the server reports for each node. They are unsigned, so they can show a lag, but prove
+   * nothing.
+   */
   async #reportedHeads(): Promise<ReadonlyMap<string, Heads>> {
     const nodes = safeParse(reportedSchema, await this.#source.reportedHeads().catch(() => [])).data ?? [];
     return new Map(nodes.flatMap(({ name, heads }) => (heads === null ? [] : [[name, heads]])));

@@ -22,7 +22,10 @@ interface Step {
   readonly newer: HeldHead;
 }
 
-/** Enough for 11 nodes that all take writes and all have different heads. Each proof costs a node two requests. */
+/**
+ * The most consistency proofs in one round: enough for 11 nodes that all take writes and all have different heads. Each
+ * proof costs a node two requests.
+ */
 const maxProofs = 128;
 
 export function tipsOf(heads: ReadonlyMap<string, Heads>): Tips {

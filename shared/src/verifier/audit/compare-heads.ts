@@ -48,7 +48,7 @@ export async function compareHeads(
     const result = await comparePair(nodes, other, largest);
     if (result === 'consistent') continue;
     if (result !== 'no response') findings.push(result);
-    // That node is treated as unreachable from here on, so the recursion ends.
+    // A node did not respond, so start again without it. It is not asked again, so the recursion ends.
     else if (findings.length === 0) return compareHeads(nodes, origin, remembered);
     else break;
   }

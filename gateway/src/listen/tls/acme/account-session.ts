@@ -14,7 +14,10 @@ import {
   send,
 } from './authority.ts';
 
-/** A short fault of the authority should not cost an order that is half done. A longer fault ends the order. */
+/**
+ * The backoff and the most retries of a request to the certificate authority. With retries, a short outage of the
+ * authority does not waste an order that is half done. A longer outage ends the order.
+ */
 const retries = { firstMs: 1_000, maxMs: 60_000, most: 4 };
 
 const accountSchema = z.object({ contact: z.array(z.string()).nullish() });

@@ -6,7 +6,10 @@ import { release } from '@grapevine/shared/process/release.ts';
 import type { Logger } from 'pino';
 import { z } from 'zod';
 
-/** The longest limits of Let's Encrypt span a week. A longer wait is a mistake. */
+/**
+ * The longest `Retry-After` that is obeyed. The longest rate limits of Let's Encrypt span a week, so a longer wait is a
+ * mistake.
+ */
 const longestWaitMs = 7 * 86_400_000;
 /** Authorities respond within seconds. */
 const responseMs = 30_000;

@@ -10,14 +10,18 @@ import { type RenewalInfo, readRenewalInfo } from './renewal-info.ts';
 import { dueMs, lifetimeMs, stateAt } from './renewal-time.ts';
 
 const hourMs = 3_600_000;
-/** A check only reads the file, which may have been corrupted or replaced. */
+/**
+ * Longest time between two checks of the stored certificate. A check is cheap: it only reads the file, which may have
+ * been corrupted or replaced.
+ */
 const checkEveryMs = 60_000;
 /** The backoff before the next attempt, by the way in which an attempt has ended. */
 const retries = {
   /** The attempt placed no order, so it has used up no limit of the authority. */
   unplaced: { firstMs: 5_000, maxMs: hourMs },
   /**
-   * Another gateway has got the certificate. Each order that gateways share gives a certificate to only one of them.
+   * Another gateway has got the certificate. The authority can give the same order to several gateways of one account,
+   * and only one of them gets a certificate from that order.
    */
   overtaken: { firstMs: 4_000, maxMs: hourMs },
   /**

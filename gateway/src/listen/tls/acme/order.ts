@@ -10,7 +10,10 @@ import { type AuthorityPorts, decode, Refusal, type Reply } from './authority.ts
 import { type StoredCertificate, storedCertificate } from './certificate-store.ts';
 import { certificateId } from './renewal-info.ts';
 
-/** Authorities usually take a few seconds for a step, and some take minutes. */
+/**
+ * The backoff between polls of an order's status, and the total time to wait for one change of that status. Authorities
+ * usually take a few seconds, and some take minutes.
+ */
 const polling = { firstMs: 500, maxMs: 5_000, totalMs: 600_000 };
 
 const orderSchema = z.object({

@@ -9,8 +9,9 @@ export interface RenewalWindow {
 }
 
 /**
- * Shares of a certificate's lifetime. Authorities recommend a renewal by the time that a third is left. An authority
- * may suggest a later time, but a renewal needs time for retries before it is overdue.
+ * Points in a certificate's lifetime, as fractions of it. By default, a certificate is renewed between `start` and
+ * `end`, because authorities recommend a renewal by the time that a third is left. An authority may suggest a later
+ * time, but `latest` caps that time, which leaves time for retries before the renewal is reported as `overdue`.
  */
 const shares = { start: 0.6, end: 2 / 3, latest: 3 / 4, overdue: 5 / 6 };
 

@@ -36,7 +36,7 @@ export class Link implements SocketCarrier {
    */
   #early: string[] | undefined = [];
   #lastId = 0;
-  /** The sockets with a higher id were requested after the BFF's latest message. */
+  /** The value of `#lastId` at the BFF's latest message. Sockets with a higher id were requested after that message. */
   #lastIdWhenHeard = 0;
 
   /** `webSocket` is still connecting. */

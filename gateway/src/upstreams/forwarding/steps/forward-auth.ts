@@ -109,7 +109,10 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
   };
 }
 
-/** The gateway cannot know whose resource the upstream will serve, so either value could grant too much. */
+/**
+ * The error if two responses of forward auth have different values for a header in `copyHeaders`. The gateway cannot
+ * know which service's resource the upstream will serve, so forwarding either value could grant too much.
+ */
 function disputed(header: string): GrapevineError {
   return new GrapevineError(
     'FORBIDDEN',
