@@ -30,7 +30,10 @@ interface ReadPage<Body> {
 
 interface CachedPage extends CachedResponse {
   readonly headers: PageHeaders;
-  /** Without the content, the cache can only confirm the copy of a client or a gateway. */
+  /**
+   * The page's body. Absent for later pages and for large pages: the cache can then only respond with 304 to a client
+   * or gateway that has the page already.
+   */
   readonly content?: { readonly body: PageBody; readonly text: CachedText };
 }
 
@@ -38,7 +41,7 @@ interface CachedPage extends CachedResponse {
 const headerBytes = 1_000;
 /** Approximate memory per byte of a page, which is kept as objects, as text and compressed. */
 const memoryPerByte = 4;
-/** A header of a message takes about this much more, because V8 makes a hidden class for each new name. */
+/** Additional bytes of memory per header of a message, because V8 makes a hidden class for each new header name. */
 const memoryPerMessageHeader = 120;
 
 /** Responds to a request for a page without a call to a node, if the page's topic has not changed. */
@@ -63,7 +66,10 @@ export class CachedPages {
     return { headers, body, serialized: text.serialized() };
   }
 
-  /** The URL names the endpoint, and so the type of the body. */
+  /**
+   * Returns the cached reply to a request; undefined if there is none. The cast to `Body` is safe, because the cache
+   * key contains the URL, which determines the endpoint and so the type of the body.
+   */
   async find<Body>(identity: Identity, request: PageRequest, consistency?: string): Promise<Reply<Body> | undefined> {
     const isEnough = ({ content, headers }: CachedPage): boolean =>
       content !== undefined || clientHas(request, headers.etag);

@@ -40,7 +40,7 @@ function entryPointOf(root: string, service: ProgramName): string {
 export function programOf(root: string, name: string): string {
   if (isInstalled) return `${root}/${name}.js`;
   const bundled = typeof GRAPEVINE_PROGRAMS === 'string' ? `${GRAPEVINE_PROGRAMS}/${name}.js` : undefined;
-  // A cluster that has run for long may outlive its bundles.
+  // The bundles may have been deleted since a long-running cluster was started. The TypeScript source is used then.
   return bundled !== undefined && existsSync(bundled) ? bundled : `${root}/${name}.ts`;
 }
 

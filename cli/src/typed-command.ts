@@ -52,7 +52,10 @@ export function withFlagsForNpm(args: readonly string[], host: HostProcess): str
   return `npm start -- ${flags.join(' ')}`;
 }
 
-/** The `npm start` of an application may do anything else. */
+/**
+ * Whether this process was started by `npm start`, with a script that ends in `grapevine up` and its flags. The script
+ * is checked because an application's `start` script may run another command of this program.
+ */
 function isNpmStart({ env }: HostProcess): boolean {
   const endsWithUp = /grapevine(\.js)? up( [^&|;]*)?$/.test(env['npm_lifecycle_script'] ?? '');
   return env['npm_lifecycle_event'] === 'start' && endsWithUp;

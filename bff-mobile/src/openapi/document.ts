@@ -92,7 +92,10 @@ function operationObject(operation: Endpoint): Json {
   };
 }
 
-/** openapi-generator-plus fails on an example without declared fields. The explorer ignores the form `example`. */
+/**
+ * Returns the example of a request body, as `examples`, because the API explorer ignores OpenAPI's field `example`. A
+ * schema without declared fields gets no example, because openapi-generator-plus would fail on it.
+ */
 function exampleOf({ of, example }: RequestBody<unknown>): Json {
   return jsonSchema(of, 'input')['properties'] === undefined ? {} : { examples: { example: { value: example } } };
 }

@@ -22,8 +22,9 @@ import { endpoint, type Parameter } from '../endpoint.ts';
 export const maxOutboxItems = 100;
 
 /**
- * How often one request waits, for up to a second, for an end user's quota. If a node refuses all items one after
- * another, they are charged as 5,050 messages, for which the default quota needs two waits.
+ * How often one request waits, for up to a second, for an end user's quota. In the worst case, a node refuses one item
+ * of each batch, and the remaining items are sent again. That is charged as 100 + 99 + … + 1 = 5,050 messages, for
+ * which the default quota needs two waits.
  */
 const maxQuotaWaits = 4;
 

@@ -132,7 +132,7 @@ async function readPage<Body extends PageBody>(
     const own = userKey(caller.identity.subject, key);
     if (items.length === 0 && messageFilterSchema.shape.key.safeParse(own).success) key = own;
   }
-  // Other callers get another page at this URL, so no cache may share it.
+  // If the caller's prefixed key is used, other callers get another page at the same URL, so no cache may share it.
   const isPersonal = key !== query.key;
   const shared = (reply: Reply<Body>): Reply<Body> => ({
     ...reply,

@@ -2,7 +2,7 @@ import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-c
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 
-/** Dependencies of calls that last. */
+/** Dependencies of long-running calls, such as streams and long polls. */
 export interface StreamPorts {
   readonly cluster: ClusterClient;
   readonly clock: Clock;

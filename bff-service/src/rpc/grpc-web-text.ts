@@ -4,7 +4,10 @@ import type { UniversalServerRequest, UniversalServerResponse } from '@connectrp
 type Handler = (request: UniversalServerRequest) => Promise<UniversalServerResponse>;
 
 const textType = /^application\/grpc-web-text(?=$|[+;\s])/i;
-/** Each part is decoded by itself. A request of gRPC-Web has one message, which clients write in one or two parts. */
+/**
+ * The most padded Base64 parts in one request. The number is limited because each part is decoded separately. A
+ * gRPC-Web request has one message, which clients write in one or two parts.
+ */
 const maxPaddings = 1_000;
 
 /**

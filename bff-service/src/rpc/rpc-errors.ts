@@ -5,7 +5,7 @@ import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ErrorDetail, ErrorDetailSchema } from '../generated/grapevine/v1/error_pb.ts';
 
-/** Codes for which the HTTP status alone would say too little or the wrong thing. */
+/** The RPC codes of the errors for which a code that is derived from the HTTP status would be too vague or wrong. */
 const codes: Partial<Record<ErrorCode, Code>> = {
   // The client has to continue with its last token; a plain retry would repeat messages.
   SLOW_READER: Code.Aborted,

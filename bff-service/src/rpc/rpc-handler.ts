@@ -179,7 +179,8 @@ function unsuitable(
   const connect = methodKind === 'unary' ? 'application/json' : 'application/connect+json';
   const found = headers['content-type'] ?? 'no content type';
   const expected = `Expected ${connect}, or a content type of gRPC or gRPC-Web`;
-  // Calls in both directions need HTTP/2; the library rejects others in the same way.
+  // Bidirectional streams need HTTP/2. Over HTTP/1.1, the Connect library rejects such a call just as it rejects a
+  // wrong content type, so the message names both requirements.
   const advice = methodKind === 'bidi_streaming' ? ', over HTTP/2' : '';
   return new GrapevineError('UNSUPPORTED_MEDIA_TYPE', `${expected}${advice}; found ${found}.`);
 }

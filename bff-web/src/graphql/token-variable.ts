@@ -34,7 +34,10 @@ function isToken(value: unknown): value is string {
   }
 }
 
-/** Whether a document uses the variable for something else, such as a topic's name. Its value then selects the page. */
+/**
+ * Whether a document uses the token's variable for anything but the token's argument, for example as a topic's name.
+ * The variable's value then decides which page is read, so requests with different values must not share a page.
+ */
 export function misusesTokenVariable(document: DocumentNode): boolean {
   let misuses = false;
   // A visitor that returns false skips the node.

@@ -52,11 +52,12 @@ export function compareFiles(processes: readonly ProcessFiles[], rules: Comparis
   });
 }
 
-/** Copies are compared only within their group. */
+/** Returns the key by which a host's copy of a file or setting is grouped. Only copies with one key are compared. */
 function groupOf({ option, version, path }: Copy): string {
   // Settings include their defaults, which can change from one release to the next.
   if (version !== undefined) return `${option} ${version}`;
-  // A gateway for other callers has separate credentials, whose file needs another name, or `init` would replace it.
+  // Two gateways may serve different callers, and so have different credentials on purpose. Their files then have
+  // different names, or `grapevine init` would overwrite them. So only files with the same name are compared.
   return option.startsWith('gateway.') ? `${option} ${basename(path)}` : option;
 }
 

@@ -26,7 +26,10 @@ export interface HostComparison extends HostFacts {
 
 type Reachable = PlannedProcess & { readonly url: string };
 
-/** Each observer checks every process. Five are enough to outvote two. */
+/**
+ * The most instances of bff-web that are asked which processes they reach. Each of these observers checks every
+ * process. With five observers, three can outvote two that have a network fault themselves.
+ */
 const maxObservers = 5;
 /**
  * Twice the time of a check, because another observer may be waiting for a check that fails, and a first report of

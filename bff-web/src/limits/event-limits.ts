@@ -52,7 +52,10 @@ export class EventLimits {
     if (this.#uncounted > 0) void this.#quotas.responseBytes.add(this.#principal, this.#takeUncounted());
   }
 
-  /** Quotes and escapes show only in the serialized result, so they are added to the next charge. */
+  /**
+   * Checks the size limit, and adds to the next charge what the serialized result has beyond `counted`. Quotes and
+   * escapes are known only after serializing.
+   */
   #finish(result: MeasuredEvent, counted: number): void {
     this.#requireWithinLimit(result);
     this.#uncounted += Math.max(0, (result.stringify?.().length ?? result.size.bytes) - counted);

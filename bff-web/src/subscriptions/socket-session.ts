@@ -17,7 +17,10 @@ export interface SessionParts extends OperationParts {
   readonly reportFor: ReportFor;
   readonly clock: Clock;
   readonly slowReaderMs: number;
-  /** Mutations do not count: they end soon, and the budget of messages limits them. */
+  /**
+   * The most open subscriptions on one WebSocket. Mutations are not counted: they end soon, and the rate limit for the
+   * socket's messages limits them.
+   */
   readonly maxSubscriptionsPerSocket: number;
 }
 

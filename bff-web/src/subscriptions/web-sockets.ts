@@ -115,7 +115,10 @@ export class WebSockets {
     return { identity: verifyGateway(this.#options.verifier, request), requestId: requestIdOf(request) };
   }
 
-  /** Gateways still use their idle connections. Nothing would close a new WebSocket, and the stop would time out. */
+  /**
+   * Throws `UNAVAILABLE` after `close`. During a shutdown, gateways can still send upgrade requests on their idle
+   * connections. Nothing would close a WebSocket that is accepted then, and the shutdown would time out.
+   */
   #requireRunning(): void {
     if (this.#isClosed) throw new GrapevineError('UNAVAILABLE', 'This service is stopping.', { retryAfterSeconds: 1 });
   }

@@ -8,9 +8,15 @@ import { readDocument, readText } from '../files/read-document.ts';
 import { type Bodies, bodiesIn, maxBodyBytes } from './bodies.ts';
 import { type Mix, requestKinds } from './scenarios.ts';
 
-/** A user's token names each entry of `topics` twice, and its scopes have a limited length. */
+/**
+ * The most entries in a list of a profile. The scopes in a user's token name each entry of `topics` twice, and have a
+ * limited length.
+ */
 const maxEntries = 16;
-/** Each topic gets a message before the load, and is read back after it. */
+/**
+ * The most topics of a run. The limit is needed because each topic gets a message before the load, and is read back
+ * after the load.
+ */
 const maxTopics = 10_000;
 /** In the name of a topic, this placeholder is replaced by the id of the run. */
 export const runPlaceholder = '$RUN';

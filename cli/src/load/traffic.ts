@@ -4,7 +4,7 @@ import { bodyOf, keyHeader } from './checks/published.ts';
 import { type Profile, runPlaceholder } from './profile.ts';
 import { weightedChoice } from './weighted-choice.ts';
 
-/** Enough that no topic has everything, few enough that each gets several messages. */
+/** The default number of topics: enough to spread the load, and few enough that each topic gets several messages. */
 const defaultTopicCount = 8;
 /** About the size of an order, a sensor reading or a line of chat. */
 const defaultBodyBytes = 200;

@@ -72,7 +72,10 @@ export class CachedLists {
   readonly #isTested: boolean;
   readonly #listeners = new Map<ChangeListener, ResumableSubscription>();
   readonly #resetListeners = new Set<ResetListener>();
-  /** The changed documents are kept, because the cache reuses its results only for the same document object. */
+  /**
+   * By original document, its versions with the added field for positions. They are kept, because Apollo's cache reuses
+   * its results only for the same document object.
+   */
   readonly #documents = new WeakMap<DocumentNode, Record<string, DocumentNode>>();
   /**
    * The query manager of the latest client. Unlike the cache, it also knows queries that are loading or have

@@ -77,7 +77,10 @@ export class ListFeed {
     return this.#step.signal;
   }
 
-  /** A new page of a list that begins with the oldest messages would not have the missed messages. */
+  /**
+   * Whether a refetch can replace the missed events. That needs a list that shows the newest messages: a new page of
+   * the oldest messages would not contain the missed messages.
+   */
   #canRefetch(): boolean {
     return !this.#hasRefetched && this.#host.list?.()?.showsNewest === true;
   }

@@ -103,7 +103,10 @@ export class ResumedSubscription {
     return JSON.stringify(this.#ownQueries().map(({ variables }) => variables));
   }
 
-  /** The cache reports a change before the change is complete, so this waits for a microtask. */
+  /**
+   * Schedules `#place`, which decides from which position the subscription continues. Waits for a microtask, because
+   * the cache reports a change before the change is complete.
+   */
   #placeSoon(): void {
     if (this.#stopped.aborted) return;
     this.#placing?.abort();
@@ -134,7 +137,8 @@ export class ResumedSubscription {
 
   /** Follows the topic from the present, and refetches the query for what came before. */
   async #fallBack(signal: AbortSignal): Promise<void> {
-    // Asking first waits for the network, so an application that starts offline keeps showing its lists.
+    // The request for the position comes before the refetch, because that request waits until the network is back. An
+    // application that starts offline therefore keeps showing its lists.
     const present = this.#parts.questions.presentPosition(signal);
     await present.catch(() => undefined);
     // A query that is refused shows its error. Its next response calls `#place` again.
@@ -145,7 +149,10 @@ export class ResumedSubscription {
     this.#catchUp();
   }
 
-  /** A page can come from a node that lags. The events then continue where it ends, and cause another refetch. */
+  /**
+   * Refetches the queries that show the topic. The new page can come from a node that lags. So a feed that continues no
+   * list restarts where that page ends, and the events that the page is missing cause another refetch.
+   */
   async #refetch(isLast: () => boolean): Promise<void> {
     const { pages, resumable } = this.#parts;
     const queries = () => (this.#hadQuery ? this.#ownQueries() : this.#matchingLists().map(({ query }) => query));

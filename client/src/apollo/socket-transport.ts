@@ -8,7 +8,10 @@ import type { Ending, Payload, Result, SocketClient, Transport } from './link-ty
 const finalCloseCodes: readonly unknown[] = [4004, 4400, 4401, 4406, 4409, 4429];
 const normalClosure = 1000;
 const refusedCredentials = 4403;
-/** `connectionParams` may return a better token next time. graphql-ws retries as often by default. */
+/**
+ * How often a connection is retried after its credentials were refused, because `connectionParams` may return a better
+ * token next time. graphql-ws retries as often by default.
+ */
 const maxRefusals = 5;
 
 /** Sends subscriptions by the application's client of graphql-ws, with the library's heartbeat and pauses. */

@@ -10,8 +10,8 @@ import { FullTopics } from './full-topics.ts';
 import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
 
 /**
- * How long a batch keeps its order while a subscription to some of its topics finds its start, in milliseconds. That
- * takes one request, unless bff-web hangs.
+ * How long a whole batch waits for new subscriptions to its topics to find their start positions, in milliseconds. That
+ * takes one request, unless bff-web hangs. After this time, messages for other topics may overtake.
  */
 const keepOrderMs = 1_000;
 

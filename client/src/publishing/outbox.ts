@@ -66,7 +66,10 @@ const maxReads = 8;
  * seconds.
  */
 const charactersAfterFailure = 16 * 1024;
-/** The slowest upload that a gateway accepts. A large message cannot be divided, so it gets the time that it needs. */
+/**
+ * The slowest upload speed that a gateway accepts. A request's timeout grows with its size at this speed, because a
+ * large message cannot be divided into smaller requests.
+ */
 const slowestCharactersPerMs = 1;
 
 interface Stored {

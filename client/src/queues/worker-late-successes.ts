@@ -12,7 +12,7 @@ const most = 100;
  * which then need not run the job again.
  */
 export class LateSuccesses {
-  /** The attempt that succeeded, by run. */
+  /** The attempt that succeeded, by the job's id and, for a repeated job, the time of its run. */
   readonly #attempts = new Map<string, readonly [attempt: number, Settlement]>();
 
   add(job: Job, settlement: Settlement): void {

@@ -14,7 +14,10 @@ const recordBytes = originBytes + 6;
  */
 const maxApart = 100;
 
-/** The length of a token with 68 origins. Twice as much is well below what servers accept. */
+/**
+ * The length in characters (68 origins) at which `#written` becomes `#writtenBefore` and starts again. The two combined
+ * are at most twice as long, which is well below what servers accept.
+ */
 const writtenLength = 2_000;
 
 /** Everything that a client has written and read. */

@@ -21,8 +21,8 @@ import { checkMs } from './waking.ts';
 export const graphqlPath = '/web/graphql';
 
 /**
- * An attempt is brief only if this many milliseconds are left for retries: for the attempt itself, a short upload, and
- * the pause after it.
+ * An attempt gets the short timeout `briefMs` only if this many milliseconds are left for retries: enough for the
+ * attempt itself, a short upload, and the pause after the attempt.
  */
 const briefIfLeftMs = briefMs + 4_000;
 

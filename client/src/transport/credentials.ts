@@ -12,7 +12,10 @@ export type TokenSource = string | (() => string | Promise<string>);
 /** What tokens consist of. Browsers accept nothing else as the subprotocol of a WebSocket. */
 const tokenPattern = /^[\w.~+-]+$/;
 
-/** The requests for one token are limited, because the application's function may itself cause `forget`. */
+/**
+ * The most calls of the application's token function to get one token. A call is repeated if `forget` was called
+ * meanwhile. The function may itself cause `forget`, which without a limit would be an endless loop.
+ */
 const maxRequests = 4;
 
 /** The token that a client sends, shared by all its calls. A client belongs to the user of its first JWT. */

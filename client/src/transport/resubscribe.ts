@@ -48,7 +48,8 @@ export async function* resubscribe<Event>(
         }
       } catch (error) {
         if (signal.aborted || !isRetryable(error)) throw error;
-        // `streams` reports a lost connection, and a member that changes too often is not offline.
+        // Two errors are not reported as an outage here. `streams` itself reports `CONNECTION_FAILED`, and
+        // `RATE_LIMITED` does not mean that the client is offline: it may just change its presence too often.
         if (!['CONNECTION_FAILED', 'RATE_LIMITED'].includes(error.code)) api.connection.fails(signal, error);
         if (error.code === 'CONNECTION_FAILED') await streams.reconnected(signal);
         else {

@@ -1,12 +1,13 @@
 import type { Grapevine } from '@grapevine/client/connect.ts';
 
-/** The messages of bridges about themselves. Names of routes have no underscore. */
+/** The topic that holds the cluster's name. No route's topic can be equal to it: route names have no underscore. */
 const topic = 'bridge/_cluster';
 const key = 'name';
 const dayMs = 86_400_000;
 /**
- * How many names may be lost during the minutes for which their idempotency keys stay spent. Each lost name costs one
- * more publish at the start.
+ * How often `clusterName` tries another idempotency key. For some minutes after a stored name has expired, its
+ * idempotency key is still spent, so a publish with that key stores nothing. Each such name costs one more publish when
+ * a bridge starts.
  */
 const maxLostNames = 20;
 

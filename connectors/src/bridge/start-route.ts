@@ -29,7 +29,10 @@ export function startRoute(
   return new PatternRoute(name, config, { ...ports, startRoute: startTopic });
 }
 
-/** `whole`: the route that this route is a part of. Its topics say what a new stream is for. */
+/**
+ * Starts the route for `config`. `whole` is the configured route, of which `config` can be the part for one topic. If
+ * the target stream has to be created, it is created for the topics of `whole` too.
+ */
 function startOutgoing(
   name: string,
   config: OutgoingConfig,

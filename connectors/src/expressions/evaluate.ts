@@ -63,7 +63,10 @@ function variablesOf({ topic, key, headers, author, timeMs }: Input): Record<str
   return { topic, key, headers, author, ...(timeMs === undefined && { now: noTime, millis: noTime }) };
 }
 
-/** The content type does not decide, because other systems often have none. */
+/**
+ * Returns the body parsed as JSON, or as text if it is binary or not JSON. The content type is ignored, because
+ * messages from other systems often have none.
+ */
 function parse({ text, headers }: Input): unknown {
   if (headers[encodingHeader]?.toLowerCase() === 'base64') return text;
   try {
@@ -89,7 +92,10 @@ function reshapedTo(result: unknown): Verdict {
   return { kind: 'reshaped', body: { text, contentType: isText ? defaultContentType : 'application/json' } };
 }
 
-/** `JSON.stringify` would write null for such numbers, and the internals of JSONata for its functions. */
+/**
+ * A replacer that throws for functions, `NaN` and infinite numbers. `JSON.stringify` would write null for these
+ * numbers, and the internals of JSONata for a JSONata function.
+ */
 function requireJson(name: string, value: unknown): unknown {
   if (typeof value === 'function' || name.startsWith('_jsonata_')) throw new Error('the result contains a function');
   if (typeof value === 'number' && !Number.isFinite(value)) throw new Error(`the result contains the number ${value}`);

@@ -7,8 +7,9 @@ import { type limitSignals, maxMemoryMiB } from './evaluation.ts';
 /** Time between two checks, in milliseconds. A process can fill about 20 MiB in that time. */
 const checkMs = 10;
 /**
- * The cells of the shared memory. `running` has the number of the current evaluation, `idle`, or `ended` once it has
- * reached a limit.
+ * Indexes of the cells in the memory that both threads share. The cell `running` holds the number of the current
+ * evaluation, or `idle` between evaluations, or `ended` once an evaluation has reached a limit. The cell `timeout`
+ * holds the time limit in milliseconds.
  */
 const running = 0;
 const timeout = 1;
@@ -34,7 +35,8 @@ export class Watched {
   }
 
   /**
-   * Returns false if the watchdog is ending the process. A response would make the next evaluation look like the cause.
+   * Ends an evaluation. Returns false if the watchdog is already ending the process. The caller must not send a result
+   * then, or the parent would blame the next evaluation for the end of the process.
    */
   finish(): boolean {
     return Atomics.compareExchange(this.cells, running, this.#number, idle) !== ended;

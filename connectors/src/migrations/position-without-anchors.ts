@@ -12,7 +12,9 @@ import { firstTurn, thisServer } from '../bridge/postgres/turns.ts';
 const markOf = (server: string, xmin: string): string => `md5(concat_ws(' ', ${server}, uuid, ${xmin}))`;
 
 /**
- * An update or a restore changes `xmin`. Its first value, the row's transaction, is nearly always this near the turn.
+ * How far from a row's turn the row's original `xmin` is searched for. The saved mark is a hash that includes `xmin`,
+ * which an update or a restore changes. The original value, the id of the inserting transaction, is nearly always
+ * within this distance of the turn.
  */
 const maxDistance = 10_000;
 

@@ -27,7 +27,8 @@ export class EndpointBreaker {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    // A request that was open when the receiver asked for a pause says nothing new.
+    // Starts the next pause when the breaker opens, unless a pause is running already. A request that fails during a
+    // pause was sent before the pause, and so is no reason for a longer pause.
     const resetMs = (): number => (this.waitMs > 0 ? 0 : this.#pause(backoffMs(pauses, this.#doublings++)));
     this.#breaker = new Breaker({ threshold: { failuresInARow }, resetMs });
   }
@@ -53,7 +54,7 @@ export class EndpointBreaker {
     if (isRefusal(status)) this.succeeded();
     // A message that has failed before may always fail. Its own delays limit how often it is tried.
     else if (attempt === 1) {
-      // The receiver runs, and may fail only for some messages.
+      // Status 500 shows that the receiver runs, and may fail only for some messages. So the pauses do not grow.
       if (status === 500 && this.waitMs === 0) this.#doublings = 0;
       this.#breaker.record('failed');
     }

@@ -49,7 +49,7 @@ interface State {
 
 export interface EndpointReport extends State, Partial<GroupReport> {
   readonly name: string;
-  /** The rest of a URL can contain a secret. */
+  /** Only the server of the endpoint's URL, because the rest of a URL can contain a secret. */
   readonly server: string;
   /** What went wrong last, unless a webhook was delivered since. */
   readonly reason?: string;

@@ -69,9 +69,10 @@ export function lostOptions(
 }
 
 /**
- * Whether the option only has to stay in the file, while its members may go. That holds for options from which entries
- * may be removed. It also holds for an upstream that is not added or removed, because the ways to write an upstream
- * have different members.
+ * Whether it is enough that the guarded `option` is still in the file, even if the changed member of that option is
+ * not. That holds for lists and maps from which entries may be removed. In an upstream, it holds if the change adds or
+ * removes a member, because the ways to write an upstream have different members. A member of an upstream that only
+ * gets another value must be in the file itself: otherwise it has fallen back to its default.
  */
 function onlyHasToExist(option: string, { before, after }: ConfigChange): boolean {
   if (option.startsWith('gateway.upstreams.')) return before === undefined || after === undefined;

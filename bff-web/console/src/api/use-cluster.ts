@@ -2,7 +2,10 @@ import { useCallback, useState } from 'preact/hooks';
 import type { Cluster } from './cluster.ts';
 import { type Subscribed, useSubscription } from './use-subscription.ts';
 
-/** bff-web repeats the state every 2 s, and a check of hanging nodes can add 4 s. */
+/**
+ * Milliseconds without an event after which the connection is treated as lost. bff-web repeats the cluster's state
+ * every 2 s, and a check of hanging nodes can add 4 s.
+ */
 const silenceMs = 10_000;
 
 interface Heard {

@@ -25,9 +25,10 @@ export function useHealth({ nodes, consistency }: Cluster, { services, problem }
   const space = usePolledRead(readSpace, 'space', {});
   const gateways = usePolledQuery('gateways', {});
   const hosts = usePolledQuery('hosts', {});
-  // A failure of this query also affects `space`, which reports it.
+  // Errors of this query are not shown, because the query `space` then fails too, and its error is shown.
   const names = usePolledQuery('contestedNames', {});
-  // A bff-web of 0.7.0 refuses these queries. Any other failure also affects `space`, which reports it.
+  // Errors of the next two queries are not shown either. A bff-web of 0.7.0 refuses both queries, and any other failure
+  // also affects the query `space`.
   const overloaded = usePolledQuery('overloaded', {});
   const certificates = usePolledQuery('certificates', {});
   const may = useMay();

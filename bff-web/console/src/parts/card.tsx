@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useId } from 'preact/hooks';
 
-/** As in the style sheet. */
+/** Whether the screen is as narrow as a phone's. The style sheet uses the same breakpoint. */
 const isPhone = matchMedia('(max-width: 700px)').matches;
 
 /** A section with a title. Phones show only the title until it is opened. */

@@ -32,7 +32,7 @@ const ForgetReportType = builder.objectRef<ForgetReport>('ForgetReport').impleme
   }),
 });
 
-/** Every node is asked three times at most. */
+/** The cost covers the requests of `forget`: at most three to every node. */
 const rules: FieldRules = { scope: operations.forget.scope, cost: 50 };
 
 builder.mutationField('forget', (t) =>

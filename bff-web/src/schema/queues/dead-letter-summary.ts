@@ -45,7 +45,7 @@ const DeadLetterIdsType = builder.objectRef<FoundLetters>('DeadLetterIds').imple
   }),
 });
 
-/** A node may read for seconds. */
+/** The cost is high, because a node may read dead letters for seconds to make one summary. */
 const rules = { ...inspectionRules, cost: 100 };
 
 builder.queryFields((t) => ({

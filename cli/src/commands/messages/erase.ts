@@ -168,7 +168,7 @@ async function findMessages(
       ...(topic && { topics: topic }),
       ...(since && { since }),
     });
-    // The first request fails at once if the address is wrong.
+    // The first request is not retried, so that a wrong gateway address is reported at once.
     const reader = since === undefined ? client : client.withRetries();
     const path = `/mobile/v1/sync?${query}`;
     const page = await reader.call(syncSchema, { method: 'GET', path, headers: requiring(start.required) });

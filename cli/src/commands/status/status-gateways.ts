@@ -7,7 +7,10 @@ import type { Context } from '../../context.ts';
 
 /** The next gateway is asked too after this time, which is a little longer than bff-web waits for a silent process. */
 const headStartMs = 4_000;
-/** With their head starts, no more gateways fit into the time of `--check`. */
+/**
+ * The most gateways that are asked. They are asked `headStartMs` apart, so more would not fit into the time limit of
+ * `--check`.
+ */
 const maxGateways = 5;
 
 export interface FirstResponse<Result> {
@@ -41,7 +44,8 @@ export async function askAny<Result>(
       const result = await ask(new GatewayClient(target, signal));
       done.abort();
       for (const earlier of targets.slice(0, targets.indexOf(target))) {
-        // The silence is ranked as an effect, because other faults can delay a response. These faults are named first.
+        // A gateway's silence gets the rank `effect`, because another fault may have delayed its response. That other
+        // fault is then listed first.
         failures.getOrInsert(earlier, {
           ...failureAt(earlier.url, `no response in ${headStartMs} ms`),
           rank: 'effect',

@@ -232,7 +232,10 @@ function describeProblem({ sentence, details = [], severity, runbook }: HostProb
   return [...lines, `  see ${runbook} (${severityWords[severity]})`];
 }
 
-/** While something is wrong, another host may see the nodes differently. */
+/**
+ * Returns a line that names the host from which the nodes were checked. The line appears only while there are problems,
+ * because another host may then see the nodes differently.
+ */
 function describeObserver({ hosts, processes }: Status, { problems }: Health): string[] {
   if (hosts === undefined || processes.length === 0 || problems.length === 0) return [];
   return [`The table shows the nodes as seen from ${hosts.observer}.`];

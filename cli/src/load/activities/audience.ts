@@ -49,7 +49,10 @@ export class Audience implements Disposable {
   /** Why subscribers have no connection at present, by their numbers. */
   readonly #outages = new Map<number, unknown>();
   #repeated = 0;
-  /** Set when `maxRecorded` is reached: the first messages that were acknowledged, which may still be on their way. */
+  /**
+   * Undefined until `maxRecorded` messages are recorded. From then on, a new message is recorded only if it is in this
+   * set, which has the keys of the first acknowledged messages. These messages may still be on their way.
+   */
   #awaited: ReadonlySet<string> | undefined;
 
   private constructor(options: AudienceOptions) {

@@ -14,7 +14,10 @@ import { mobileRead } from './requests.ts';
  * counters.
  */
 const counterCount = 5;
-/** An attempt without a verdict is sent again after this time, in milliseconds, instead of a new attempt. */
+/**
+ * An attempt has no verdict while it is unknown whether it was stored or had a conflict. After this many milliseconds,
+ * such an attempt is sent again, instead of a new attempt.
+ */
 const retryMs = 1_000;
 /** Time after the load for the last verdicts, in milliseconds: enough for a new owner to take over. */
 const settleMs = 60_000;

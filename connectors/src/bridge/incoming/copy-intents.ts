@@ -1,7 +1,8 @@
 /**
- * A write-ahead record for routes whose idempotency keys have no marks. If their stream loses copied messages
- * unnoticed, new messages get the keys of the lost messages, and are skipped. The saved position lags behind, so such a
- * route records the last message of each batch before it publishes it.
+ * A write-ahead record for routes whose idempotency keys contain only a message's position, and not its mark (see
+ * `SourcePosition`). If the source stream loses copied messages unnoticed, new messages get the positions and so the
+ * keys of the lost messages, and are skipped as duplicates. The saved position lags behind, and cannot reveal every
+ * such loss. So before such a route publishes a batch, it records the batch's last message as its *intent*.
  */
 import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
 import { z } from 'zod';

@@ -9,7 +9,10 @@ import { type Delivery, StreamReader } from './stream-reader.ts';
 
 type NatsConfig = NonNullable<IncomingConfig['nats']>;
 
-/** A marker says that a subject's messages are gone. The server stores a schedule's message again when it is due. */
+/**
+ * Headers of control messages, which are not copied. A marker only says that a subject's messages are gone. A schedule
+ * is not copied because the server stores its message again when the message is due.
+ */
 const controlHeaders = ['Nats-Marker-Reason', 'Nats-Schedule'];
 
 /**
@@ -64,7 +67,10 @@ export class JetStreamSource implements Source {
     await this.#stream.close();
   }
 
-  /** In a cluster, the consumer can outlive a change of the stream's leader. */
+  /**
+   * Throws if the stream was replaced or has lost messages. Reading alone would not show that: in a NATS cluster, the
+   * consumer can outlive a change of the stream's leader.
+   */
   async #check(): Promise<void> {
     const info = await this.#stream.info();
     if (placeOf(info) !== this.place || info.state.last_seq < this.#lastSeq) {

@@ -131,8 +131,8 @@ export class JetStreamTarget implements Target {
     // Another instance of the bridge may have had the message.
     const uncertain =
       this.#uncertainAttempts.get(key) ?? (message.attempt > 1 ? { sinceMs: createdMs, round: 0 } : undefined);
-    // A node that could not be reached can return with an old message. Its client may have published it again, to
-    // another node.
+    // A message can be older than the known copies, if its node was unreachable for a while. Its client may meanwhile
+    // have published it again through another node, so the stream is searched for a copy from that time on.
     if (createdMs < this.#known.sinceMs) await this.#known.readBack(session.stream, createdMs);
     else if (uncertain?.sinceMs !== undefined) await this.#known.readBack(session.stream, uncertain.sinceMs);
     const known = this.#known.get(copy);

@@ -82,7 +82,10 @@ export class KnownCopies {
     }
   }
 
-  /** Slower, because it needs a request per message and also receives the bodies. */
+  /**
+   * Reads the copies without a consumer. That is slower, because it takes a request per message and also receives the
+   * bodies.
+   */
   async #readEach(stream: NatsStream, after: number, last: number): Promise<void> {
     for (let seq = after; seq < last; ) {
       const requests = Array.from({ length: maxRequests }, (_, i) => stream.messageFrom(seq + 1 + i));

@@ -31,8 +31,9 @@ export function groupOf(route: string): string {
 }
 
 /**
- * Returns the work queue of an outgoing route. Release 0.4.0 adds no hash to a topic of dead letters. A route keeps
- * such a group, which knows what was copied.
+ * Returns the work queue of an outgoing route. For a route that copies a dead-letter topic, release 0.4.0 named the
+ * group without the hash that `groupOf` appends. If such a group exists, the route keeps using it, because that group
+ * records what was copied.
  */
 export function queueOf(route: string, grapevine: Pick<Grapevine, 'queue'>): RouteQueue {
   const current: RouteQueue = grapevine.queue(groupOf(route));

@@ -77,7 +77,10 @@ function rowWithNewTurn(table: string, { id }: Anchor): Error {
   );
 }
 
-/** Rows with the first turn were released by an operator. */
+/**
+ * Throws if the table has a row that matches the SQL condition `uncertainRows`. Rows with `firstTurn` are exempt,
+ * because an operator has released them for publishing with `releaseStatement`.
+ */
 async function refuseAny(connection: PostgresConnection, table: string, uncertainRows: string): Promise<void> {
   const condition = `${uncertainRows} AND turn > ${firstTurn}`;
   if ((await connection.query(`SELECT FROM ${table} WHERE ${condition} LIMIT 1`)).length === 0) return;

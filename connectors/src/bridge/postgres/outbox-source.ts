@@ -23,7 +23,8 @@ export interface OutboxTimes {
   /** Longest wait for a notification. An idle route reads the table at this interval. */
   readonly waitMs: number;
   /**
-   * For connecting, and for each statement. Generous, because a position of release 0.3.0 needs the whole table once.
+   * Timeout for connecting, and for each statement. It is generous, because converting a position that release 0.3.0
+   * has saved reads the whole table once.
    */
   readonly timeoutMs: number;
 }

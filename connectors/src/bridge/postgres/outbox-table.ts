@@ -16,8 +16,8 @@ export class OutboxTable {
   readonly name: string;
   readonly #connection: PostgresConnection;
   /**
-   * Follows the size of recent rows, because the server converts all that a statement selects, including rows that do
-   * not fit.
+   * How many rows the next read selects. The number adapts to the size of recent rows, because PostgreSQL converts all
+   * selected rows, including the rows that do not fit into `maxBatchBytes`.
    */
   #batchRows = maxBatch;
 

@@ -76,11 +76,14 @@ export class PostgresConnection {
    * close the connection.
    */
   async transaction<Result>(mode: TransactionMode, table: string, work: () => Promise<Result>): Promise<Result> {
-    // - The server does not notice that a client has given up while a statement waits for a lock.
-    // - Without row security, every policy causes an error, also one for all rows. `checkDefinition` refuses others.
-    // - Compiling a statement would take longer than running it.
-    // - With outdated statistics, as after a restore, a bitmap scan would fetch and sort all rows for each batch.
-    // - The lock comes before the snapshot, in which a table that is rewritten later would be empty.
+    // The reasons for the settings and the lock:
+    // - Timeouts: the server does not notice that a client has given up while a statement waits for a lock.
+    // - `row_security`: if it is off, every policy causes an error, even a policy that allows all rows.
+    //   `checkDefinition` refuses policies that could hide rows.
+    // - `jit`: compiling a statement would take longer than running it.
+    // - `enable_bitmapscan`: with outdated statistics, as after a restore, a bitmap scan would fetch and sort all rows
+    //   for each batch.
+    // - The lock is taken before the snapshot, because a table that is rewritten after a snapshot looks empty in it.
     await this.query(`BEGIN ISOLATION LEVEL ${mode};
       SET LOCAL statement_timeout = ${this.#timeoutMs};
       SET LOCAL idle_in_transaction_session_timeout = ${this.#timeoutMs};

@@ -10,7 +10,7 @@ interface Definition {
   readonly foreign: string | null;
   readonly withoutTrigger: string | null;
   readonly mayHideRows: boolean;
-  /** Quoted. */
+  /** The database role of the bridge, quoted for use in SQL. */
   readonly user: string;
 }
 

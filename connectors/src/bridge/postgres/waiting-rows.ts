@@ -8,7 +8,7 @@ export interface Waiting {
   readonly server: string;
   /** Where the rows of another server continue. */
   readonly untilId: string | undefined;
-  /** Set if the first row is not below the horizon. */
+  /** Set if the first row has to wait for an older transaction that is still in progress (see `turns.ts`). */
   readonly delay: Delay | undefined;
 }
 
@@ -33,8 +33,8 @@ interface TableState {
 }
 
 /**
- * Each server has an anchor in every receipt. A table gets one more server with each upgrade, or restore on a new
- * server.
+ * The most PostgreSQL servers whose rows one table may have. The number is limited because every receipt names the last
+ * published row of each server. A table gets one more server with each upgrade, or restore on a new server.
  */
 const maxServers = 64;
 /** New rows that each read checks for turns before the anchor: more than two batches. */

@@ -35,7 +35,8 @@ export function verdictWords(cluster: Cluster, health: ShownHealth, lasting: Sho
   const words = agreementWords(cluster, health);
   const headline = headlineOf({ replicas, problems: lasting });
   if (headline === undefined) return problems.length === 0 ? words : newProblem;
-  // The state of the replicas may be due to the new problem, so it must not set the tone yet.
+  // A worse problem has appeared, but has not lasted yet. That problem may have caused the state of the replicas, so
+  // this state must not set the tone yet.
   if (headline !== headlineOf(health)) return { ...newProblem, tone: 'trouble', headline: printable(headline) };
   const [tone, detail] = faults[replicas] ?? ['trouble', `${words.headline.replace(/…$/, '')}. ${words.detail}`];
   return { tone, headline: printable(headline), detail };

@@ -31,7 +31,7 @@ export function DeadLetters({ group, onChange }: DeadLettersProps) {
   const [outcome, setOutcome] = useState('');
   const [ticked, setTicked] = useState<readonly string[]>([]);
   const letters = data?.deadLetters.nodes ?? [];
-  // Only letters that the operator sees.
+  // Ticked letters that are not on the current page are left out, so that actions affect only visible letters.
   const selected = letters.map(({ id }) => id).filter((id) => ticked.includes(id));
   const show = (text: string): void => {
     setOutcome(text);

@@ -1,6 +1,6 @@
 import { Badge } from '../badge.tsx';
 
-/** Other states are grey. */
+/** The tone (colour) of the badge per job state. States that are not listed are grey. */
 const tones: Readonly<Record<string, string>> = { running: 'behind', done: 'equal', dead: 'forked' };
 
 export function JobBadge({ state }: { readonly state: string }) {
