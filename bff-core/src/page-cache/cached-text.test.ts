@@ -44,3 +44,20 @@ test('takes no token if a message looks like one, or the pages have different on
   for (const body of ['OLD', 'ends with "OLD']) assert.equal(textOf({ body, token: 'OLD' }, 'OLD').takesToken, false);
   assert.equal(textOf({ a: 'OLD', body: 'OLD', b: 'OTHER' }, 'OLD', 'OTHER').takesToken, false);
 });
+
+test('a token may be followed by 256 characters that are sent uncompressed', () => {
+  const hasCopies = (length) =>
+    new CachedText(`"OLD"${' '.repeat(length)}`, ['OLD']).serialized('NEW').copies !== undefined;
+  assert.deepEqual([256, 257].map(hasCopies), [true, false]);
+});
+
+test('the compressed copies of a text without a token leave its last brace open for extensions', async () => {
+  const { text, copies } = textOf({ data: 'x'.repeat(2_000) }).serialized();
+  for (const sent of [text, `${text.slice(0, -1)},"extensions":{}}`]) {
+    assert.equal(gunzipSync(await copies.compress(sent, 'gzip')).toString(), sent);
+  }
+});
+
+test('a text that shows no token takes a token, whatever its messages contain', () => {
+  assert.equal(textOf({ body: 'undefined' }).takesToken, true);
+});

@@ -113,3 +113,23 @@ test('a small response with many long tokens does not evict the others', async (
   cache.keep(service, 'aliases', response({ topics: Array(300).fill('t'), vector }));
   assert.equal(await has('q0'), true);
 });
+
+test('a response is outdated as soon as one of its topics changes', async () => {
+  const { cache, has } = setUp();
+  const sources = [...response().sources, ...response({ topics: ['u'], digest: 'earlier' }).sources];
+  cache.keep(service, 'q', { bytes: 10, sources });
+  assert.equal(await has('q'), false);
+});
+
+test('a response is not returned to a request for which it is not enough', async () => {
+  const { cache } = setUp();
+  cache.keep(service, 'q', response());
+  assert.equal(await cache.find(service, 'q', [], () => false), undefined);
+});
+
+test('hits of a service are charged to no quota, and the largest response has 512 KiB', async () => {
+  const { cache, has } = setUp();
+  cache.keep(service, 'largest', response({ bytes: 512 * 1024 }));
+  cache.keep(service, 'larger', response({ bytes: 512 * 1024 + 1 }));
+  for (let i = 0; i < 10; i++) assert.deepEqual([await has('largest'), await has('larger')], [true, false]);
+});

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { claims as schema } from '@grapevine/shared/config/gateway/claims-schema.ts';
 import { CellAssignment } from './cell-assignment.ts';
-import { scopesIn, subjectIn } from './claims.ts';
+import { scopesIn, subjectIn, tokenIdOf } from './claims.ts';
 import { unmetClaim } from './required-claims.ts';
 
 const own = schema.parse(undefined);
@@ -103,4 +103,9 @@ test('only claims with scopes, and those that the configuration names, are split
   assert.deepEqual(scopesIn(claims, schema.parse({ grants, scopes: [], spaceSeparated: ['teams'] })), [
     'messages:read:teams',
   ]);
+});
+
+test('a token whose id is not a text is rejected, because it could not be revoked', () => {
+  assert.equal(tokenIdOf({}, {}), undefined);
+  for (const jti of [7, null, ['a']]) assert.throws(() => tokenIdOf({ jti }, {}), { code: 'UNAUTHENTICATED' });
 });

@@ -43,3 +43,20 @@ test('the key is equal exactly for equal permissions', () => {
   const different = [key(), key('*'), key('a'), key('a*'), key('a', 'b'), key('a/b')];
   assert.equal(new Set(different).size, different.length);
 });
+
+test('overlaps and within agree with a comparison of each topic, for all pairs of short patterns', () => {
+  const names = ['a', 'b', 'aa', 'ab'];
+  const patterns = ['*', ...names, ...names.map((name) => `${name}*`)];
+  const topics = ['c', ...names, ...names.map((name) => `${name}c`)];
+  const matching = (some) => topics.filter((topic) => some.some((pattern) => matchesTopic(pattern, topic)));
+  for (const granted of [[], ...patterns.flatMap((first) => patterns.map((second) => [first, second]))]) {
+    const access = new TopicAccess(granted);
+    assert.equal(access.isUnlimited, granted.includes('*'));
+    assert.equal(access.key === '', granted.includes('*'));
+    for (const wanted of patterns) {
+      const common = matching([wanted]).filter((topic) => matching(granted).includes(topic));
+      assert.deepEqual(matching(access.within([wanted]).patterns), common, `${granted} within ${wanted}`);
+      assert.equal(access.overlaps(wanted), common.length > 0, `${granted} overlaps ${wanted}`);
+    }
+  }
+});

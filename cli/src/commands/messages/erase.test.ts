@@ -147,3 +147,14 @@ test('--author warns of a token for some topics, and can be repeated with it', a
     assert.match(stderr, /may not read all topics/);
   }
 });
+
+test('a search waits at a rate limit after its first page', async () => {
+  let laterPages = 0;
+  await using gateway = await gatewayOf(({ path }, response) => {
+    if (!path.includes('since=')) return sendJson(response, 200, { items: [], token: 'AQ', more: true });
+    if (++laterPages === 1) return sendJson(response, 429, { code: 'RATE_LIMITED', detail: 'Too many requests.' });
+    return sendJson(response, 200, { items: [{ id: ids[0], author: 'ada' }], token: 'AQ', more: false });
+  });
+  const { stderr } = await runCommand(['erase', '--author', 'ada', ...gateway.target]);
+  assert.match(stderr, /add --yes to erase one message/);
+});

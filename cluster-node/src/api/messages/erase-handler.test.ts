@@ -104,6 +104,7 @@ async function eraseLast(drafts, group, rules, settled = 0) {
   const node = {
     views: log.views,
     async erase(_requester, ids, _concern, versions = []) {
+      assert.notEqual(ids.length, 0, 'a record that erases nothing');
       erased.push(...ids.map((id) => all.indexOf(id)), ...versions.map(() => 'those at other nodes'));
       return { results: [] };
     },
@@ -114,3 +115,43 @@ async function eraseLast(drafts, group, rules, settled = 0) {
   await erase({ ids: all.slice(-1) }, { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {} });
   return erased;
 }
+
+/** Ada erases her message, which has the position 1 among `drafts`, with all its versions. Returns what is left. */
+async function eraseAllVersions(scope, ...drafts) {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  await log.commit([origin.segment(drafts.map((draft) => ({ author: 'ada', key: 'page', ...draft })))]);
+  const { erase } = eraseHandler({
+    views: log.views,
+    async erase(requester, ids) {
+      assert.notEqual(ids.length, 0, 'a record that erases nothing');
+      const messages = ids.map((id) => ({ id, topic: 'news' }));
+      await log.commit([origin.segment([erasureRecord(requester, messages)])]);
+      return { results: [] };
+    },
+  });
+  const request = { ids: [log.tree(origin.id).node(0, 1).toHex()], allVersions: true };
+  await erase(request, { identity: { subject: 'ada', scopes: [scope] }, response: {} });
+  return Array.from(log.views.earlierOfKey(keyOfTopic('news', 'page')), ({ entry }) => entry.seq);
+}
+
+test('only messages:erase erases all versions of a key if another author has written a text for it', async () => {
+  const ofBob = { author: 'bob' };
+  assert.deepEqual(await eraseAllVersions('messages:post', {}, {}, {}), []);
+  assert.deepEqual(await eraseAllVersions('messages:post', { ...ofBob, body: '' }, {}, {}), [0]);
+  assert.deepEqual(await eraseAllVersions('messages:erase', ofBob, {}, ofBob), []);
+  for (const drafts of [
+    [ofBob, {}],
+    [{}, {}, ofBob],
+    [ofBob, ...Array(250).fill({})],
+  ]) {
+    await assert.rejects(eraseAllVersions('messages:post', ...drafts), { code: 'FORBIDDEN' });
+  }
+});
+
+test('an author can erase neither the message of another author, nor a message in a forbidden topic', async () => {
+  await assert.rejects(eraseAllVersions('messages:post', {}, { author: 'bob' }), { code: 'NOT_FOUND' });
+  for (const scope of ['messages:post:chat', 'messages:erase:chat']) {
+    await assert.rejects(eraseAllVersions(scope, {}, {}), { code: 'NOT_FOUND' });
+  }
+});

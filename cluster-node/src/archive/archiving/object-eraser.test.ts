@@ -242,3 +242,24 @@ test('a node that stores the missing bodies of an object leaves those in it that
   }
   assert.deepEqual([archive.has('note-0-end'), archive.has('note-1-end')], [true, true]);
 });
+
+test('the backlog grows while an erasure waits for a repair', async () => {
+  const node = await archivingNode({ archive: new MemoryArchive(), options: {}, onCorruption: () => undefined });
+  const { log, own } = node;
+  await log.commit([100, 100, 56].map((count) => own.segment(notes(own, count))));
+  await node.run();
+  await node.erase(5);
+  await log.maintain((batch) => [100, 200].map((seq) => batch.delete('segments', seqKey(own.id, seq))));
+  for (const _ of range(0, 3)) await node.run(minuteMs);
+  assert.equal(node.archiver.backlogMs.erasing, 2 * minuteMs);
+});
+
+test('a check of the archive reports how many entries it has checked', async () => {
+  const archive = new MemoryArchive();
+  const node = await archivingNode({ archive });
+  await addBlocks(node, 16);
+  await node.run();
+  const reports = [];
+  await checkArchive(node.disk, archive, nodeTreeHash, new Problems(), (report) => reports.push(report));
+  assert.partialDeepStrictEqual(reports.at(-1), { done: 4_096, total: 4_096 });
+});

@@ -214,3 +214,15 @@ test('an erasure covers copies up to the time of most members, whatever the cloc
   await store.log.commit([other.segment([{ ...secret, body: 'new' }], after(2 * spentMs))]);
   assert.deepEqual(bodiesIn(store), ['new']);
 });
+
+test('a late copy wakes the task that erases it', async () => {
+  const [crashed, retried] = ['a', 'b'].map((name) => new OriginLog(name));
+  const message = retried.segment([secret], after(1_000));
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  let wakes = 0;
+  lateCopyEraser({}, log.erasures).hurryWith(() => wakes++);
+  await log.commit([message, erasureOf(retried, message, 2_000)]);
+  assert.equal(wakes, 0);
+  await log.commit([crashed.segment([secret], after(1))]);
+  assert.equal(wakes, 1);
+});

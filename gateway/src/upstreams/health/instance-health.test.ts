@@ -10,6 +10,8 @@ const request = { route: 'web', method: 'GET', path: '/', caller: 'ada', isTimed
 test('a slow response counts against an instance, unless the instance has just shed load', () => {
   for (const [shedMs, isLate] of [
     [3_000, true],
+    [4_000, true],
+    [4_001, false],
     [4_500, false],
   ]) {
     using busy = new InstanceHealth(options, { away: false });

@@ -143,3 +143,15 @@ it('finds the end of settled messages among any number of replayed ones', () => 
   const ends = [0, 2, 4, 599_997].map((seq) => state.settledUntil({ origin: 'a', seq }));
   assert.deepEqual([ends, state.floor().get('a')], [[2, 2, 5, 599_999], 2]);
 });
+
+it('a job has finished only if a record names it, and not if a settlement merely covers it', () => {
+  const state = new GroupState(group);
+  state.apply({ kind: 'finish', group, finished: [{ origin: 'a', ranges: [[1, 3]] }] });
+  state.apply({ kind: 'settle', group, replay: noReplay, settled: [{ origin: 'a', ranges: [[0, 2]] }] });
+  const places = [0, 1, 2].map((seq) => ({ origin: 'a', seq }));
+  assert.deepEqual(
+    places.map((one) => state.hasFinished(one)),
+    [false, true, false],
+  );
+  assert.equal(state.hasBegun(places[2]), true);
+});

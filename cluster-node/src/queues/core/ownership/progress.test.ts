@@ -98,3 +98,39 @@ test('a healthy voter probes only while another one is late, and only if it writ
   voter.write(100);
   assert.equal(voter.needsProbe, false);
 });
+
+test('each limit for a handover includes its boundary', () => {
+  const isSlowAfter = (waitMs, otherMs, bytes = 100) => {
+    const progress = new Progress();
+    progress.begin(bytes, 0);
+    progress.review(Number.POSITIVE_INFINITY, [otherMs], waitMs, false);
+    return progress.isSlow;
+  };
+  assert.deepEqual([isSlowAfter(2_999, 5), isSlowAfter(3_000, 5)], [false, true]);
+  assert.deepEqual([isSlowAfter(3_000, 751), isSlowAfter(3_000, 750)], [false, true]);
+  assert.deepEqual([isSlowAfter(9_000, 1_000), isSlowAfter(9_000, 999)], [false, true]);
+  assert.deepEqual([isSlowAfter(3_000, 5, 65_536), isSlowAfter(3_000, 5, 65_535)], [false, true]);
+});
+
+test('a slow voter stays slow for as long as its writes are late, and its probation begins after them', () => {
+  const voter = new Voter();
+  voter.write(100, 4_000, ...Array(20).fill(1_100));
+  assert.equal(voter.write(...Array(20).fill(500)), true);
+  assert.equal(voter.write(500), false);
+});
+
+test('a write is waited for until a majority has it, and only the oldest write is timed', () => {
+  const progress = new Progress();
+  for (const size of [1, 2, 3]) progress.begin(100, 100 * size).size = size;
+  progress.held(0, 400);
+  assert.equal(progress.waitMs, undefined);
+  progress.held(2, 500);
+  assert.deepEqual([progress.waitMs, progress.isWaiting], [400, true]);
+  progress.held(3, 600);
+  assert.deepEqual([progress.waitMs, progress.isWaiting], [400, false]);
+  const waitMsAt = (nowMs) => {
+    progress.review(Number.POSITIVE_INFINITY, [], nowMs, false);
+    return progress.waitMs;
+  };
+  assert.deepEqual([3_999, 4_000].map(waitMsAt), [400, undefined]);
+});
