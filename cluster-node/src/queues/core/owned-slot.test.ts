@@ -101,3 +101,9 @@ test('a write that ends after its queue has left memory does not disturb the nex
   node.publish({ topic: 'news' });
   assert.equal(node.response(waiting)?.deliveries.length, 1);
 });
+
+test('a report of progress gets a response', () => {
+  const { node } = nodeWithJob();
+  const [receipt] = node.lease();
+  assert.equal(ask(node, { type: 'progress', reports: [{ receipt, progress: '50' }] })?.type, 'noted');
+});
