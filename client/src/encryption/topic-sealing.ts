@@ -112,7 +112,7 @@ export class TopicSealing implements Sealing {
     return { ...message, ...content, sealed } as unknown as Stored;
   }
 
-  /** A node can only delete a key if it sees that the body is empty. */
+  /** A message that ends a key is never encrypted, because the node has to see that its body is empty. */
   #needsOpening({ topic, contentType, headers, endsKey }: Message): boolean {
     return !endsKey && (contentType === sealedType || topicsOf(topic, headers).some((one) => this.#covers(one)));
   }

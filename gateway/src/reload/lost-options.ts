@@ -32,7 +32,10 @@ const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
  */
 const guardedSections = [...collections, 'gateway.auth', 'gateway.ipAccess', 'gateway.rateLimit', 'gateway.upstreams'];
 
-/** The guarded lists of claims, from which entries may be removed too. Matches the beginning of a change's path. */
+/**
+ * Matches the beginning of a change's path if the change is in a guarded list of claims. As with `collections`, a
+ * reload may remove entries from such a list, but not the list itself.
+ */
 const claimList = /^gateway\.auth\.(?:claims\.grants|(?:claims|issuers\.[^.]+\.claims|signIn)\.require)(?=\.|$)/;
 
 /** A configuration, also as it was before defaults were added. */

@@ -14,8 +14,8 @@ import { type Target, UnsupportedMessage } from './target.ts';
 const causedByContent: readonly string[] = ['SCHEMA_MISMATCH', 'INVALID_ARGUMENT'];
 
 /**
- * Another topic of the same cluster as a target. It recognizes copies by their idempotency keys. `cluster`: its name in
- * paths.
+ * Returns a target that publishes to another topic of the same cluster, which recognizes copies by their idempotency
+ * keys. `cluster` is the name of this cluster in the header `grapevine-path`.
  */
 export function topicTarget(
   { topic, acks }: NonNullable<OutgoingConfig['to']>,
