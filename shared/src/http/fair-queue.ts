@@ -32,9 +32,10 @@ export class FairQueue<Item> {
     this.#size++;
   }
 
-  /** Removes and returns the item whose turn it is. */
-  take(): Item | undefined {
+  /** Removes and returns the item whose turn it is. A group that `mayServe` refuses is skipped, and keeps its turn. */
+  take(mayServe?: (group: string) => boolean): Item | undefined {
     for (const [group, lines] of this.#groups) {
+      if (mayServe?.(group) === false) continue;
       for (const [caller, line] of lines) {
         const first = line.waiting.shift();
         this.#size--;

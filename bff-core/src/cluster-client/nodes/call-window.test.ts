@@ -73,6 +73,31 @@ test('the settlements of workers wait for most of their time', async () => {
   assert.deepEqual([atNode.length, settlements.filter(({ error }) => error)], [3 * places, []]);
 });
 
+test('a spare slot goes to a modest caller that waits, and not to a later one', async () => {
+  const { atNode, send, sendMany, fill } = start();
+  sendMany(4, 'eve');
+  fill();
+  send('eve');
+  send('ada');
+  const waiting = ['user 76', 'user 77', 'user 78', 'user 79', 'ada'];
+  for (const i of waiting.keys()) {
+    atNode[4 + i].resolve();
+    await nextTurn();
+    send(`later user ${i}`);
+  }
+  await nextTurn();
+  assert.deepEqual(principalsOf(atNode.slice(places + sparePlaces)), waiting);
+});
+
+test('a caller whose backlog waits gets no more than a few spare slots', async () => {
+  const { atNode, sendMany, fill } = start();
+  fill();
+  sendMany(10, 'eve');
+  for (const { resolve } of atNode.slice(0, 10)) resolve();
+  await nextTurn();
+  assert.deepEqual(principalsOf(atNode.slice(places + sparePlaces)), Array(4).fill('eve'));
+});
+
 test('a pause of the node refuses no request that has time left, and the wait shortens its timeout', async () => {
   const { clock, atNode, send, fill } = start();
   fill();

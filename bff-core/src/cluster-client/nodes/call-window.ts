@@ -99,8 +99,7 @@ export class CallWindow {
   async request(request: ChannelRequest, turn: Turn): Promise<ChannelResponse> {
     const { principal } = turn;
     let { timeoutMs } = request;
-    const isModest = (this.#held.get(principal) ?? 0) < fewSlots;
-    if (this.#taken < (isModest ? this.#slots + spareSlots : this.#slots)) this.#count(principal, 1);
+    if (this.#hasSlotFor(principal)) this.#count(principal, 1);
     else timeoutMs -= await this.#awaitSlot(request, turn);
     const sentMs = this.#clock.monotonicMs();
     let waitingSinceMs: number | undefined;
@@ -116,6 +115,11 @@ export class CallWindow {
     } finally {
       if (waitingSinceMs === undefined) this.#releaseSlot(principal, sentMs);
     }
+  }
+
+  #hasSlotFor(principal: string): boolean {
+    const isModest = (this.#held.get(principal) ?? 0) < fewSlots;
+    return this.#taken < (isModest ? this.#slots + spareSlots : this.#slots);
   }
 
   /** Resolves with the milliseconds for which the request has waited. */
@@ -154,10 +158,22 @@ export class CallWindow {
     this.#slots = isQueueLong ? Math.max(minSlots, this.#slots - 1) : Math.min(maxSlots, this.#slots + 1);
     this.#count(principal, -1);
     this.#hasServed = true;
-    while (this.#taken < this.#slots && this.#waiting.size > 0) this.#waiting.take()?.admit();
+    this.#admitWaiting();
     if (this.#waiting.size > 0) return;
     this.#checks?.close();
     this.#checks = undefined;
+  }
+
+  /**
+   * Waiting requests get the spare slots too. Otherwise later requests of modest principals would take each slot that
+   * becomes free, and the queue would never move.
+   */
+  #admitWaiting(): void {
+    while (this.#waiting.size > 0 && this.#taken < this.#slots + spareSlots) {
+      const next = this.#waiting.take((principal) => this.#hasSlotFor(principal));
+      if (next === undefined) return;
+      next.admit();
+    }
   }
 
   #count(principal: string, change: number): void {
