@@ -93,6 +93,22 @@ test('a path also needs what its beginning needs, up to a character at which a s
   );
 });
 
+test('a path also needs what it needs without the white space at its end', () => {
+  const ends = ['/%20', '/%20%20', '%2F%20', '%C2%A0', '/%C2%A0', '%EF%BB%BF', '/%20%C2%A0', '/a/..%C2%A0'];
+  expectOutcomes(
+    [needs('admin', '/export'), open('/**', { rawPaths: true })],
+    [...ends.map((end) => [`/export${end}`, 'admin']), ['/export/%20/a', 'open'], ['/export/a%20', 'open']],
+  );
+  expectOutcomes(
+    [block('/users'), open('/users/{id}')],
+    [
+      ['/users/%20', 'blocked'],
+      ['/users/..%C2%A0', 'BAD_REQUEST'],
+      ['/users/ada%20', 'open'],
+    ],
+  );
+});
+
 test('the characters of ordinary names end no path', () => {
   const characters = [...' !"$%&\'()*+,-.:<=>@[]^_`{|}~éß東？€😀\u0301\u00a0\u200d'];
   expectOutcomes(

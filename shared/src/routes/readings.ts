@@ -17,7 +17,7 @@ export interface Reading {
 export type PathReader = 'exact' | 'unknown' | 'raw';
 
 /** What servers do with a path before they look it up. Each server may take or skip any step. */
-const steps = [splitAtSlashes, trimDotSegments, resolveDots, mergeSlashes, resolveDots];
+const steps = [splitAtSlashes, trimPath, trimDotSegments, resolveDots, mergeSlashes, resolveDots];
 
 /**
  * The characters that are known not to end a path, as in `/café [1].pdf`: the ASCII that keeps its meaning if a path is
@@ -65,7 +65,7 @@ export function readingsOf(target: string, reader: PathReader): readonly Reading
     if (reader !== 'raw') throw refusal;
     return [rawReading(target)];
   }
-  const isPlain = reader === 'exact' || !target.includes('%') || !sent.some((one) => isUncertain(one) || mayEnd(one));
+  const isPlain = reader === 'exact' || !target.includes('%') || !hasOtherReadings(sent);
   return isPlain ? [{ path: { segments: sent, isPrefix: false }, hasClimbed: false }] : allReadings(sent);
 }
 
@@ -121,7 +121,12 @@ function rawReading(target: string): Reading {
   return { path: { segments: segments.slice(0, firstUnusual), isPrefix: true }, hasClimbed: false };
 }
 
-/** Whether any of the steps would change a segment that `pathSegments` has accepted. */
+/** Whether a server may change or shorten a path that `pathSegments` has accepted. */
+function hasOtherReadings(segments: Segments): boolean {
+  return /\s$/.test(segments.at(-1) ?? '') || segments.some((segment) => isUncertain(segment) || mayEnd(segment));
+}
+
+/** Whether a server may split a segment, or read it as a dot segment. */
 function isUncertain(segment: string): boolean {
   return segment.includes('/') || paddedDots.test(segment);
 }
@@ -171,6 +176,14 @@ function cutAt(end: RegExp, segments: Segments): Segments | undefined {
 /** nginx and WSGI decode `%2F` first. */
 function splitAtSlashes(segments: Segments): Segments {
   return segments.join('/').split('/');
+}
+
+/**
+ * nginx can forward `/export/%20` with a plain space, which the next server takes for the space before `HTTP/1.1`. The
+ * URL parser of Express also trims other white space, such as U+00A0 and U+FEFF.
+ */
+function trimPath(segments: Segments): Segments {
+  return segments.map((segment, position) => (position === segments.length - 1 ? segment.trimEnd() : segment));
 }
 
 function trimDotSegments(segments: Segments): Segments {
