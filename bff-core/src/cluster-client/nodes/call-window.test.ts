@@ -98,6 +98,17 @@ test('a caller whose backlog waits gets no more than a few spare slots', async (
   assert.deepEqual(principalsOf(atNode.slice(places + sparePlaces)), Array(4).fill('eve'));
 });
 
+test('settlements get every other slot, however many other principals wait', async () => {
+  const { atNode, send, fill } = start();
+  fill();
+  for (let i = 0; i < 100; i++) send(`guest ${i}`, { operation: 'publishIf' });
+  for (let i = 0; i < 3; i++) send('worker', { operation: 'settle' });
+  for (const { resolve } of atNode.slice(0, 6)) resolve();
+  await nextTurn();
+  const expected = ['worker', 'guest 0', 'worker', 'guest 1', 'worker', 'guest 2'];
+  assert.deepEqual(principalsOf(atNode.slice(places + sparePlaces)), expected);
+});
+
 test('a pause of the node refuses no request that has time left, and the wait shortens its timeout', async () => {
   const { clock, atNode, send, fill } = start();
   fill();

@@ -68,7 +68,14 @@ export class CallWindow {
   readonly #channel: Pick<NodeChannel, 'url' | 'request'>;
   readonly #health: NodeLoad;
   readonly #clock: Clock;
+  /** The requests that wait for a slot, except for reports. */
   readonly #waiting = new FairQueue<Waiting>();
+  /**
+   * Reports are exempt from `maxWaitMs`, and get every other turn. In one queue with a crowd of other principals, a
+   * worker would get too few turns for its jobs.
+   */
+  readonly #waitingReports = new FairQueue<Waiting>();
+  #isTurnOfReports = true;
   /** The number of slots that each principal holds. Principals without a slot have no entry. */
   readonly #held = new Map<string, number>();
   #slots = maxSlots;
@@ -145,9 +152,8 @@ export class CallWindow {
     const isReport = reports.has(operation);
     const timer = this.#clock.setTimer(refuse, timeoutMs * (isReport ? waitingShareOfReports : waitingShare)).unref();
     signal?.addEventListener('abort', abort);
-    // A report is exempt from `maxWaitMs`: a wait that begins at infinity is never overdue.
-    const sinceMs = isReport ? Number.POSITIVE_INFINITY : this.#servingMs;
-    this.#waiting.add({ admit, refuse }, { group: principal, caller: operation }, sinceMs);
+    const queue = isReport ? this.#waitingReports : this.#waiting;
+    queue.add({ admit, refuse }, { group: principal, caller: operation }, this.#servingMs);
     this.#checks ??= repeat(this.#clock, () => this.#refuseOverdue(), checkEveryMs);
     return promise;
   }
@@ -169,11 +175,18 @@ export class CallWindow {
    * becomes free, and the queue would never move.
    */
   #admitWaiting(): void {
-    while (this.#waiting.size > 0 && this.#taken < this.#slots + spareSlots) {
-      const next = this.#waiting.take((principal) => this.#hasSlotFor(principal));
+    while (this.#waiting.size + this.#waitingReports.size > 0 && this.#taken < this.#slots + spareSlots) {
+      const next = this.#takeTurn() ?? this.#takeTurn();
       if (next === undefined) return;
       next.admit();
     }
+  }
+
+  /** Takes a request from the queue whose turn it is, and passes the turn to the other queue. */
+  #takeTurn(): Waiting | undefined {
+    const queue = this.#isTurnOfReports ? this.#waitingReports : this.#waiting;
+    this.#isTurnOfReports = !this.#isTurnOfReports;
+    return queue.take((principal) => this.#hasSlotFor(principal));
   }
 
   #count(principal: string, change: number): void {
