@@ -10,6 +10,7 @@ import { constants, homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { replaceProcess } from '../shared/src/process/replace-process.js';
 
 /** `up --single` runs the services in this process, so it needs the program that contains them. */
 const isSingle = process.argv.includes('--single');
@@ -172,7 +173,7 @@ function runNpm(cwd, args) {
  * exit code.
  */
 export function handOver(runtime) {
-  if (process.execve !== undefined) process.execve(runtime, [runtime, ...process.argv.slice(1)], process.env);
+  replaceProcess(process, runtime, process.argv.slice(1), process.env);
   // The child watches this process, and stops when it is killed.
   const env = { ...process.env, GRAPEVINE_PARENT: String(process.pid) };
   const child = spawn(runtime, process.argv.slice(1), { stdio: 'inherit', env });

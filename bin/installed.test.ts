@@ -19,6 +19,7 @@ async function installUnbuilt(directory: string): Promise<string> {
     'installed.js',
     'runtime/package.json',
     '../shared/src/process/generated-code.js',
+    '../shared/src/process/replace-process.js',
     '../shared/src/process/restart-node.js',
   ]) {
     await cp(join(import.meta.dirname, file), join(bin, file));

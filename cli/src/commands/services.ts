@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import { replaceProcess } from '@grapevine/shared/process/replace-process.js';
 import type { Command } from 'commander';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
@@ -61,7 +62,7 @@ export function addServices(program: Command, context: Context): void {
  * it is killed.
  */
 function become({ host, root }: Context, program: ProgramName, file: string | undefined): never {
-  if (host.execve === undefined) throw new CommandError('services need Linux or macOS.');
   const args = nodeArgumentsOf(root, program, host.env['NODE_OPTIONS'], file);
-  return host.execve(host.execPath, [host.execPath, ...args], { ...serviceEnvironment(root), ...host.env });
+  replaceProcess(host, host.execPath, args, { ...serviceEnvironment(root), ...host.env });
+  throw new CommandError('services need Linux or macOS.');
 }

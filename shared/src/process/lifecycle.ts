@@ -1,6 +1,7 @@
 import type { Logger } from 'pino';
 import { flushLog } from './logging.ts';
 import { type ParentPort, watchParent } from './parent-watch.ts';
+import { replaceProcess } from './replace-process.js';
 
 /** A part of a process that must be stopped. `stop` completes pending work within its own deadline. */
 export interface Stoppable {
@@ -13,7 +14,7 @@ export interface ProcessPort extends ParentPort {
   on(event: string, listener: (...args: unknown[]) => void): unknown;
   exit(code: number): never;
   readonly execPath: string;
-  execve?(file: string, args: readonly string[], env: Readonly<Record<string, string>>): never;
+  execve?(file: string, args: readonly string[], env: Readonly<Record<string, string | undefined>>): never;
   /** Whether the channel to the supervisor is open; undefined if the process was started without such a channel. */
   readonly connected?: boolean;
 }
@@ -92,7 +93,7 @@ export function runUntilSignalled(
  */
 export async function exitAfterLog(logger: Logger | undefined, port: ProcessPort, code: number): Promise<void> {
   const isWritten = logger === undefined || (await flushLog(logger));
-  if (!isWritten) port.execve?.(port.execPath, [port.execPath, '--eval', `require("process").exit(${code})`], {});
+  if (!isWritten) replaceProcess(port, port.execPath, ['--eval', `require("process").exit(${code})`], {});
   port.exit(code);
 }
 

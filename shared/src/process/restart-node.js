@@ -1,4 +1,5 @@
 // @ts-check
+import { replaceProcess } from './replace-process.js';
 
 /**
  * Starts Node again with additional flags, which it reads only at its start. The new process has the same id, command
@@ -9,6 +10,6 @@
  * @param {readonly string[]} flags
  */
 export function restartNode(host, flags) {
-  if (host.execve === undefined) throw new Error(`Start Node with ${flags.join(' ')}.`);
-  host.execve(host.execPath, [host.execPath, ...host.execArgv, ...flags, ...host.argv.slice(1)], host.env);
+  replaceProcess(host, host.execPath, [...host.execArgv, ...flags, ...host.argv.slice(1)], host.env);
+  throw new Error(`Start Node with ${flags.join(' ')}.`);
 }
