@@ -23,7 +23,7 @@ export const pathSpellings: Readonly<Record<string, PathSpelling>> = {
   'other slash': (path, dice) => replaceSlashes(path, dice, dice.pick(otherSlashes)),
   'doubled slash': (path, dice) => replaceOne(path, /\//g, dice, () => dice.pick(['//', '//', '/%2F', '%2F/', '/;/'])),
   'doubled prefix': (path) => path.replace(/^\/[^/]+/, '$&$&'),
-  'final slash': (path, dice) => path + dice.pick(['/', '/', '/', '//', '%2F', '/.', '%2F.', '/;']),
+  'final slash': (path, dice) => path + dice.pick(['/', '/', '/', '//', '%2F', '/.', '%2F.', '/;', '/%20']),
   'dot segment': (path, dice) =>
     replaceOne(path, /\//g, dice, () => {
       const slash = dice.pick(['/', ...encodedSlashes]);
@@ -33,7 +33,11 @@ export const pathSpellings: Readonly<Record<string, PathSpelling>> = {
   '; parameter': (path, dice) =>
     changeSegment(path, dice, (segment) => segment + dice.pick([';', ';a=1', ';jsessionid=1', '%3Ba=1'])),
   'end of a segment': (path, dice) =>
-    changeSegment(path, dice, (segment) => segment + dice.pick(['.', '%20', '%09', '%0A', '%00', '+', '%A0', '%'])),
+    changeSegment(
+      path,
+      dice,
+      (segment) => segment + dice.pick(['.', '%20', '%09', '%0A', '%00', '+', '%A0', '%C2%A0', '%']),
+    ),
   'encoded end of the path': (path, dice) =>
     changeSegment(path, dice, (segment) => segment + dice.pick(['%3F', '%3F', '%23', '%3Fa=1', '%2F%3F', '%253F'])),
   'query or fragment': (path, dice) => path + dice.pick(['?', '?a=/../b', '#', '#/ada', '#/../status', '%3F', '%23']),
