@@ -109,6 +109,14 @@ test('a path also needs what it needs without the white space at its end', () =>
   );
 });
 
+test('a path that begins with an encoded slash also needs what follows the host name in it', () => {
+  const paths = ['/%2Fx/export', '/%2F%2Fx/export', '/%2Fx%2Fexport', '/%2Fx/export%3F'];
+  expectOutcomes(
+    [needs('admin', '/export'), open('/**', { rawPaths: true })],
+    [...paths.map((path) => [path, 'admin']), ['/%2Fx/y/export', 'open'], ['/a/%2Fx/export', 'open']],
+  );
+});
+
 test('the characters of ordinary names end no path', () => {
   const characters = [...' !"$%&\'()*+,-.:<=>@[]^_`{|}~éß東？€😀\u0301\u00a0\u200d'];
   expectOutcomes(

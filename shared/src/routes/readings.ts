@@ -17,7 +17,7 @@ export interface Reading {
 export type PathReader = 'exact' | 'unknown' | 'raw';
 
 /** What servers do with a path before they look it up. Each server may take or skip any step. */
-const steps = [splitAtSlashes, trimPath, trimDotSegments, resolveDots, mergeSlashes, resolveDots];
+const steps = [splitAtSlashes, trimPath, trimDotSegments, resolveDots, dropHost, mergeSlashes, resolveDots];
 
 /**
  * The characters that are known not to end a path, as in `/café [1].pdf`: the ASCII that keeps its meaning if a path is
@@ -199,6 +199,13 @@ function resolveDots(segments: Segments): Segments {
   }
   const last = segments.at(-1);
   return last === '.' || last === '..' ? [...resolved, ''] : resolved;
+}
+
+/** A URL parser reads `//a/b`, which a server may have decoded from `/%2Fa/b`, as the path `/b` of the host `a`. */
+function dropHost(segments: Segments): Segments {
+  const hostPosition = segments.findIndex((segment) => segment !== '');
+  if (hostPosition < 1) return segments;
+  return hostPosition === segments.length - 1 ? [''] : segments.slice(hostPosition + 1);
 }
 
 function mergeSlashes(segments: Segments): Segments {
