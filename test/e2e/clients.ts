@@ -1,21 +1,10 @@
 /** Clients of the public APIs. They use only what external clients know. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseEventStream } from '@grapevine/bff-core/cluster-client/streams/event-stream.ts';
 import { catalogue, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { z } from 'zod';
 
 /** Timeout of a request, in milliseconds: longer than the 15 s that a call to a cluster with a hung node may take. */
 const responseTimeoutMs = 25_000;
-
-/**
- * The refusals of a process that other tests have left no CPU time. Every other cause of `OVERLOADED`, and a refusal
- * that lasts, still reaches the test.
- */
-const starved = {
-  messages: ['The gateway is overloaded.', 'A server behind the gateway is overloaded.'],
-  attempts: 5,
-  retryAfterMs: 1_000,
-};
 
 export interface DecodedResponse {
   readonly status: number;
@@ -36,20 +25,8 @@ export interface RequestOptions {
   readonly responseTimeoutMs?: number;
 }
 
-/**
- * Sends a request. Resolves for every status; rejects only if there was no response. A request that a server has
- * refused for lack of CPU time was not executed, and is sent again, as the manual asks of clients.
- */
+/** Sends one request. Resolves for every status; rejects only if there was no response. */
 export async function request(url: string, options: RequestOptions = {}): Promise<DecodedResponse> {
-  const attempts = options.raw instanceof ReadableStream ? 1 : starved.attempts;
-  for (let attempt = 1; ; attempt++) {
-    const response = await sendOnce(url, options);
-    if (attempt === attempts || !starved.messages.includes(errorOf(response)?.message ?? '')) return response;
-    await delay(starved.retryAfterMs);
-  }
-}
-
-async function sendOnce(url: string, options: RequestOptions): Promise<DecodedResponse> {
   const { token, json, raw } = options;
   const body = json === undefined ? raw : JSON.stringify(json);
   const response = await fetch(url, {

@@ -27,11 +27,16 @@ const longest = [
   'contracts',
 ];
 
-/** Beside other files, these take several times as long, and come near their deadlines or budgets. */
+/**
+ * Beside other files, these take several times as long, and come near their deadlines or budgets. Or they tolerate no
+ * refusal, and a process without CPU time refuses requests.
+ */
 const saturating = [
   'test/cost/cost.long.test.ts',
+  'test/e2e/failures/crash/crash.long.test.ts',
   'test/e2e/gateway/http2.long.test.ts',
   'test/e2e/gateway/neighbours/neighbours.long.test.ts',
+  'test/e2e/messaging/idempotency/idempotency.long.test.ts',
   'test/e2e/operations/previous-release/from-0.7.0.long.test.ts',
   'test/e2e/operations/several-machines/several-machines.long.test.ts',
 ];
