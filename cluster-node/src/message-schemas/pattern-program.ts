@@ -20,7 +20,7 @@ export interface Program {
   readonly instructions: readonly Instruction[];
   readonly start: number;
   /**
-   * The pattern's lookarounds. An empty capture group stands in for each, and its start slot is the key in this map.
+   * The pattern's lookarounds. Each is replaced by an empty capture group, whose start slot is the key in this map.
    */
   readonly lookarounds: ReadonlyMap<number, Lookaround<Program>>;
   /** For each instruction, the last round that reached it. */

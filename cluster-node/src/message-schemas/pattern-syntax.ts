@@ -4,7 +4,7 @@ import { RE2JS } from 're2js';
 /** A regular expression in the syntax of RE2. In the place of each lookaround, it has an empty group. */
 export interface TranslatedPattern {
   readonly source: string;
-  /** The pattern's lookarounds, by the name of the empty group that stands in for each. */
+  /** The pattern's lookarounds, keyed by the names of the empty groups that replace them. */
   readonly lookarounds: ReadonlyMap<string, Lookaround<TranslatedPattern>>;
 }
 

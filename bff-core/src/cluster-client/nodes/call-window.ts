@@ -176,6 +176,7 @@ export class CallWindow {
    */
   #admitWaiting(): void {
     while (this.#waiting.size + this.#waitingReports.size > 0 && this.#taken < this.#slots + spareSlots) {
+      // If the first queue has no request that may begin, the second call tries the other queue.
       const next = this.#takeTurn() ?? this.#takeTurn();
       if (next === undefined) return;
       next.admit();

@@ -50,8 +50,8 @@ export interface FeedPosition {
  * no node is followed, every cached response is invalid. After a change of node, the current state of the new node
  * decides.
  *
- * No node is followed while nobody checks cached responses: under load, nodes send up to 200 events per second, and a
- * service that only publishes needs none of these events.
+ * The BFF follows nodes only while cached responses are being checked. Under load, nodes send up to 200 events per
+ * second, and a service that only publishes needs none of these events.
  */
 export class TopicChanges implements Stoppable {
   readonly name = 'topic changes';

@@ -2,7 +2,7 @@ import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { type HeadVerifier, headBytes, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { sha256 } from '../../network/crypto/node-tree-hash.ts';
 
-/** Length of a head's fingerprint in bytes. It is long enough that nobody can find two heads with one fingerprint. */
+/** Length of a head's fingerprint in bytes. At this length, a collision is impractical to find. */
 const fingerprintBytes = 16;
 /**
  * The default number of remembered fingerprints, which take 4 MiB. If the logs have many more segments than that, most

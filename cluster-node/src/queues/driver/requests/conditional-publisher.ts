@@ -34,8 +34,8 @@ interface ConditionalPublisherParts {
 }
 
 /**
- * The longest possible value of the version header. It stands in for the real version, which is not known yet, while
- * the size of a message is checked.
+ * The longest possible value of the version header. The size check uses this placeholder, because the real version is
+ * not known yet.
  */
 const longestVersion = String(Number.MAX_SAFE_INTEGER);
 
