@@ -30,6 +30,8 @@ export interface OpenBff extends AsyncDisposable {
   readonly presence: Presence;
   readonly quotas: Quotas;
   readonly registry: Registry;
+  /** Longest wait of a request for CPU time, in milliseconds. */
+  readonly maxWaitMs: number;
   /** Certificates of the service, if gateways have to use TLS. */
   readonly tls: MutualTls | undefined;
   /** Receives spans; undefined if tracing is off. */
@@ -90,6 +92,7 @@ export async function openBff(
     presence,
     quotas,
     registry,
+    maxWaitMs: config.gateway.load.maxLoopDelayMs,
     tls,
     tracing,
     reload: async () => void (await Promise.all([keys.reload(), tls?.reload()])),

@@ -1,9 +1,14 @@
 import type { Server, ServerResponse } from 'node:http';
-import { type BffRequest, createBffServer, type Middleware, unknownPath } from '@grapevine/bff-core/http/bff-server.ts';
+import {
+  type BffRequest,
+  type BffServerPorts,
+  createBffServer,
+  type Middleware,
+  unknownPath,
+} from '@grapevine/bff-core/http/bff-server.ts';
 import { type GatewayEndpointPorts, gatewayEndpoints } from '@grapevine/bff-core/http/gateway-endpoints.ts';
 import { observeRequests, type RequestObservers } from '@grapevine/bff-core/http/observe-requests.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { bffProbes } from '@grapevine/shared/run-service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
@@ -17,9 +22,12 @@ import { serveDocument, servePage } from './openapi/serve-documentation.ts';
 import { sendReply } from './reply.ts';
 import { type ServePorts, serveEndpoint } from './serve-endpoint.ts';
 
-export interface ServerPorts extends Omit<ServePorts, 'pages'>, GraphQLPorts, GatewayEndpointPorts, RequestObservers {
-  /** Certificates, if gateways have to use TLS. */
-  readonly tls?: MutualTls | undefined;
+export interface ServerPorts
+  extends Omit<ServePorts, 'pages'>,
+    GraphQLPorts,
+    GatewayEndpointPorts,
+    RequestObservers,
+    BffServerPorts {
   /** Receives spans; undefined if tracing is off. */
   readonly tracing?: Tracing | undefined;
 }

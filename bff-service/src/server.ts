@@ -56,6 +56,8 @@ export interface ServerPorts {
   readonly limits: ServerLimits;
   /** Aborted when the service stops, to end streams. */
   readonly closing: AbortSignal;
+  /** Longest wait of a request for CPU time, in milliseconds. */
+  readonly maxWaitMs?: number;
   /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;
   /** Receives spans; undefined if tracing is off. */
@@ -110,7 +112,7 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
   const trace = traceRequests(ports.tracing);
   const internal = new Map([...bffProbes(ports), ...gatewayEndpoints(ports)]);
   const abandoned = new AbandonedWrites();
-  const paced = new PacedRequests(registry, [`/${Health.typeName}/Check`]);
+  const paced = new PacedRequests(registry, { maxWaitMs: ports.maxWaitMs, checks: [`/${Health.typeName}/Check`] });
   const app = paced.before(
     abandoned.dropBefore((request, response) => {
       const serve = internal.get(request.url ?? '');

@@ -2,12 +2,11 @@ import { fileURLToPath } from 'node:url';
 import { Documents } from '@grapevine/bff-core/graphql/documents.ts';
 import { serveGraphQL } from '@grapevine/bff-core/graphql/graphql-endpoint.ts';
 import type { ReportFor } from '@grapevine/bff-core/graphql/graphql-errors.ts';
-import { createBffServer } from '@grapevine/bff-core/http/bff-server.ts';
+import { type BffServerPorts, createBffServer } from '@grapevine/bff-core/http/bff-server.ts';
 import { gatewayEndpoints } from '@grapevine/bff-core/http/gateway-endpoints.ts';
 import { observeRequests, type RequestObservers } from '@grapevine/bff-core/http/observe-requests.ts';
 import { linkHeader } from '@grapevine/shared/contracts/edge/link.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
-import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { bffProbes } from '@grapevine/shared/run-service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
@@ -36,11 +35,10 @@ export interface WebServerOptions
       | 'quotas'
       | 'config'
     >,
-    RequestObservers {
+    RequestObservers,
+    BffServerPorts {
   /** Verifies identity headers from the gateway, for the audience `bff`. */
   readonly verifier: IdentityVerifier;
-  /** Certificates, if gateways have to use TLS. */
-  readonly tls?: MutualTls | undefined;
   /** Receives spans; undefined if tracing is off. */
   readonly tracing?: Tracing | undefined;
 }

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
+import { inheritedEnvironment } from '../fixtures/inherited-environment.ts';
 import { endWithThisProcess } from '../fixtures/started-processes.ts';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -15,20 +16,14 @@ export interface CommandResult {
   readonly stderr: string;
 }
 
-/**
- * Starts the `grapevine` of `checkout` with `args`. Its environment is this process's plus `environment`, without
- * Grapevine's settings and the variable with which the test runner marks its children.
- */
+/** Starts the `grapevine` of `checkout` with `args`, and with the settings in `environment`. */
 export function spawnGrapevine(
   args: readonly string[],
   environment: Readonly<Record<string, string>> = {},
   checkout = root,
 ) {
-  const inherited = Object.entries(process.env).filter(
-    ([name]) => !name.startsWith('GRAPEVINE_') && name !== 'NODE_TEST_CONTEXT',
-  );
   const child = spawn(process.execPath, [join(checkout, 'bin/grapevine.js'), ...args], {
-    env: { ...Object.fromEntries(inherited), ...environment },
+    env: { ...inheritedEnvironment(), ...environment },
     stdio: ['ignore', 'pipe', 'pipe'],
     // A separate process group, as in a shell: a signal to the group must not reach the test.
     detached: true,

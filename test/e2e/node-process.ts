@@ -11,6 +11,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 import { familyPorts } from '../fixtures/free-base-port.ts';
+import { inheritedEnvironment } from '../fixtures/inherited-environment.ts';
 import { readIdentityKey } from '../fixtures/key-files.ts';
 import { pauseProcess } from '../fixtures/pause-process.ts';
 import { endWithThisProcess } from '../fixtures/started-processes.ts';
@@ -94,14 +95,11 @@ export class NodeFamily implements AsyncDisposable {
       ...environment,
       ...special,
     };
-    const inherited = Object.entries(process.env).filter(
-      ([key]) => !key.startsWith('GRAPEVINE_') && key !== 'NODE_TEST_CONTEXT',
-    );
     const log = openSync(this.#logFile(number), 'a');
     const wrapper = this.#options.wrapper?.(this.folder(number)) ?? [];
     const [command = process.execPath, ...args] = [...wrapper, process.execPath, noGeneratedCode, entryPoint];
     const child = spawn(command, args, {
-      env: { ...Object.fromEntries(inherited), ...settings },
+      env: { ...inheritedEnvironment(), ...settings },
       stdio: ['ignore', log, stderr],
       // Linux divides CPU time among sessions first (sched(7), autogroup), and each service of a supervisor has
       // its own. In the session of the test, nodes would get too little time beside those to respond to health checks.

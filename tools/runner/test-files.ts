@@ -28,8 +28,8 @@ const longest = [
 ];
 
 /**
- * Beside other files, these take several times as long, and come near their deadlines or budgets. Or they tolerate no
- * refusal, and a process without CPU time refuses requests.
+ * Beside other files, these take several times as long, and come near their deadlines or budgets. Or they send bursts
+ * and tolerate no refusal, although a BFF refuses calls that wait long for a slot at a node.
  */
 const saturating = [
   'test/cost/cost.long.test.ts',

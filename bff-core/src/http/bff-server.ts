@@ -20,9 +20,12 @@ export interface BffRequest extends IncomingMessage, Pick<Request, 'originalUrl'
 
 export type Middleware = (request: BffRequest, response: ServerResponse, next: () => void) => void | Promise<void>;
 
-interface BffServerPorts {
+export interface BffServerPorts {
   readonly logger: Logger;
   readonly registry: Registry;
+  /** Longest wait of a request for CPU time, in milliseconds. */
+  readonly maxWaitMs?: number;
+  /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;
 }
 
@@ -39,7 +42,7 @@ const limits = {
  * problem documents. Handlers get Node's own request and response: an Express application would replace their
  * prototypes, which slows down all code that touches them.
  */
-export function createBffServer(router: Router, { logger, registry, tls }: BffServerPorts): Server {
+export function createBffServer(router: Router, { logger, registry, maxWaitMs, tls }: BffServerPorts): Server {
   const serve = (request: IncomingMessage, response: ServerResponse): void =>
     void router(request as Request, response as Response, (thrown?: unknown) => {
       const error = thrown ?? unknownPath(request);
@@ -47,7 +50,7 @@ export function createBffServer(router: Router, { logger, registry, tls }: BffSe
       sendProblem(request, response, error);
     });
   const abandoned = new AbandonedWrites();
-  const paced = new PacedRequests(registry);
+  const paced = new PacedRequests(registry, { maxWaitMs });
   return paced.watch(abandoned.watch(createInternalServer(limits, paced.before(abandoned.dropBefore(serve)), tls)));
 }
 

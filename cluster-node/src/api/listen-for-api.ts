@@ -16,10 +16,15 @@ const requestTimeoutMs = 30_000;
 /** Maximum size of the request line and headers: two consistency tokens of 1,024 origins (30 KiB each) and the rest. */
 const maxHeaderBytes = 80 * 1024;
 
+interface ApiOptions extends ListenOptions {
+  /** Longest wait of a request for CPU time, in milliseconds. */
+  readonly maxWaitMs?: number;
+}
+
 /** Serves a node's API on a port. With `tls`, callers need client certificates. */
 export function listenForApi(
   api: RequestListener,
-  options: ListenOptions,
+  { maxWaitMs, ...options }: ApiOptions,
   metrics: Registry,
   tls?: MutualTls,
 ): Promise<ListeningServer> {
@@ -29,6 +34,6 @@ export function listenForApi(
     requestTimeout: requestTimeoutMs,
   };
   // BFFs ask for the members to learn whether the node responds at all.
-  const paced = new PacedRequests(metrics, [operations.members.path]);
+  const paced = new PacedRequests(metrics, { maxWaitMs, checks: [operations.members.path] });
   return listen(paced.watch(createInternalServer(limits, paced.before(api), tls)), options);
 }

@@ -55,6 +55,7 @@ export async function openMachineNetwork(
     port: httpPort,
     portFlag: 'node.httpPort or GRAPEVINE_NODE__HTTP_PORT',
   };
+  const waits = { drainMs, idleGraceMs, maxWaitMs: config.gateway.load.maxLoopDelayMs };
   const open = opened.move();
   return {
     host: advertised.host,
@@ -64,7 +65,7 @@ export async function openMachineNetwork(
     seal: (origin, bootEpoch) => sealWithKeys({ keys, origin, bootEpoch, logger }),
     identityKeys: keys.identityKeys('node-identity'),
     fetch: tls?.fetch ?? directFetch,
-    serve: (api, endStreams) => listenForApi(api, { ...address, drainMs, idleGraceMs, endStreams }, metrics, tls),
+    serve: (api, endStreams) => listenForApi(api, { ...address, ...waits, endStreams }, metrics, tls),
     reload: async () => void (await Promise.all([keys.reload(), tls?.reload()])),
     [Symbol.asyncDispose]: () => open.disposeAsync(),
   };

@@ -23,12 +23,12 @@ function requestFor(path, subject, scopes = ['messages:read']) {
  * Sends a request of each of `callers` at once; each takes 20 ms. When the third has begun, it calls `meanwhile` with
  * an idle connection. Returns the paths that have begun, and the responses to `callers`.
  */
-async function overload(t, callers, meanwhile = () => {}) {
+async function overload(t, callers, { meanwhile = () => {}, maxWaitMs } = {}) {
   const [begun, responses, sockets] = [[], [], []];
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   const registry = new Registry();
-  const paced = new PacedRequests(registry);
+  const paced = new PacedRequests(registry, { maxWaitMs });
   const app = paced.before(({ url }, response) => {
     response.end();
     if (url === '/open') return;
@@ -64,13 +64,23 @@ test('requests for which there is no time get OVERLOADED, marked as shed, and a 
   assert.match(metrics, /^grapevine_overloaded 1$/m);
 });
 
+test('with a longer wait, the same burst is served', async (t) => {
+  const { begun } = await overload(t, oneCaller(60), { maxWaitMs: 5_000 });
+  assert.equal(begun.length, 60);
+});
+
+test('a shorter wait of the gateway does not apply to requests that the gateway has admitted', async (t) => {
+  const { begun } = await overload(t, oneCaller(20), { maxWaitMs: 50 });
+  assert.equal(begun.length, 20);
+});
+
 for (const [what, callers, request] of [
   ['a health check', crowd, requestFor('/readyz', 'gateway')],
   ['an operator', crowd, requestFor('/status', 'op', ['cluster:read'])],
   ['another principal', oneCaller(20), requestFor('/other', 'bob')],
 ]) {
   test(`${what} overtakes the requests that wait`, async (t) => {
-    const { begun, metrics } = await overload(t, callers, (socket) => socket.write(request));
+    const { begun, metrics } = await overload(t, callers, { meanwhile: (socket) => socket.write(request) });
     const place = begun.findIndex((path) => path !== '/slow');
     assert.ok(place >= 3 && place < 8, `it began as number ${place}`);
     assert.match(metrics, /^grapevine_overloaded 0$/m);
@@ -78,7 +88,8 @@ for (const [what, callers, request] of [
 }
 
 test('a request is dropped if its caller gives up while it waits', async (t) => {
-  const { begun } = await overload(t, oneCaller(20), (socket) => socket.end(requestFor('/abandoned', 'ada')));
+  const meanwhile = (socket) => socket.end(requestFor('/abandoned', 'ada'));
+  const { begun } = await overload(t, oneCaller(20), { meanwhile });
   assert.deepEqual(new Set(begun), new Set(['/slow']));
 });
 

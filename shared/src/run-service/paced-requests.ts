@@ -3,7 +3,7 @@ import type { Registry } from '@prometheus-io/client';
 import { identityHeader } from '../contracts/headers.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { sendProblem } from '../http/problem-handler.ts';
-import { exposeOverload, RequestPacer } from '../http/request-pacer.ts';
+import { defaultMaxWaitMs, exposeOverload, RequestPacer } from '../http/request-pacer.ts';
 import { shareOf } from '../identity/request-share.ts';
 
 /** These paths ask how the process is, so they never wait for other requests. */
@@ -16,6 +16,16 @@ const overloaded = new GrapevineError('OVERLOADED', 'A server behind the gateway
 
 type Refuse = (request: IncomingMessage, response: ServerResponse, error: GrapevineError) => void;
 
+interface PacingOptions {
+  /**
+   * The gateway's `load.maxLoopDelayMs`. An operator who prefers slow responses to refusals needs that long wait in all
+   * processes. A short wait is for the gateway alone, where a refusal wastes the least work.
+   */
+  readonly maxWaitMs?: number | undefined;
+  /** Additional paths that never wait. */
+  readonly checks?: readonly string[];
+}
+
 /**
  * Paces the requests of a BFF or a node by their principals, and refuses the requests for which the process has no
  * time.
@@ -24,8 +34,8 @@ export class PacedRequests {
   readonly #pacer = new RequestPacer();
   readonly #checks: ReadonlySet<string | undefined>;
 
-  /** `checks` are additional paths that never wait. */
-  constructor(registry: Registry, checks: readonly string[] = []) {
+  constructor(registry: Registry, { maxWaitMs = defaultMaxWaitMs, checks = [] }: PacingOptions = {}) {
+    this.#pacer.maxWaitMs = Math.max(maxWaitMs, defaultMaxWaitMs);
     this.#checks = new Set([...probes, ...checks]);
     exposeOverload(registry, this.#pacer);
   }

@@ -1,7 +1,10 @@
 /** A cluster of three nodes with the default configuration, on which many cases run. */
+
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
+import { defaultMaxWaitMs } from '@grapevine/shared/http/request-pacer.ts';
+import { maxWaitVariable } from '../../../fixtures/inherited-environment.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
 import { tokenOf } from '../../auth/revocation/credentials.ts';
@@ -35,7 +38,9 @@ export class Site {
   /** `resources` stops it. */
   static async start(resources: AsyncDisposableStack, state: State): Promise<Site> {
     const { path } = resources.use(await temporaryFolder());
-    const cluster = resources.adopt(await startCluster({ dataDir: path }), stopCluster);
+    // Load shedding is part of what protects the neighbour.
+    const environment = { [maxWaitVariable]: `${defaultMaxWaitMs}` };
+    const cluster = resources.adopt(await startCluster({ dataDir: path, environment }), stopCluster);
     closeIdleConnectionsSoon(resources);
     if (state === 'one node stopped') await stopNode(resources, cluster);
     const running = nodeApis(cluster).filter(({ name }) => state === 'all nodes up' || name !== stoppedNode);
