@@ -16,6 +16,7 @@
  *
  * Node makes the pipes of its standard streams non-blocking, and undoes that at its exit, but not at `execve`. The
  * caller shares these pipes, so the next read of a calling shell would fail with "Resource temporarily unavailable".
+ * The earlier mode is unknown, so the pipes become blocking, as shells expect them.
  * Plain JavaScript, because the entry point in `bin/` needs it before it loads a program.
  *
  * @param {ReplaceableProcess} host
