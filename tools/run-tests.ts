@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { maxWaitVariable } from '../test/fixtures/inherited-environment.ts';
+import { maxWaitVariable, patientWaitMs } from '../test/fixtures/patient-wait.ts';
 import { warnOfMissingPrograms } from './programs/missing-programs.ts';
 import { affectedFiles, changedFiles } from './runner/changed.ts';
 import { runWithCoverage } from './runner/coverage.ts';
@@ -22,8 +22,8 @@ import { readSourceTree } from './tidy/source-tree.ts';
 process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compile');
 // Reading the system's certificate authorities would slow down each start. Tests bring their own.
 process.env['NODE_USE_SYSTEM_CA'] ??= '0';
-// Tests of load shedding set their own limit, and benchmarks have the default.
-process.env[maxWaitVariable] = '60000';
+// Tests starve each other of CPU time, which must not make the processes that they start shed load.
+process.env[maxWaitVariable] = `${patientWaitMs}`;
 
 const flag = { type: 'boolean' } as const;
 const { values, positionals: filters } = parseArgs({

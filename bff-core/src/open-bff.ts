@@ -30,7 +30,7 @@ export interface OpenBff extends AsyncDisposable {
   readonly presence: Presence;
   readonly quotas: Quotas;
   readonly registry: Registry;
-  /** Longest wait of a request for CPU time, in milliseconds. */
+  /** Lets requests wait longer for CPU time; see `PacedRequests`. */
   readonly maxWaitMs: number;
   /** Certificates of the service, if gateways have to use TLS. */
   readonly tls: MutualTls | undefined;

@@ -5,6 +5,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { Code, createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
+import { defaultMaxWaitMs } from '@grapevine/shared/http/request-pacer.ts';
 import { Cluster } from './generated/grapevine/v1/cluster_pb.ts';
 import { ErrorDetailSchema } from './generated/grapevine/v1/error_pb.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
@@ -101,8 +102,10 @@ test('texts that would not fit into the URL of a request to a node are rejected'
 });
 
 test('calls for which it has no time get OVERLOADED as an error of gRPC, and health checks pass', async (t) => {
-  const messages = service.messages('gRPC');
-  const health = createClient(Health, createGrpcTransport({ baseUrl: service.url }));
+  const shedding = await startServiceUnderTest(1, {}, defaultMaxWaitMs);
+  t.after(() => shedding.stop());
+  const messages = shedding.messages('gRPC');
+  const health = createClient(Health, createGrpcTransport({ baseUrl: shedding.url }));
   // Everything seems to take so long that each turn of the event loop has time for one call.
   let nowMs = performance.now();
   t.mock.method(performance, 'now', () => (nowMs += 10));

@@ -56,7 +56,7 @@ export interface ServerPorts {
   readonly limits: ServerLimits;
   /** Aborted when the service stops, to end streams. */
   readonly closing: AbortSignal;
-  /** Longest wait of a request for CPU time, in milliseconds. */
+  /** Lets requests wait longer for CPU time; see `PacedRequests`. */
   readonly maxWaitMs?: number;
   /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;

@@ -1,4 +1,5 @@
 /** Starts the service for tests, with a cluster of real nodes in memory. */
+
 import { type Client, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
 import { Quotas } from '@grapevine/bff-core/quotas/quotas.ts';
@@ -8,6 +9,7 @@ import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type BffParts, startBffParts } from '@grapevine/test/fixtures/bff-parts.ts';
+import { patientWaitMs } from '@grapevine/test/fixtures/patient-wait.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
 import { createRpcServer, type ServerLimits } from './server.ts';
 
@@ -36,11 +38,16 @@ export interface ServiceUnderTest extends BffParts {
   messages(protocol?: Protocol, identity?: Partial<Identity>): Client<typeof Messages>;
 }
 
-export async function startServiceUnderTest(nodes = 3, limits: Partial<ServerLimits> = {}): Promise<ServiceUnderTest> {
+export async function startServiceUnderTest(
+  nodes = 3,
+  limits: Partial<ServerLimits> = {},
+  maxWaitMs = patientWaitMs,
+): Promise<ServiceUnderTest> {
   const parts = await startBffParts('bff-service', nodes);
   const closing = new AbortController();
   const { server, drain } = createRpcServer({
     ...parts,
+    maxWaitMs,
     logger: parts.log,
     cluster: parts.client,
     quotas: new Quotas(endUsersSchema.parse({}), new LimitedPrincipals(parts.registry, parts.clock), parts.clock),

@@ -17,6 +17,7 @@ import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import { presenceOf } from '@grapevine/test/fixtures/bff-parts.ts';
 import { type FrontedCluster, startFrontedCluster } from '@grapevine/test/fixtures/nodes/fronted-cluster.ts';
 import { patientClock } from '@grapevine/test/fixtures/patient-clock.ts';
+import { patientWaitMs } from '@grapevine/test/fixtures/patient-wait.ts';
 import { graphqlPath } from './graphql/yoga.ts';
 import { FigureRing } from './metric-history/figures.ts';
 import { GatewayMetrics } from './metric-history/gateway-metrics.ts';
@@ -107,6 +108,7 @@ export async function startWeb(
       clock: systemClock,
       logger: createLogger({ name: 'bff-web', level: 'info', destination }),
       registry,
+      maxWaitMs: patientWaitMs,
       config: { ...configSchema.parse({}).bffWeb, port: 0, ...config },
     },
     'bff-web',

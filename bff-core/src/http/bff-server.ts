@@ -23,7 +23,7 @@ export type Middleware = (request: BffRequest, response: ServerResponse, next: (
 export interface BffServerPorts {
   readonly logger: Logger;
   readonly registry: Registry;
-  /** Longest wait of a request for CPU time, in milliseconds. */
+  /** Lets requests wait longer for CPU time; see `PacedRequests`. */
   readonly maxWaitMs?: number;
   /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;

@@ -17,7 +17,7 @@ const requestTimeoutMs = 30_000;
 const maxHeaderBytes = 80 * 1024;
 
 interface ApiOptions extends ListenOptions {
-  /** Longest wait of a request for CPU time, in milliseconds. */
+  /** Lets requests wait longer for CPU time; see `PacedRequests`. */
   readonly maxWaitMs?: number;
 }
 

@@ -1,4 +1,5 @@
 /** Three nodes, two bff-web and two bff-mobile. The second of each goes bad while its health check passes. */
+
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer, request as send } from 'node:http';
@@ -7,6 +8,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
+import { maxWaitVariable, patientWaitMs } from '../../fixtures/patient-wait.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { request } from '../clients.ts';
@@ -68,7 +70,7 @@ before(async () => {
     GRAPEVINE_GATEWAY__PORT: String(port),
     GRAPEVINE_GATEWAY__ADMIN_PORT: String(adminPort),
     GRAPEVINE_GATEWAY__WORKERS: '1',
-    GRAPEVINE_GATEWAY__LOAD__MAX_LOOP_DELAY_MS: '60000',
+    [maxWaitVariable]: `${patientWaitMs}`,
     GRAPEVINE_GATEWAY__EJECTION__BASE_MS: '500',
     GRAPEVINE_GATEWAY__EJECTION__FAILURES: '2',
     GRAPEVINE_GATEWAY__UPSTREAMS: JSON.stringify({

@@ -8,6 +8,7 @@ import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { z } from 'zod';
 import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
+import { maxWaitVariable, patientWaitMs } from '../../fixtures/patient-wait.ts';
 import { hmacKey } from './running-gateway.ts';
 
 const main = checkoutProgram('gateway/src/main');
@@ -49,8 +50,7 @@ export function startProcess(environment: Record<string, string>, args: readonly
       GRAPEVINE_GATEWAY__PORT: '0',
       GRAPEVINE_GATEWAY__ADMIN_PORT: '0',
       GRAPEVINE_GATEWAY__WORKERS: '1',
-      // Tests share the machine with other programs.
-      GRAPEVINE_GATEWAY__LOAD__MAX_LOOP_DELAY_MS: '60000',
+      [maxWaitVariable]: `${patientWaitMs}`,
       // Keeps health checks and the poll for revocations away from tests that count an upstream's requests.
       GRAPEVINE_GATEWAY__HEALTH_CHECK__INTERVAL_MS: '3600000',
       GRAPEVINE_GATEWAY__REVOCATIONS__UPSTREAMS: '[]',

@@ -196,7 +196,7 @@ const options = z
         maxLoopDelayMs: intBetween(10, 60_000)
           .default(defaultMaxWaitMs)
           .describe(
-            'Longest time that a request waits for a busy event loop; then it gets 503. Routes and callers take turns, so the busiest are rejected. Higher: responses become slower before load shedding begins. BFFs and nodes take a value above the default too, when they start.',
+            'Longest time that a request waits for a busy event loop; then it gets 503. Routes and callers take turns, so the busiest are rejected. Higher: responses become slower before load shedding begins. A value above the default also applies to BFFs and nodes, after their restart.',
           ),
       })
       .prefault({})

@@ -1,9 +1,11 @@
 /** A ban at a cluster of three nodes with a second gateway that has two workers, across outages and restarts. */
+
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
+import { maxWaitVariable, patientWaitMs } from '../../../fixtures/patient-wait.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
 import { request } from '../../clients.ts';
@@ -48,7 +50,7 @@ async function startSecondGateway() {
     GRAPEVINE_GATEWAY__PORT: String(port),
     GRAPEVINE_GATEWAY__ADMIN_PORT: String(adminPort),
     GRAPEVINE_GATEWAY__WORKERS: '2',
-    GRAPEVINE_GATEWAY__LOAD__MAX_LOOP_DELAY_MS: '60000',
+    [maxWaitVariable]: `${patientWaitMs}`,
     GRAPEVINE_GATEWAY__UPSTREAMS: JSON.stringify({ web: bff(1), mobile: bff(2), service: bff(3), own: [admin] }),
     GRAPEVINE_GATEWAY__EXTRA_ROUTES: JSON.stringify([
       { name: 'own', path: '/healthz', upstream: 'own', scopes: 'messages:read' },

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { defaultMaxWaitMs } from '@grapevine/shared/http/request-pacer.ts';
-import { maxWaitVariable } from '../../../fixtures/inherited-environment.ts';
+import { maxWaitVariable } from '../../../fixtures/patient-wait.ts';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.ts';
 import { until } from '../../../fixtures/until.ts';
 import { tokenOf } from '../../auth/revocation/credentials.ts';

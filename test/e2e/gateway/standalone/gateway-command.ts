@@ -6,6 +6,7 @@ import process from 'node:process';
 import type { TestContext } from 'node:test';
 import { root } from '../../../../tools/runner/test-files.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
+import { maxWaitVariable, patientWaitMs } from '../../../fixtures/patient-wait.ts';
 import { endWithThisProcess } from '../../../fixtures/started-processes.ts';
 import { until } from '../../../fixtures/until.ts';
 
@@ -21,7 +22,7 @@ export async function startGateway(t: TestContext, cwd: string, args: string[], 
   };
   const child = spawn(process.execPath, [program, 'gateway', ...args, '--host', '127.0.0.1', '--port', `${port}`], {
     cwd,
-    env: { ...env, GRAPEVINE_GATEWAY__LOAD__MAX_LOOP_DELAY_MS: '60000', ...variables },
+    env: { ...env, [maxWaitVariable]: `${patientWaitMs}`, ...variables },
   });
   endWithThisProcess(child, 'SIGTERM');
   t.after(() => child.kill() && once(child, 'exit'));

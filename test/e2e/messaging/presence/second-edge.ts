@@ -5,6 +5,7 @@ import process from 'node:process';
 import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { checkoutProgram } from '../../../../bin/package/checkout-programs.ts';
 import { lastingPort } from '../../../fixtures/lasting-port.ts';
+import { maxWaitVariable, patientWaitMs } from '../../../fixtures/patient-wait.ts';
 import { until } from '../../../fixtures/until.ts';
 import { request } from '../../clients.ts';
 import type { Cluster } from '../../cluster.ts';
@@ -18,6 +19,7 @@ export async function startSecondEdge(resources: AsyncDisposableStack, { dataDir
   const port = await lastingPort();
   const env = {
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+    [maxWaitVariable]: `${patientWaitMs}`,
     GRAPEVINE_SECRETS__EDGE_KEY_FILE: keys.edgeKeyFile,
     GRAPEVINE_GATEWAY__AUTH__JWKS_FILE: secret('jwks.json'),
     GRAPEVINE_GATEWAY__PORT: String(port),

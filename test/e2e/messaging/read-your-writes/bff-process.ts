@@ -4,6 +4,7 @@ import process from 'node:process';
 import { noGeneratedCode } from '@grapevine/shared/process/generated-code.js';
 import { z } from 'zod';
 import { checkoutProgram } from '../../../../bin/package/checkout-programs.ts';
+import { maxWaitVariable, patientWaitMs } from '../../../fixtures/patient-wait.ts';
 
 export interface BffOptions {
   readonly edgeKeyFile: string;
@@ -30,6 +31,7 @@ export class BffProcess implements AsyncDisposable {
         PATH: process.env['PATH'],
         // Halves the CPU time of a start.
         NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+        [maxWaitVariable]: `${patientWaitMs}`,
         GRAPEVINE_SECRETS__EDGE_KEY_FILE: options.edgeKeyFile,
         GRAPEVINE_SECRETS__CLUSTER_KEY_FILE: options.clusterKeyFile,
         [`GRAPEVINE_${section}__PORT`]: '0',

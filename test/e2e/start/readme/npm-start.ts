@@ -3,14 +3,16 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { root } from '../../../../tools/runner/test-files.ts';
+import { maxWaitVariable, patientWaitMs } from '../../../fixtures/patient-wait.ts';
 
 /**
  * The environment of a new terminal, without the variables of the npm that runs the tests and without its Node on PATH.
+ * Its only setting is the wait that all servers under test have.
  */
 export function freshEnvironment(): Record<string, string | undefined> {
   const entries = Object.entries(process.env).filter(([name]) => !/^(npm_|NODE_|GRAPEVINE_|INIT_CWD$)/.test(name));
   const path = (process.env['PATH'] ?? '').split(':').filter((directory) => !directory.includes('node_modules'));
-  return { ...Object.fromEntries(entries), PATH: path.join(':') };
+  return { ...Object.fromEntries(entries), PATH: path.join(':'), [maxWaitVariable]: `${patientWaitMs}` };
 }
 
 export interface NpmStart {
