@@ -16,6 +16,7 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { Registry } from '@prometheus-io/client';
 import { SignJWT } from 'jose';
+import { patientWaitMs } from '../../fixtures/patient-wait.ts';
 import { type RecordingUpstream, startRecordingUpstream } from './recording-upstream.ts';
 
 type GatewayInput = NonNullable<Parameters<typeof configSchema.parse>[0]>;
@@ -84,7 +85,7 @@ export async function startRunningGateway(
       adminPort: 0,
       drainMs: 200,
       // Tests share the machine with other programs.
-      load: { maxLoopDelayMs: 60_000 },
+      load: { maxLoopDelayMs: patientWaitMs },
       // Keeps health checks and the poll for revocations away from tests that count an upstream's requests.
       healthCheck: { intervalMs: 3_600_000 },
       revocations: { upstreams: [] },
