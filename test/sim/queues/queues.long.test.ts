@@ -17,6 +17,10 @@ describe('work queues under faults', () => {
   it('may return from an unconfirmed change to a definition by which no worker was served', () => {
     assert.equal(runQueues(36).error, undefined);
   });
+
+  it('keep the leases of an earlier owner through a replay', () => {
+    assert.equal(runQueues(804).error, undefined);
+  });
 });
 
 /** Restarts one node after another with another list of voters, and then calls back. */

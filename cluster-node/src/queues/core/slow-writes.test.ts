@@ -29,6 +29,21 @@ describe('while records are being written', () => {
     });
   }
 
+  it('a replay does not revive the lease of a job that is being settled', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true, maxAttempts: 1 });
+    node.publish({ key: 'ada' });
+    const [receipt] = node.lease();
+    const { carryOut } = node;
+    const replay = send(node, { type: 'replay', fromMs: 0 });
+    const effects = [...replay, ...send(node, { type: 'settle', settlements: [{ receipt, outcome: done }] })];
+    // The records reach the disk in the order in which they were requested.
+    node.carryOut = (later) => effects.push(...later);
+    for (const effect of effects) carryOut.call(node, [effect]);
+    node.carryOut = carryOut;
+    assert.partialDeepStrictEqual(node.lease(), [{ seq: receipt.seq, attempt: 1 }]);
+  });
+
   it('an erasure does not settle messages of the topics that the group is about to read', () => {
     const node = new SingleNode();
     node.define({ isPaused: true });

@@ -63,16 +63,46 @@ describe('a change that the next owner did not know', () => {
   });
 });
 
-it('the next owner respects a lease that was extended between two replays', () => {
+describe('the next owner respects a lease that was extended between two replays', () => {
+  function nodeWithReplayedJob() {
+    const node = new SingleNode();
+    node.publish({});
+    node.settle(node.lease()[0]);
+    node.replay(0);
+    const [running] = node.lease();
+    node.request({ type: 'extend', ticket: node.nextTicket(), group: 'jobs', receipts: [running] });
+    return { node, running };
+  }
+
+  it('if the earlier owner wrote the second replay', () => {
+    const { node, running } = nodeWithReplayedJob();
+    node.replay(0);
+    node.restart();
+    assert.deepEqual([node.lease(), node.settle(running)], [[], 'settled']);
+  });
+
+  it('if it writes the second replay before it has loaded the job', () => {
+    const { node, running } = nodeWithReplayedJob();
+    node.restart();
+    node.replay(0);
+    assert.deepEqual([node.lease(), node.settle(running)], [[], 'settled']);
+  });
+});
+
+it('an inherited lease that has expired before a replay does not outrank the attempts after the replay', () => {
   const node = new SingleNode();
+  const extend = (receipt) =>
+    node.request({ type: 'extend', ticket: node.nextTicket(), group: 'jobs', receipts: [receipt] });
   node.publish({});
-  node.settle(node.lease()[0]);
+  node.settle(node.lease()[0], { kind: 'retry', reason: 'busy', delayMs: 0 });
+  extend(node.lease()[0]);
+  node.restart();
+  node.wait(60_000);
   node.replay(0);
   const [running] = node.lease();
-  node.request({ type: 'extend', ticket: node.nextTicket(), group: 'jobs', receipts: [running] });
-  node.replay(0);
+  extend(running);
   node.restart();
-  assert.deepEqual([node.lease(), node.settle(running)], [[], 'settled']);
+  assert.deepEqual([running.attempt, node.lease(), node.settle(running)], [1, [], 'settled']);
 });
 
 it('a removal ends no workers before it is confirmed', () => {

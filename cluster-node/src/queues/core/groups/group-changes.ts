@@ -25,7 +25,7 @@ export interface ChangePlan {
 }
 
 export interface ChangePorts {
-  readonly queue: Pick<GroupQueue, 'state' | 'isIdle' | 'exists' | 'leaseRecords'>;
+  readonly queue: Pick<GroupQueue, 'state' | 'isIdle' | 'exists' | 'waiting' | 'leaseRecords'>;
   readonly reader: Pick<MessageReader, 'before'>;
   /** The sizes of the logs. */
   readonly applied: Vector;
@@ -106,7 +106,8 @@ function planReplay(fromMs: number, ports: ChangePorts, now: Now): ChangePlan | 
   if (state.isRemoved || !exists) return 'no-group';
   const token = ports.nextToken();
   // The current leases are written again with the replay's token. A lease from before the replay would be treated as
-  // ended if its message has ever been settled.
+  // ended if its message has ever been settled. An earlier owner's lease is in the queue once its message is loaded.
+  ports.queue.waiting.loadHeld(now);
   const leases = ports.queue.leaseRecords(token, now);
   return { records: [...leases, ...state.replayRecords(token, publishedSince(fromMs, ports))], changes: 'progress' };
 }

@@ -43,11 +43,23 @@ export class WaitingMessages {
 
   /** Reads messages if more fit into memory. */
   load(now: Now): void {
-    if (!this.#hasLoaded && this.#ports.state.rules.isOrdered) this.#loadHeld(now);
+    // A message that a worker still has must block its key.
+    if (!this.#hasLoaded && this.#ports.state.rules.isOrdered) this.loadHeld(now);
     this.#hasLoaded = true;
     const loaded = this.#backlog.load(now.wallMs);
     for (const message of loaded) if (this.#mayMissPredecessors(message)) this.#readEarly.add(message);
     if (loaded.length > 0) this.#admit(loaded, now);
+  }
+
+  /** Loads the messages that workers still have from an earlier owner, however far back in the backlog they are. */
+  loadHeld(now: Now): void {
+    const { state, inherited } = this.#ports;
+    for (const hold of state.holds()) {
+      const message = inherited.leaseOf(hold, now.monotonicMs) && this.#backlog.find(hold);
+      if (message === undefined || !isAt(message.position, hold) || this.#backlog.get(hold) !== undefined) continue;
+      this.#backlog.adopt(message);
+      this.#schedule(message, now);
+    }
   }
 
   /** Like `load`, and reads the messages again that could not be settled. */
@@ -186,20 +198,6 @@ export class WaitingMessages {
     this.#backlog.schedule.occupy(message);
     this.#inFlight.withhold(message);
     return true;
-  }
-
-  /**
-   * Loads the messages that workers still have from an earlier owner. Each such message must block its key, however far
-   * back in the backlog it is.
-   */
-  #loadHeld(now: Now): void {
-    const { state, inherited } = this.#ports;
-    for (const hold of state.holds()) {
-      const message = inherited.leaseOf(hold, now.monotonicMs) && this.#backlog.find(hold);
-      if (message === undefined || !isAt(message.position, hold) || this.#backlog.get(hold) !== undefined) continue;
-      this.#backlog.adopt(message);
-      this.#schedule(message, now);
-    }
   }
 
   /** Schedules messages that were just read, and settles the messages that no worker will get. */
