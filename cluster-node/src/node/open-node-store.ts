@@ -40,17 +40,25 @@ export async function openNodeStore(
   orUnusable(`write to the data directory ${dataDir}`, () => accessSync(dataDir, constants.W_OK));
   const held = new DisposableStack();
   held.adopt(lockDirectory(dataDir), (lock) => lock.release());
+  /** The outermost open layer of the store, which closes the layers below it. */
+  let opened: LmdbKeyValue | JournaledKeyValue | undefined;
   try {
     const { wasLeft } = held.adopt(markInUse(dataDir), (mark) => mark.remove());
     if (wasLeft && logger !== undefined) await warnOfCrash(dataDir, logger);
     const database = LmdbKeyValue.open(databaseDirectory(dataDir), { readOnly: false });
+    opened = database;
     const parity = new ParityDatabase(database, onProgress);
     // Check this first: nothing may be written to data with another layout.
     checkSchema(parity);
     const data = await JournaledKeyValue.open(parity, dataDir, observer);
+    opened = data;
     held.use(setInterval(() => data.checkFiles(), checkFilesMs).unref());
     return await nodeStoreOn({ data, database, parity, release: () => held.dispose() }, systemClock, onProgress);
   } catch (error) {
+    // An open store would keep trying to recover, and then replace the journal of the next start.
+    await opened?.close().catch(() => {
+      // The error of the start is the one to report.
+    });
     held.dispose();
     throw isSystemError(error)
       ? unusable(`use the data directory ${dataDir}`, error)
