@@ -20,6 +20,7 @@ test('forks lose nothing else where retention replaces messages', async () => {
 for (const [name, seed] of [
   ['a slow voter hands its slots over, although only one other voter gets its votes', 737],
   ['a node that has sent hash-only entries to all others, and then responds no more, pauses nothing', 765],
+  ['a phone may miss an erasure that a lone node has pruned by mistake', 333],
 ]) {
   test(name, async () => {
     const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });

@@ -53,11 +53,12 @@ class Follower implements Activity {
     const { excuses, setting } = this.#world;
     while (await this.#poll());
     if (excuses.readsMayLack) return undefined;
+    // Pruning removes the records of erasures, also on a lone node that prunes by mistake.
+    const mayPrune = setting.prunes || (setting.nodes === 1 && excuses.had('wrong option node.pruneAfterSeconds'));
     for (const sent of this.#ledger.in(topic)) {
       const { body, ids, erased } = sent;
       if (this.#ledger.isKept(sent) && !this.#bodies.has(body)) return `the ${this.#name} has not got ${body}`;
-      // Pruning removes the records of erasures.
-      const isTold = this.#name === 'syncing phone' && erased && !excuses.mayBeLost(erased) && !setting.prunes;
+      const isTold = this.#name === 'syncing phone' && erased && !excuses.mayBeLost(erased) && !mayPrune;
       const isShown = ids.values().some((id) => this.#ids.has(id) && !this.#erased.has(id));
       if (isTold && isShown) return `the phone still shows ${body}`;
     }
