@@ -87,6 +87,23 @@ test('a node that claims a slot in vain does so ever more rarely, until it has o
   assert.deepEqual(intervals(2), [1, 2]);
 });
 
+test('earlier claims in vain delay no claim once the node has owned the slot, or another owner has dropped out', () => {
+  const changes = [({ win }) => win(), ({ ownership }) => ownership.useNodes(['node-1', 'node-2'])];
+  for (const change of changes) {
+    const node = openOwnership();
+    node.nextClaim();
+    for (let i = 0; i < 4; i++) {
+      node.takeOver();
+      node.nextClaim();
+    }
+    change(node);
+    node.takeOver();
+    const sinceMs = node.now();
+    const waitedMs = node.nextClaim() - sinceMs;
+    assert.ok(waitedMs < 2 * voteMs, `${waitedMs} ms`);
+  }
+});
+
 test('the first owner of a slot needs some milliseconds, even if its claim reaches the voters late', () => {
   const { ownership, win } = openOwnership(false);
   ownership.request(slot);

@@ -98,7 +98,8 @@ export class Ownership {
   readonly #options: OwnershipOptions;
   readonly #ports: OwnershipPorts;
   readonly #tenures = new Map<number, Tenure>();
-  readonly #nextClaimMs = new Map<number, number>();
+  /** For each slot, when this node last claimed it, and the pause after that claim before any doubling. */
+  readonly #lastClaims = new Map<number, { readonly atMs: number; readonly pauseMs: number }>();
   /**
    * Slots that this node has given up, with the time until which it does not claim them back. After a release, the
    * other node may just have started. A new claim would void the release, and the next owner would have to wait as
@@ -118,7 +119,7 @@ export class Ownership {
    * that is behind would stop the owner long before this node could start.
    */
   #behindSinceMs = Number.POSITIVE_INFINITY;
-  /** For each slot, the claims since this node last owned it. */
+  /** For each slot, the claims since this node last owned it, and since a node last dropped out of the owners. */
   readonly #vainClaims = new Map<number, number>();
   /** The requests of the last `voteMs`, by id. A response to an older request would give no right. */
   readonly #requests = new Map<number, SentRequest>();
@@ -146,7 +147,11 @@ export class Ownership {
   useNodes(available: readonly string[], owners = available): void {
     const { name, voters } = this.#options;
     const votes = voters.filter((voter) => available.includes(voter));
-    if (this.#owners.some((owner) => !owners.includes(owner))) this.#yieldedUntilMs.clear();
+    if (this.#owners.some((owner) => !owners.includes(owner))) {
+      // The takeover must not wait because of what happened while the other node was there.
+      this.#yieldedUntilMs.clear();
+      this.#vainClaims.clear();
+    }
     this.#owners = owners;
     this.#available = votes;
     this.#hasQuorum = votes.length >= majorityOf(voters.length) && available.includes(name);
@@ -256,7 +261,9 @@ export class Ownership {
 
   /** The earliest time of the next claim to a slot. */
   #claimableMs(slot: number): number {
-    return Math.max(this.#nextClaimMs.get(slot) ?? 0, this.#yieldedUntilMs.get(slot) ?? 0);
+    const { atMs = 0, pauseMs = 0 } = this.#lastClaims.get(slot) ?? {};
+    const doublings = Math.min((this.#vainClaims.get(slot) ?? 1) - 1, maxDoublings);
+    return Math.max(atMs + pauseMs * 2 ** doublings, this.#yieldedUntilMs.get(slot) ?? 0);
   }
 
   get #isBehind(): boolean {
@@ -295,7 +302,7 @@ export class Ownership {
       // Another node has claimed the slot with the same epoch, and may have delivered under it. Delivery tokens begin
       // with the epoch, which must differ between owners. So drop this claim, and claim again with a higher epoch.
       this.#tenures.delete(claim.slot);
-      this.#nextClaimMs.delete(claim.slot);
+      this.#lastClaims.delete(claim.slot);
     } else if (state === 'writing' && board.isHighest(claim)) {
       tenure.state = 'claiming';
       this.askNow(nowMs);
@@ -358,9 +365,8 @@ export class Ownership {
       const claim = { slot, epoch: (board.highest(slot)?.epoch ?? 0) + 1, origin, boot };
       // The next claim needs a pause, or nodes that disagree about who is available would take the slot from each other
       // continuously.
-      const vainClaims = this.#vainClaims.get(slot) ?? 0;
-      this.#nextClaimMs.set(slot, nowMs + voteMs * (0.5 + random.float()) * 2 ** Math.min(vainClaims, maxDoublings));
-      this.#vainClaims.set(slot, vainClaims + 1);
+      this.#lastClaims.set(slot, { atMs: nowMs, pauseMs: voteMs * (0.5 + random.float()) });
+      this.#vainClaims.set(slot, (this.#vainClaims.get(slot) ?? 0) + 1);
       this.#tenures.set(slot, {
         claim,
         waitingSinceMs: nowMs,
