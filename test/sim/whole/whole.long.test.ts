@@ -21,6 +21,8 @@ for (const [name, seed] of [
   ['a slow voter hands its slots over, although only one other voter gets its votes', 737],
   ['a node that has sent hash-only entries to all others, and then responds no more, pauses nothing', 765],
   ['a phone may miss an erasure that a lone node has pruned by mistake', 333],
+  ['a voter takes over at once from a node whose quick restarts have voided its earlier claims', 452],
+  ['a restored node may return an erased message that has expired, until retention reaches it', 502],
 ]) {
   test(name, async () => {
     const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });

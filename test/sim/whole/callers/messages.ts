@@ -1,7 +1,7 @@
 import type { ClusterClient } from '@grapevine/bff-core/cluster-client/cluster-client.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import type { Ledger, Sent } from '../model/ledger.ts';
-import { topics } from '../setting.ts';
+import { maxAgeMs, topics } from '../setting.ts';
 import { service, type World } from '../world.ts';
 import type { StartActivity } from './activity.ts';
 import { publish, publishAndRegret, recentIn } from './publish.ts';
@@ -68,10 +68,13 @@ async function listAfterErasure(world: World, ledger: Ledger, topic: string): Pr
 }
 
 /** A read with the token of its erasure has returned a copy of a message. */
-function expectExcuse(world: World, { body, erased }: Sent, copy: Message): void {
+function expectExcuse(world: World, { body, topic, startedMs, erased }: Sent, copy: Message): void {
   const stale = world.excuses.nodesThatMissed(copy, erased?.token ?? '');
   const isOverdue = stale.some(({ name }) => world.story.tell(true).includes(`${name}: serving all reads again`));
-  const mayReturn = world.excuses.had('fork') || isOverdue;
+  // The comparison leaves expired messages to retention.
+  const expires = world.setting.hasRetention && topics.expiring.some((name) => name === topic);
+  const awaitsRetention = stale.length > 0 && expires && world.time.nowMs - startedMs > maxAgeMs;
+  const mayReturn = world.excuses.had('fork') || isOverdue || awaitsRetention;
   world.story.expect(mayReturn, 'nothing erased returns', `a reader got ${body}`, body);
 }
 
