@@ -16,6 +16,7 @@ import type { Quotas } from '../quotas/quotas.ts';
 import { countComparedPairs } from './compared-pairs.ts';
 import { type DocumentLimits, introspectionFieldsOf, limitRules, tooComplex } from './document-limits.ts';
 import { maxRequestErrors } from './graphql-errors.ts';
+import { nestedReadsOf } from './operation-cost.ts';
 import { parseDocument } from './parse-document.ts';
 import type { HttpContext, Transport } from './transport.ts';
 
@@ -32,8 +33,8 @@ const pairsPerToken = 5;
 interface ValidDocument {
   readonly document: DocumentNode;
   /**
-   * The parsing points for each use of the cached document. Only introspection has such points, because its fields are
-   * not included in the cost of an operation.
+   * The parsing points for each use of the cached document. Only introspection and reads below the root have such
+   * points, because the cost of an operation does not reflect their CPU time.
    */
   readonly pointsPerUse: number;
 }
@@ -86,7 +87,9 @@ export class Documents {
       const errors = this.#validate(document, spend);
       spend?.(points.validation + errors.length * points.validationError);
       if (errors.length > 0) return { errors };
-      const valid = { document, pointsPerUse: introspectionFieldsOf(document) * points.introspectionField };
+      const introspection = introspectionFieldsOf(document) * points.introspectionField;
+      const nestedReads = nestedReadsOf(this.#schema, document) * points.nestedRead;
+      const valid = { document, pointsPerUse: introspection + nestedReads };
       this.#valid.set(text, valid);
       return valid;
     } catch (error) {

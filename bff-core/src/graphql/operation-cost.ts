@@ -4,7 +4,6 @@ import {
   type FieldNode,
   type GraphQLCompositeType,
   type GraphQLField,
-  type GraphQLObjectType,
   type GraphQLSchema,
   getNamedType,
   isCompositeType,
@@ -30,7 +29,7 @@ export interface PlannedOperation {
 /** The cost of an operation, with the values of the variables on which it depends. */
 interface KnownCost {
   readonly cost: number;
-  readonly sizes: ReadonlyMap<string, unknown>;
+  readonly sizes: ReadonlyMap<string, number | null | undefined>;
 }
 
 /** The last computed cost of each operation, because clients mostly request pages of the same size again. */
@@ -45,7 +44,7 @@ export function costOf(planned: PlannedOperation): number {
   const { operation, variables } = planned;
   const before = knownCosts.get(operation);
   if (before?.sizes.entries().every(([name, value]) => sizeIn(variables[name]) === value)) return before.cost;
-  const sizes = new Map<string, unknown>();
+  const sizes = new Map<string, number | null | undefined>();
   const cost = countCost(planned, (name) => {
     sizes.set(name, sizeIn(variables[name]));
     return sizes.get(name);
@@ -70,37 +69,79 @@ function sizeOfLiteral(value: ValueNode | undefined): number | undefined {
 }
 
 /** `variable` returns the size in a variable, and records that the cost depends on it. */
-function countCost(planned: PlannedOperation, variable: (name: string) => unknown): number {
-  const fragments = fragmentsOf(planned.document);
-  const known = new Map<string, number>();
-  const costOfSet = (set: SelectionSetNode, type: GraphQLCompositeType): number =>
-    set.selections.reduce((sum, selection) => {
-      if (selection.kind === Kind.FRAGMENT_SPREAD) return sum + costOfFragment(selection.name.value);
-      if (selection.kind === Kind.FIELD) return sum + costOfField(selection, type);
-      const inner = selection.typeCondition && planned.schema.getType(selection.typeCondition.name.value);
-      return sum + costOfSet(selection.selectionSet, isCompositeType(inner) ? inner : type);
-    }, 0);
-  const costOfFragment = (name: string): number => {
-    const fragment = fragments.get(name);
-    if (fragment === undefined) return 0;
-    const type = planned.schema.getType(fragment.typeCondition.name.value);
-    const cost = known.get(name) ?? (isCompositeType(type) ? costOfSet(fragment.selectionSet, type) : 0);
-    known.set(name, cost);
-    return cost;
+function countCost(planned: PlannedOperation, variable: (name: string) => number | null | undefined): number {
+  const sizeOfVariable = (name: string): number | undefined => {
+    const given = variable(name);
+    // The default of a variable does not replace null.
+    return given === null ? undefined : (given ?? defaultOf(name, planned.operation));
   };
-  const costOfField = (node: FieldNode, type: GraphQLCompositeType): number => {
-    const field = planned.schema.getField(type, node.name.value);
-    // Fields of introspection; `limitRules` limits their number.
-    if (field === undefined || node.name.value.startsWith('__')) return 0;
+  const costOfOperation = summed(planned.schema, planned.document, ({ node, field }, below) => {
     const { cost = 1, itemCost = 0, argumentCosts = {} } = rulesOf(field);
     const given = node.arguments?.map(({ name }) => argumentCosts[name.value] ?? 0) ?? [];
     const own = given.reduce((sum, more) => sum + more, cost);
-    const below = getNamedType(field.type);
-    if (node.selectionSet === undefined || !isCompositeType(below)) return own;
-    return own + itemsOf(node, field, planned.operation, variable) * (itemCost + costOfSet(node.selectionSet, below));
+    return below === undefined ? own : own + itemsOf(node, field, sizeOfVariable) * (itemCost + below);
+  });
+  return costOfOperation(planned.operation);
+}
+
+/**
+ * Returns how often any operation of a document can resolve fields with arguments below its root, whatever its
+ * variables. Each of these fields reads from the cluster, like the page of messages of each topic in a list.
+ */
+export function nestedReadsOf(schema: GraphQLSchema, document: DocumentNode): number {
+  const roots = new Set<unknown>([schema.getQueryType(), schema.getMutationType(), schema.getSubscriptionType()]);
+  const readsOfOperation = summed(schema, document, ({ node, field, parent }, below = 0) => {
+    const own = field.args.length > 0 && !roots.has(parent) ? 1 : 0;
+    return own + itemsOf(node, field, () => limits.pageSize) * below;
+  });
+  const operations = document.definitions.filter((node) => node.kind === Kind.OPERATION_DEFINITION);
+  return operations.reduce((most, operation) => Math.max(most, readsOfOperation(operation)), 0);
+}
+
+interface SelectedField {
+  readonly node: FieldNode;
+  readonly field: GraphQLField<unknown, unknown>;
+  readonly parent: GraphQLCompositeType;
+}
+
+/**
+ * Returns a function that adds up a measure of the fields of an operation. `below` is the sum for the children of a
+ * field, and undefined for a leaf. Each fragment is measured once.
+ */
+function summed(
+  schema: GraphQLSchema,
+  document: DocumentNode,
+  measure: (selected: SelectedField, below: number | undefined) => number,
+): (operation: OperationDefinitionNode) => number {
+  const fragments = fragmentsOf(document);
+  const known = new Map<string, number>();
+  const sumOfSet = (set: SelectionSetNode, type: GraphQLCompositeType): number =>
+    set.selections.reduce((sum, selection) => {
+      if (selection.kind === Kind.FRAGMENT_SPREAD) return sum + sumOfFragment(selection.name.value);
+      if (selection.kind === Kind.FIELD) return sum + sumOfField(selection, type);
+      const inner = selection.typeCondition && schema.getType(selection.typeCondition.name.value);
+      return sum + sumOfSet(selection.selectionSet, isCompositeType(inner) ? inner : type);
+    }, 0);
+  const sumOfFragment = (name: string): number => {
+    const fragment = fragments.get(name);
+    if (fragment === undefined) return 0;
+    const type = schema.getType(fragment.typeCondition.name.value);
+    const sum = known.get(name) ?? (isCompositeType(type) ? sumOfSet(fragment.selectionSet, type) : 0);
+    known.set(name, sum);
+    return sum;
   };
-  const root = rootTypeOf(planned);
-  return root === undefined ? 0 : costOfSet(planned.operation.selectionSet, root);
+  const sumOfField = (node: FieldNode, parent: GraphQLCompositeType): number => {
+    const field = schema.getField(parent, node.name.value);
+    // Fields of introspection; `limitRules` limits their number.
+    if (field === undefined || node.name.value.startsWith('__')) return 0;
+    const type = getNamedType(field.type);
+    const hasChildren = node.selectionSet !== undefined && isCompositeType(type);
+    return measure({ node, field, parent }, hasChildren ? sumOfSet(node.selectionSet, type) : undefined);
+  };
+  return ({ operation, selectionSet }) => {
+    const root = schema.getRootType(operation);
+    return root == null ? 0 : sumOfSet(selectionSet, root);
+  };
 }
 
 /** Returns the root fields of an operation, including the root fields in fragments. */
@@ -109,7 +150,7 @@ export function rootFieldsOf(planned: PlannedOperation): readonly GraphQLField<u
 }
 
 function collectRootFields(planned: PlannedOperation): readonly GraphQLField<unknown, unknown>[] {
-  const type = rootTypeOf(planned);
+  const type = planned.schema.getRootType(planned.operation.operation);
   const fragments = fragmentsOf(planned.document);
   const names = new Set<string>();
   const seen = new Set<string>();
@@ -151,26 +192,17 @@ export function rulesOf(field: GraphQLField<unknown, unknown>): FieldRules {
   return field.extensions as FieldRules;
 }
 
-function rootTypeOf({ schema, operation }: PlannedOperation): GraphQLObjectType | undefined {
-  return schema.getRootType(operation.operation) ?? undefined;
-}
-
 /** Returns the multiplier for the children of a field: the requested page size, or the value in the field's rules. */
 function itemsOf(
   node: FieldNode,
   field: GraphQLField<unknown, unknown>,
-  operation: OperationDefinitionNode,
-  variable: (name: string) => unknown,
+  sizeOfVariable: (name: string) => number | undefined,
 ): number {
   const { items = 1, sizeArgument = 'first' } = rulesOf(field);
   if (!field.args.some(({ name }) => name === sizeArgument)) return items;
   const sizeOf = (argument: string): number | undefined => {
     const value = node.arguments?.find(({ name }) => name.value === argument)?.value;
-    if (value?.kind !== Kind.VARIABLE) return sizeOfLiteral(value);
-    const given = variable(value.name.value);
-    // The default of a variable does not replace null.
-    if (given === null) return undefined;
-    return typeof given === 'number' ? given : defaultOf(value.name.value, operation);
+    return value?.kind === Kind.VARIABLE ? sizeOfVariable(value.name.value) : sizeOfLiteral(value);
   };
   // The field itself rejects sizes out of range, with a better message.
   return Math.min(Math.max(sizeOf(sizeArgument) ?? sizeOf('last') ?? limits.defaultPageSize, 1), limits.pageSize);

@@ -19,6 +19,8 @@ export const points = {
   comparedPair: 1 / 2,
   /** Each field of introspection is resolved for many types or fields of the schema. */
   introspectionField: 50,
+  /** One request can start a read for each item of a list, and each read that a quota refuses gets its own error. */
+  nestedRead: 15,
   /** Each message of a stream gets its own response or error, but the gateway's rate does not count it as a request. */
   streamedMessage: 8,
   /** An item of an outbox gets a separate error, which takes long to build even for `{}`. */

@@ -57,6 +57,10 @@ const inputs = {
   'documents with a mistake at their end': () => ({ query: `${refusedDocument()} "` }),
   'new valid documents': () => ({ query: `{ messages(topic: "${serial++}") { ${'totalCount '.repeat(70)} } }` }),
   'many values': () => ({ query: known, variables: manyValues }),
+  'a page for each topic of a list': () => ({
+    query: 'query ($count: Int) { topics(first: $count) { edges { node { messages(last: 1) { totalCount } } } } }',
+    variables: { count: 100 },
+  }),
   introspection: () => ({ query: getIntrospectionQuery() }),
 };
 

@@ -26,8 +26,15 @@ export interface MessagePageRequest extends ReturnType<typeof readFilter> {
   readonly newestPerKey: boolean;
 }
 
+/** All topics of a list get the same arguments, which can be long. */
+const decodedPages = new WeakMap<PageArguments, MessagePageRequest>();
+
 /** Decodes the arguments of a message connection. Throws `INVALID_ARGUMENT` or `INVALID_CURSOR` for invalid values. */
 export function readMessagePage(args: PageArguments): MessagePageRequest {
+  return decodedPages.getOrInsertComputed(args, decodePage);
+}
+
+function decodePage(args: PageArguments): MessagePageRequest {
   if (args.first != null && args.last != null) {
     throw new GrapevineError('INVALID_ARGUMENT', 'Expected either first or last, found both.');
   }

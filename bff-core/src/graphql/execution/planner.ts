@@ -1,7 +1,9 @@
 import {
   defaultFieldResolver,
+  type FieldNode,
   type GraphQLAbstractType,
   GraphQLError,
+  type GraphQLField,
   type GraphQLLeafType,
   type GraphQLObjectType,
   type GraphQLOutputType,
@@ -35,6 +37,7 @@ const noArguments = Object.freeze({});
 export class Planner {
   readonly #args: ValidatedExecutionArgs;
   readonly #errors: FieldErrors;
+  readonly #arguments = new Map<GraphQLField, Map<FieldNode, object>>();
 
   constructor(args: ValidatedExecutionArgs, errors: FieldErrors) {
     this.#args = args;
@@ -56,7 +59,7 @@ export class Planner {
   }
 
   #field(parentType: GraphQLObjectType, nodes: FieldNodes): Plan {
-    const { schema, contextValue, variableValues } = this.#args;
+    const { schema, contextValue } = this.#args;
     const [node] = nodes;
     const fieldName = node.name.value;
     const field = schema.getField(parentType, fieldName);
@@ -70,13 +73,19 @@ export class Planner {
     return (source, path) => {
       let value: unknown;
       try {
-        const values = field.args.length === 0 ? noArguments : getArgumentValues(field, node, variableValues);
-        value = resolve(source, values, contextValue, info);
+        value = resolve(source, this.#argumentsOf(field, node), contextValue, info);
       } catch (error) {
         return this.#fail(error, field.type, info, path);
       }
       return complete(value, path);
     };
+  }
+
+  /** Lists and fragments can repeat a field thousands of times. Its resolver then gets the same object each time. */
+  #argumentsOf(field: GraphQLField, node: FieldNode): object {
+    if (field.args.length === 0) return noArguments;
+    const byNode = this.#arguments.getOrInsertComputed(field, () => new Map());
+    return byNode.getOrInsertComputed(node, () => getArgumentValues(field, node, this.#args.variableValues));
   }
 
   /** Plans a field or an item of a list, whose value can be a promise, an error or null. */

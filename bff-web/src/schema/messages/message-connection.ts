@@ -7,7 +7,7 @@ import { messageCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { pageCursors } from '@grapevine/shared/contracts/positions/page-cursors.ts';
 import type { GraphContext } from '../../context/graph-context.ts';
 import { builder } from '../builder.ts';
-import { type PageArguments, readMessagePage } from '../page-arguments.ts';
+import { type MessagePageRequest, readMessagePage } from '../page-arguments.ts';
 import { MessageType } from './message.ts';
 import { filterArguments, filterCosts } from './message-filter.ts';
 
@@ -56,8 +56,11 @@ export const MessageConnectionType = builder.objectRef<MessagePage>('MessageConn
 /**
  * Returns one page of `topic`. Throws `INVALID_TOPIC`, `INVALID_ARGUMENT`, `INVALID_CURSOR`, or the cluster's error.
  */
-export async function readMessages(topic: string, args: PageArguments, context: GraphContext): Promise<MessagePage> {
-  const asked = readMessagePage(args);
+export async function readMessages(
+  topic: string,
+  asked: MessagePageRequest,
+  context: GraphContext,
+): Promise<MessagePage> {
   const consistency = asked.consistency ?? context.consistency;
   const page = await context.cluster.messages(context.caller, requireTopicName(topic), { ...asked, consistency });
   context.reportPage(page);
@@ -80,7 +83,7 @@ builder.queryField('messages', (t) =>
       consistencyToken: t.arg.string({ description: 'The response includes everything that the token covers.' }),
     },
     extensions: { ...rules },
-    resolve: (_root, { topic, ...args }, context) => readMessages(topic, args, context),
+    resolve: (_root, { topic, ...args }, context) => readMessages(topic, readMessagePage(args), context),
   }),
 );
 

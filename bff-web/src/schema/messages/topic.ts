@@ -9,7 +9,7 @@ import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { builder } from '../builder.ts';
 import { NodeType, topicId } from '../node.ts';
-import { readSize, readTopicCursor, topicCursor } from '../page-arguments.ts';
+import { readMessagePage, readSize, readTopicCursor, topicCursor } from '../page-arguments.ts';
 import { MessageConnectionType, readMessages } from './message-connection.ts';
 import { filterArguments, filterCosts } from './message-filter.ts';
 
@@ -30,7 +30,8 @@ const TopicType = builder.objectRef<Topic>('Topic').implement({
       type: MessageConnectionType,
       args: { ...t.arg.connectionArgs(), ...filterArguments(), consistencyToken: t.arg.string() },
       extensions: { ...pageRules },
-      resolve: ({ name }, args, context) => readMessages(name, args, context),
+      // Invalid arguments throw at once, so that the executor does not try them for the other topics.
+      resolve: ({ name }, args, context) => readMessages(name, readMessagePage(args), context),
     }),
   }),
 });
