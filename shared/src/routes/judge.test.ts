@@ -646,3 +646,11 @@ test('MERGE needs what PUT and PATCH need', () => {
     ]);
   }
 });
+
+test('a path with too many readings is refused, because callers without credentials could cause that work', () => {
+  const table = tableOf(open('/users/{id}'), open('/**'));
+  const name = ['https:', '', 'example.org', 'a', '..', 'b?c#d '].join('/');
+  const tangle = 'a/b/c/d/e/f/g/h/i/j///.. //.. /a// . / //.. /../ //. ? \u2028.. #/../.. \u2028a/ /..\u2028?/. //.. #';
+  const outcomes = [name, tangle].map((id) => outcomeOf(table, `/users/${encodeURIComponent(id)}`));
+  assert.deepEqual(outcomes, ['open', 'BAD_REQUEST']);
+});

@@ -35,9 +35,11 @@ const textBeyondAscii = /(?!\p{ASCII})[\p{L}\p{M}\p{N}\p{P}\p{S}\p{Zs}\p{Cf}]/u;
 const pathEnds = [/\?/, /#/, new RegExp(`(?!${harmlessAscii.source}|${textBeyondAscii.source})[^?#]`, 'u')];
 
 /**
- * The most segments of a path that has several readings; a longer such path is refused. The limit is needed because
- * each of the `steps` can double the number of readings.
+ * A path with more readings is refused. Each of the `steps` can double the number of readings, and the work precedes
+ * authentication and all rate limits. An encoded URL with a query and a fragment has up to about 25 readings.
  */
+const maxReadings = 64;
+/** The most segments of a path that has several readings, which limits the work for each reading. */
 const maxSegments = 128;
 
 /** A dot segment with spaces at its end, which Windows ignores. */
@@ -159,9 +161,12 @@ function afterSteps(paths: readonly Segments[]): readonly Segments[] {
   return found;
 }
 
+/** Throws `BAD_REQUEST` above `maxReadings`. */
 function distinct(paths: readonly Segments[]): readonly Segments[] {
   // No segment has a line break, because `pathSegments` refuses control characters.
-  return [...new Map(paths.map((segments) => [segments.join('\n'), segments])).values()];
+  const found = new Map(paths.map((segments) => [segments.join('\n'), segments]));
+  if (found.size > maxReadings) throw ambiguousPath(`encoded delimiters, and more than ${maxReadings} readings`);
+  return [...found.values()];
 }
 
 /** Returns what precedes the first `end`, such as `/a/b` for `/a/b?c/d`; undefined if the path has no such end. */
