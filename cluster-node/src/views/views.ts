@@ -241,8 +241,7 @@ export class Views {
   earlierPublish(author: string, key: string, agreedClock: Clock): StoredEntry | SpentKey | undefined {
     const keyHash = hashOfKey(author, key);
     const positions = this.#indexes.keys.find(this.#reader, keyHash);
-    const erased = this.#erasures.keys.find(this.#reader, keyHash);
-    if (positions.length + erased.length === 0) return undefined;
+    if (positions.length === 0 && !this.#erasures.keys.has(keyHash)) return undefined;
     const nowMs = agreedClock.wallMs();
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     const stored = owner && this.#entries.stored(owner.entry.origin, owner.entry.seq);
@@ -250,8 +249,10 @@ export class Views {
       return this.entry(stored.entry.origin, stored.entry.seq);
     // A message that waits for its erasure has no note yet.
     const spent = (stored && spentKeyOf(stored, nowMs)) ?? firstSpentKey(this.#reader, positions, keyHash, nowMs);
-    // A node that has never had the message knows its key from the erasure.
-    return spent ?? erased.map((one) => one.key).find(({ hlc }) => isStillSpent(hlc, nowMs));
+    if (spent !== undefined) return spent;
+    // A node that has never had the message knows its key from the erasure, whose record takes longer to read.
+    const erased = this.#erasures.keys.find(this.#reader, keyHash);
+    return erased.map((one) => one.key).find(({ hlc }) => isStillSpent(hlc, nowMs));
   }
 
   /** The entries that a vector does not cover: see `LogSync.entriesSince`. */

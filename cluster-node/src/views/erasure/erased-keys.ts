@@ -62,6 +62,11 @@ export class ErasedKeys {
     }
   }
 
+  /** Whether `find` may find anything for this `hashOfKey`. Reads no record. */
+  has(keyHash: Uint8Array): boolean {
+    return this.#positions.size > 0 && this.#positions.has(nameOf(keyHash));
+  }
+
   /** Returns the erasures of messages with this `hashOfKey`. A corrupted record is skipped until it is repaired. */
   find(reader: KeyValueReader, keyHash: Uint8Array): ErasedKey[] {
     if (this.#positions.size === 0) return [];
