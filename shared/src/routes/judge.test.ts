@@ -654,3 +654,24 @@ test('a path with too many readings is refused, because callers without credenti
   const outcomes = [name, tangle].map((id) => outcomeOf(table, `/users/${encodeURIComponent(id)}`));
   assert.deepEqual(outcomes, ['open', 'BAD_REQUEST']);
 });
+
+test('a route for one host that drops Host opens nothing on the sites that an upstream can tell apart', () => {
+  const www = { hosts: ['www.test'], transparent: true };
+  const routes = [needs('admin', '/admin/**', www), open('/shop/**', { ...www, rewrite: '/' })];
+  expectOutcomes(
+    [open('/admin/reports/**', { hosts: ['demo.test'] }), ...routes],
+    [
+      ['/admin/reports/1', 'open', { host: 'demo.test' }],
+      ['/admin/reports/1', 'admin'],
+      ['/shop/admin/reports/1', 'admin'],
+    ],
+  );
+});
+
+test('PROPFIND is judged by the Depth that the upstream gets', () => {
+  const outcomes = [{}, { remove: ['Depth'] }, { set: { Depth: 'infinity' } }].map((requestHeaders) => {
+    const table = tableOf(needs('admin', '/docs/private/**'), open('/**', { methods: dav, requestHeaders }));
+    return outcomeOf(table, 'PROPFIND /docs/', { depth: '1' });
+  });
+  assert.deepEqual(outcomes, ['open', 'admin', 'admin']);
+});

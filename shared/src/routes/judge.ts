@@ -110,7 +110,8 @@ export class Judge {
    * and a `GuardRefusal` if a guard cannot admit the request at its host.
    */
   verdictOn({ method, headers }: RequestHead, readings: readonly CoveredReading[]): Verdict {
-    const isDeep = reachesBelow(method, headers, () => this.#touchesWebDav(readings));
+    const { requestHeaders } = this.#route.config;
+    const isDeep = reachesBelow(method, headers, requestHeaders, () => this.#touchesWebDav(readings));
     const applies: Applies = (reach) => this.#applies(reach, headers, headers.host);
     const isUndisputed = ({ covering, hasClimbed }: CoveredReading): boolean => !hasClimbed && !covering.some(applies);
     if (!isDeep && readings.every(isUndisputed)) return ownVerdict(this.#route, method);

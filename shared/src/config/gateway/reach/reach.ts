@@ -136,11 +136,14 @@ export class Reach {
   /**
    * Whether this reach opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. This reach is no
    * exception if its route is listed below the route of `other`, which then gets all the requests, or if this reach is
-   * missing one of the sites of `other`.
+   * missing one of the sites of `other`. A route with `hosts` that drops `Host` guards all sites, but opens none of
+   * the sites that the upstream can tell apart.
    */
   isExceptionTo(other: Reach): boolean {
     const isHidden = other.position < this.position && covers(other.clientPath, this.clientPath);
-    return !isHidden && this.#hasAllSitesOf(other) && this.liesWithin(other) && !other.liesWithin(this);
+    const isForOwnSite = this.route.hosts !== undefined && this.#host === 'drops' && other.#host !== 'drops';
+    if (isHidden || isForOwnSite) return false;
+    return this.#hasAllSitesOf(other) && this.liesWithin(other) && !other.liesWithin(this);
   }
 
   #hasAllSitesOf(other: Reach): boolean {
