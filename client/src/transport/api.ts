@@ -12,7 +12,7 @@ import {
   type JsonRequest,
   type RequestOptions,
   sendJson,
-  type TransportError,
+  TransportError,
 } from './json-request.ts';
 import { briefMs, isBriefAttempt, pause, pauseMs, unlessAborted } from './retry.ts';
 import type { User } from './user.ts';
@@ -128,6 +128,8 @@ export class Api {
   readonly #unanswered = new Set<() => void>();
   /** Ends the pauses of calls, subscriptions and outboxes that wait for their next attempt. */
   readonly #pauses = new Set<() => void>();
+  /** The APIs that have responded, by `apiOf`. */
+  readonly #reached = new Set<string | undefined>();
   #isChecking = false;
 
   constructor(options: ApiOptions) {
@@ -273,9 +275,13 @@ export class Api {
     let response: unknown;
     try {
       response = await this.#send(call, token, options);
+      this.#reached.add(apiOf(call));
       return this.#checked(call, response, mayRenew);
     } catch (error) {
       if (!(error instanceof GrapevineError)) throw error;
+      // Proxies such as Traefik respond with 404 while the gateway's container restarts.
+      const hasLostRoute = error instanceof TransportError && error.status === 404 && this.#reached.has(apiOf(call));
+      if (hasLostRoute) throw new GrapevineError('UPSTREAM_FAILED', error.message);
       const hasExpired = options.isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
       if (refusals.includes(error.code) && (mayRenew || hasExpired)) {
         try {
@@ -363,4 +369,9 @@ function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefine
     waiting.then(resolve, reject);
   });
   return unlessAborted(limited, signal).finally(() => clearTimeout(timer));
+}
+
+/** The first segment of a call's path, by which a proxy usually chooses its route. */
+function apiOf({ path }: Call): string | undefined {
+  return path.split('/', 2)[1];
 }
