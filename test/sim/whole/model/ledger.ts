@@ -99,8 +99,12 @@ export class Ledger {
       story.expect(copies.length < 2, 'a message is stored once', `${node} has ${body} ${copies.length} times`, body);
       const mayLackKey = sent.key === undefined || acknowledged === undefined || excuses.mayBeLost(acknowledged);
       story.expect(mayLackKey || keys.has(sent.key), 'a key keeps a message', `${node} has none of ${sent.key}`, body);
-      const isBack = erased !== undefined && copies.length > 0;
-      story.expect(!isBack || excuses.mayBeLost(erased), 'nothing erased returns', `${node} has ${body}`, body);
+      if (erased === undefined || excuses.mayBeLost(erased)) continue;
+      // An erasure is remembered "until it is pruned", so a second copy stays if its node has missed the erasure.
+      const isLateCopy = (copy: Message): boolean =>
+        copy.id !== acknowledged?.id &&
+        excuses.nodesThatMissed(copy, erased.token).some(({ origins }) => origins.has(copy.origin));
+      story.expect(copies.every(isLateCopy), 'nothing erased returns', `${node} has ${body}`, body);
     }
   }
 }
