@@ -655,23 +655,46 @@ test('a path with too many readings is refused, because callers without credenti
   assert.deepEqual(outcomes, ['open', 'BAD_REQUEST']);
 });
 
-test('a route for one host that drops Host opens nothing on the sites that an upstream can tell apart', () => {
-  const www = { hosts: ['www.test'], transparent: true };
-  const routes = [needs('admin', '/admin/**', www), open('/shop/**', { ...www, rewrite: '/' })];
-  expectOutcomes(
-    [open('/admin/reports/**', { hosts: ['demo.test'] }), ...routes],
-    [
-      ['/admin/reports/1', 'open', { host: 'demo.test' }],
-      ['/admin/reports/1', 'admin'],
-      ['/shop/admin/reports/1', 'admin'],
-    ],
-  );
+test('a route for one host that drops Host opens nothing for a route that names another site to the upstream', () => {
+  const www = { hosts: ['www.test'] };
+  const guards = [
+    [needs('admin', '/admin/**', { ...www, transparent: true }), 'admin'],
+    [needs('admin', '/admin/**', www), 'admin'],
+    [block('/admin/**', www), 'blocked'],
+  ];
+  const demo = open('/admin/reports/**', { hosts: ['demo.test'] });
+  const shop = open('/shop/**', { ...www, transparent: true, rewrite: '/' });
+  for (const [guard, outcome] of guards) {
+    expectOutcomes(
+      [demo, guard, shop],
+      [
+        ['/admin/reports/1', 'open', { host: 'demo.test' }],
+        ['/admin/reports/1', outcome],
+        ['/shop/admin/reports/1', outcome],
+      ],
+    );
+  }
 });
 
 test('PROPFIND is judged by the Depth that the upstream gets', () => {
-  const outcomes = [{}, { remove: ['Depth'] }, { set: { Depth: 'infinity' } }].map((requestHeaders) => {
-    const table = tableOf(needs('admin', '/docs/private/**'), open('/**', { methods: dav, requestHeaders }));
-    return outcomeOf(table, 'PROPFIND /docs/', { depth: '1' });
-  });
-  assert.deepEqual(outcomes, ['open', 'admin', 'admin']);
+  // A header that a guard sets or removes is dropped on the way through another route.
+  const cases = [
+    [{}, 'open', 'open'],
+    [{ remove: ['Depth'] }, 'admin', 'admin'],
+    [{ set: { Depth: 'infinity' } }, 'admin', 'admin'],
+    [{ set: { Depth: '1' } }, 'open', 'admin'],
+  ];
+  for (const [requestHeaders, direct, throughOther] of cases) {
+    expectOutcomes(
+      [
+        needs('admin', '/docs/private/**'),
+        open('/docs/**', { methods: dav, requestHeaders }),
+        open('/files/**', { methods: dav, rewrite: '/' }),
+      ],
+      [
+        ['PROPFIND /docs/', direct, { depth: '1' }],
+        ['PROPFIND /files/docs/', throughOther, { depth: '1' }],
+      ],
+    );
+  }
 });

@@ -110,8 +110,8 @@ export class Judge {
    * and a `GuardRefusal` if a guard cannot admit the request at its host.
    */
   verdictOn({ method, headers }: RequestHead, readings: readonly CoveredReading[]): Verdict {
-    const { requestHeaders } = this.#route.config;
-    const isDeep = reachesBelow(method, headers, requestHeaders, () => this.#touchesWebDav(readings));
+    const depth = () => this.#forwardedDepth(headers, readings);
+    const isDeep = reachesBelow(method, depth, () => this.#touchesWebDav(readings));
     const applies: Applies = (reach) => this.#applies(reach, headers, headers.host);
     const isUndisputed = ({ covering, hasClimbed }: CoveredReading): boolean => !hasClimbed && !covering.some(applies);
     if (!isDeep && readings.every(isUndisputed)) return ownVerdict(this.#route, method);
@@ -129,6 +129,20 @@ export class Judge {
     const elsewhere = checks.find(({ route }) => !canAdmit(route, headers.host));
     if (elsewhere !== undefined) throw new GuardRefusal(elsewhere);
     return new Verdict(this.#route, checks);
+  }
+
+  /**
+   * Returns the `Depth` that the upstream is sure to get. A header is dropped if `Connection` names it, if the route
+   * removes it, or if a guard sets or removes it.
+   */
+  #forwardedDepth({ depth, connection = '' }: IncomingHttpHeaders, readings: readonly CoveredPath[]): unknown {
+    if (/depth/i.test(connection)) return undefined;
+    const routes = [
+      this.#route,
+      ...readings.flatMap(({ covering }) => covering.map(({ route }) => this.#routeOf(route))),
+    ];
+    const isDropped = routes.some(({ requestRules }) => requestRules?.dropped.has('depth'));
+    return isDropped ? this.#route.config.requestHeaders.set['depth'] : depth;
   }
 
   /** Whether WebDAV is served at or below one of the paths. For `/docs`, a route `/docs/shared/**` is enough. */
@@ -150,7 +164,7 @@ export class Judge {
       const entry = this.#route;
       const checks = new Map<Reach, Check>([[this.entry.reach, { route: entry, method }]]);
       for (const { path, covering } of applying) {
-        for (const reach of guardsOf({ path, covering }, method)) {
+        for (const reach of guardsOf({ path, covering }, method, this.entry.reach)) {
           checks.getOrInsert(reach, { route: this.#routeOf(reach.route), method, reason: { entry, path, reach } });
         }
       }

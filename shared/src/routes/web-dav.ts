@@ -1,11 +1,8 @@
 /** What a request of WebDAV (RFC 4918) touches besides its own target. */
 import type { IncomingHttpHeaders } from 'node:http';
-import type { GatewayRouteConfig } from '../config/gateway/route-schema.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { withEncodedBytes } from '../http/encoded-url-bytes.ts';
 import { isValidHost } from '../http/host-name.ts';
-
-type HeaderRules = GatewayRouteConfig['requestHeaders'];
 
 /**
  * The methods whose effects each of these WebDAV methods has on its target and on everything below the target. A query
@@ -41,25 +38,15 @@ export function methodsOnTarget(method: string): readonly string[] {
   return deepMethods.get(method) ?? [method];
 }
 
+const limitedDepths: ReadonlySet<unknown> = new Set(['0', '1']);
+
 /**
  * Whether a request also touches everything below its target. DELETE does so only where WebDAV is served. Without
  * `Depth`, PROPFIND and LOCK have no limit (sections 9.1 and 9.10.3).
  */
-export function reachesBelow(
-  method: string,
-  headers: IncomingHttpHeaders,
-  rules: HeaderRules,
-  isWebDavPath: () => boolean,
-): boolean {
-  if (method === 'PROPFIND' || method === 'LOCK') return !hasLimitedDepth(headers, rules);
+export function reachesBelow(method: string, depth: () => unknown, isWebDavPath: () => boolean): boolean {
+  if (method === 'PROPFIND' || method === 'LOCK') return !limitedDepths.has(depth());
   return method === 'DELETE' ? isWebDavPath() : deepMethods.has(method);
-}
-
-/** Only the `Depth` that the upstream gets counts. The route can change that header, and `Connection` can remove it. */
-function hasLimitedDepth({ depth, connection = '' }: IncomingHttpHeaders, { set, remove }: HeaderRules): boolean {
-  if (remove.includes('depth') || /depth/i.test(connection)) return false;
-  const sent = set['depth'] ?? depth;
-  return sent === '0' || sent === '1';
 }
 
 /** Returns where COPY or MOVE writes (section 10.3). Throws `BAD_REQUEST` for an invalid host. */

@@ -66,8 +66,8 @@ export function coverBelow(path: PathPattern, { reach, all }: Entry): CoveredPat
  * exception to these reaches. For `/admin/login`, that drops `/admin/**` if `/admin/login` has a route. The caller must
  * already have removed the reaches for other hosts and headers from `covering`.
  */
-export function guardsOf({ path, covering }: CoveredPath, method: string): readonly Reach[] {
-  const opening = covering.filter((reach) => reach.opens(path, method));
+export function guardsOf({ path, covering }: CoveredPath, method: string, entry: Reach): readonly Reach[] {
+  const opening = covering.filter((reach) => reach.opens(path, method) && reach.opensSitesOf(entry));
   return covering.filter(
     (reach) => reach.protectedMethods.has(method) && !opening.some((other) => other.isExceptionTo(reach)),
   );

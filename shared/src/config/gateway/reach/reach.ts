@@ -109,6 +109,14 @@ export class Reach {
     return this.route.upstream !== undefined && this.methods.has(method) && covers(this.path, path);
   }
 
+  /**
+   * Whether this reach can be an exception for the requests of `entry`. A route for `demo.test` that drops `Host` opens
+   * its path on the upstream's default site. It does not open the site that `entry` names by keeping or setting `Host`.
+   */
+  opensSitesOf(entry: Reach): boolean {
+    return this.route.hosts === undefined || this.#host !== 'drops' || entry.#host === 'drops';
+  }
+
   /** Whether the two reaches share a path and a site, as `/users/{id}` and `/users/me/**` do if neither has `hosts`. */
   meets(other: Reach): boolean {
     if (!overlaps(this.folded, other.folded)) return false;
@@ -136,14 +144,11 @@ export class Reach {
   /**
    * Whether this reach opens a part of `other` on purpose, as `/admin/login` above `/admin/**` does. This reach is no
    * exception if its route is listed below the route of `other`, which then gets all the requests, or if this reach is
-   * missing one of the sites of `other`. A route with `hosts` that drops `Host` guards all sites, but opens none of
-   * the sites that the upstream can tell apart.
+   * missing one of the sites of `other`.
    */
   isExceptionTo(other: Reach): boolean {
     const isHidden = other.position < this.position && covers(other.clientPath, this.clientPath);
-    const isForOwnSite = this.route.hosts !== undefined && this.#host === 'drops' && other.#host !== 'drops';
-    if (isHidden || isForOwnSite) return false;
-    return this.#hasAllSitesOf(other) && this.liesWithin(other) && !other.liesWithin(this);
+    return !isHidden && this.#hasAllSitesOf(other) && this.liesWithin(other) && !other.liesWithin(this);
   }
 
   #hasAllSitesOf(other: Reach): boolean {
