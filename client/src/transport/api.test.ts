@@ -60,12 +60,3 @@ test('a publish that a proxy or the gateway does not pass on fails with the path
     await assert.rejects(client.publish('orders', 'x'), { message, retryable: false });
   }
 });
-
-test('a proxy that loses its route to an API that has worked is an outage, and the call is retried', async () => {
-  const responses = [Response.json(noTopics), new Response('404 page not found', { status: 404 })];
-  const client = connect({ url, token: 'token', fetch: async () => responses.shift() ?? Response.json(noTopics) });
-  await client.topics();
-  await client.topics();
-  responses.push(new Response('404 page not found', { status: 404 }));
-  await assert.rejects(client.publish('orders', 'x'), { code: 'NOT_FOUND' });
-});

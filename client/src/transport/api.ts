@@ -12,8 +12,9 @@ import {
   type JsonRequest,
   type RequestOptions,
   sendJson,
-  TransportError,
+  type TransportError,
 } from './json-request.ts';
+import { KnownRoutes } from './known-routes.ts';
 import { briefMs, isBriefAttempt, pause, pauseMs, unlessAborted } from './retry.ts';
 import type { User } from './user.ts';
 import { checkMs } from './waking.ts';
@@ -111,6 +112,7 @@ export interface CallOptions extends RequestOptions {
 export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
+  readonly routes = new KnownRoutes();
   /**
    * The subscriptions that have no start position yet. A publish waits for the subscriptions that select its topic,
    * which would otherwise start after the message. If such a wait rejects, so does the attempt to publish.
@@ -128,8 +130,6 @@ export class Api {
   readonly #unanswered = new Set<() => void>();
   /** Ends the pauses of calls, subscriptions and outboxes that wait for their next attempt. */
   readonly #pauses = new Set<() => void>();
-  /** The APIs that have responded, by `apiOf`. */
-  readonly #reached = new Set<string | undefined>();
   #isChecking = false;
 
   constructor(options: ApiOptions) {
@@ -275,13 +275,9 @@ export class Api {
     let response: unknown;
     try {
       response = await this.#send(call, token, options);
-      this.#reached.add(apiOf(call));
       return this.#checked(call, response, mayRenew);
     } catch (error) {
       if (!(error instanceof GrapevineError)) throw error;
-      // Proxies such as Traefik respond with 404 while the gateway's container restarts.
-      const hasLostRoute = error instanceof TransportError && error.status === 404 && this.#reached.has(apiOf(call));
-      if (hasLostRoute) throw new GrapevineError('UPSTREAM_FAILED', error.message);
       const hasExpired = options.isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
       if (refusals.includes(error.code) && (mayRenew || hasExpired)) {
         try {
@@ -331,7 +327,7 @@ export class Api {
       body: JSON.stringify(typeof body === 'function' ? body() : body),
       ...(this.session && { credentials: 'include' as const }),
     };
-    return sendJson(this.#fetch, request, options);
+    return this.routes.watch(path, sendJson(this.#fetch, request, options));
   }
 
   /** Returns a response, or throws the error in it. */
@@ -369,9 +365,4 @@ function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefine
     waiting.then(resolve, reject);
   });
   return unlessAborted(limited, signal).finally(() => clearTimeout(timer));
-}
-
-/** The first segment of a call's path, by which a proxy usually chooses its route. */
-function apiOf({ path }: Call): string | undefined {
-  return path.split('/', 2)[1];
 }

@@ -246,6 +246,7 @@ export class Streams {
     connection.ready.then(
       () => {
         this.#connectedMs = Date.now();
+        this.#api.routes.add(graphqlPath);
       },
       () => undefined,
     );
