@@ -26,12 +26,23 @@ export interface MessagePageRequest extends ReturnType<typeof readFilter> {
   readonly newestPerKey: boolean;
 }
 
-/** All topics of a list get the same arguments, which can be long. */
-const decodedPages = new WeakMap<PageArguments, MessagePageRequest>();
+/** Lists and fragments repeat a field with the same arguments, which can be long. So errors are kept too. */
+const decodedPages = new WeakMap<PageArguments, MessagePageRequest | GrapevineError>();
 
 /** Decodes the arguments of a message connection. Throws `INVALID_ARGUMENT` or `INVALID_CURSOR` for invalid values. */
 export function readMessagePage(args: PageArguments): MessagePageRequest {
-  return decodedPages.getOrInsertComputed(args, decodePage);
+  const decoded = decodedPages.getOrInsertComputed(args, pageOrError);
+  if (decoded instanceof GrapevineError) throw decoded;
+  return decoded;
+}
+
+function pageOrError(args: PageArguments): MessagePageRequest | GrapevineError {
+  try {
+    return decodePage(args);
+  } catch (error) {
+    if (error instanceof GrapevineError) return error;
+    throw error;
+  }
 }
 
 function decodePage(args: PageArguments): MessagePageRequest {
