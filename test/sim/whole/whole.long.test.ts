@@ -23,7 +23,8 @@ for (const [name, seed] of [
   ['a phone may miss an erasure that a lone node has pruned by mistake', 333],
   ['a voter takes over at once from a node whose quick restarts have voided its earlier claims', 452],
   ['a restored node may return an erased message that has expired, until retention reaches it', 502],
-  ['a copy may stay that a frozen node stores after the erasure of its message was pruned', 688],
+  ['a copy may stay that only a frozen node has until the erasure of its message is pruned', 688],
+  ['a second repair ends a fork that the first repair has shown to its node', 908],
 ]) {
   test(name, async () => {
     const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });

@@ -87,7 +87,7 @@ export async function erase(world: World, _ledger: Ledger, sent: Sent): Promise<
   const request = { ids: [acknowledged.id], consistency: acknowledged.token, acks, timeoutMs: 2_000 };
   const outcome = await world.call(`erase ${body}`, (bff) => bff.erase(service, request), ['NOT_FOUND']);
   if (typeof outcome !== 'object') return;
-  sent.erased = { ...outcome, startedMs };
+  sent.erased = { ...outcome, startedMs, vectors: world.nodes.map(({ disk }) => disk.vector()) };
   world.story.note('call', `erase ${body}: held by ${outcome.heldBy}`);
 }
 

@@ -99,6 +99,10 @@ export const fork: Fault = {
     node.start();
     await cutOff(occurrence, `${node.name} runs from that snapshot, and is cut off`);
     await world.time.sleep(20_000);
-    await repair(world, node, world.nodes.find((other) => other !== node)?.name);
+    const adopt = () => repair(world, node, world.nodes.find((other) => other !== node)?.name);
+    if (!(await adopt()).includes('forked')) return;
+    // A node that learns of its fork only from the repair restarts first, and asks for the command again.
+    await world.time.sleep(5_000);
+    await adopt();
   },
 };

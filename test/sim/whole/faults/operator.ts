@@ -15,11 +15,11 @@ export async function followAdvice(world: World, problems: string): Promise<void
   suspect.start();
 }
 
-export async function repair(world: World, { name }: NodeHost, adopt?: string): Promise<void> {
+/** Returns the state of each log, or no states if the call has failed. */
+export async function repair(world: World, { name }: NodeHost, adopt?: string): Promise<readonly string[]> {
   const send = (bff: ClusterClient) => bff.callAt(service, name, 'repair', { adopt });
   const report = await world.call(`repair ${name}`, send, [], world.operator);
-  world.story.note(
-    'fault',
-    `repair ${name}: ${report === 'failed' ? report : report.origins.map(({ state }) => state)}`,
-  );
+  const states = report === 'failed' ? [] : report.origins.map(({ state }) => state);
+  world.story.note('fault', `repair ${name}: ${report === 'failed' ? report : states}`);
+  return states;
 }

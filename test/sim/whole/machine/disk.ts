@@ -7,6 +7,7 @@ import type { Change, KeyValueStore, RawDatabase } from '@grapevine/cluster-node
 import { MemoryKeyValue } from '@grapevine/cluster-node/store/memory-key-value.fixture.ts';
 import { ParityDatabase } from '@grapevine/cluster-node/store/parity/parity-database.ts';
 import type { StoreObserver } from '@grapevine/cluster-node/store/store-observer.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { memoryDirectory } from '../../../fixtures/nodes/memory-directory.ts';
@@ -45,6 +46,11 @@ export class Disk {
   /** The most entries of a log that it has had. Only the repair of a fork leaves it with fewer. */
   mostFlushed(origin: string): number {
     return this.#mostFlushed.get(origin) ?? 0;
+  }
+
+  /** `mostFlushed` of all logs, at this moment. */
+  vector(): Vector {
+    return new Map(this.#mostFlushed);
   }
 
   noteReceived(segment: Segment): void {

@@ -1,4 +1,5 @@
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { groupHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { trueWallMs } from '../../node-clock.ts';
@@ -24,7 +25,8 @@ export interface Sent {
   isRefused?: boolean;
   acknowledged?: Written & { readonly id: string; readonly token: string; readonly endedMs: number };
   isBeingErased?: boolean;
-  erased?: Written & { readonly token: string };
+  /** `vectors` says what each node had when the erasure was confirmed. */
+  erased?: Written & { readonly token: string; readonly vectors: readonly Vector[] };
 }
 
 /** What callers have written, and so what any reader must and may see. */
@@ -100,9 +102,11 @@ export class Ledger {
       const mayLackKey = sent.key === undefined || acknowledged === undefined || excuses.mayBeLost(acknowledged);
       story.expect(mayLackKey || keys.has(sent.key), 'a key keeps a message', `${node} has none of ${sent.key}`, body);
       if (erased === undefined || excuses.mayBeLost(erased)) continue;
-      // An erasure is remembered "until it is pruned", so a second copy stays if its node has missed the erasure.
+      // An erasure is remembered "until it is pruned". So a copy stays if no node but its origin had that copy, and the
+      // origin has missed the erasure.
       const isLateCopy = (copy: Message): boolean =>
         copy.id !== acknowledged?.id &&
+        erased.vectors.filter((vector) => (vector.get(copy.origin) ?? 0) > copy.seq).length <= 1 &&
         excuses.nodesThatMissed(copy, erased.token).some(({ origins }) => origins.has(copy.origin));
       story.expect(copies.every(isLateCopy), 'nothing erased returns', `${node} has ${body}`, body);
     }
