@@ -8,6 +8,7 @@ export interface JobData {
   readonly receipt: string;
   readonly fencingToken: string;
   readonly attempt: number;
+  /** What is left of the lease when the job has arrived. */
   readonly leaseMs: number;
   /** Empty or absent if there is none. */
   readonly idempotencyKey?: string;
@@ -38,12 +39,18 @@ export async function leaseJobs(api: Api, group: string, count: number, stop: Ab
     leaseRequest = randomKey();
     return { 'grapevine-lease-request': leaseRequest };
   };
+  let respondedMs = startMs;
+  const onResponse = (): void => {
+    respondedMs = Date.now();
+  };
   stop.addEventListener('abort', end);
   try {
-    const options = { signal: call.signal, retryForMs: Infinity, isLongPoll: true, finishesResponse: true };
+    const options = { signal: call.signal, retryForMs: Infinity, isLongPoll: true, finishesResponse: true, onResponse };
     const response = await callQueues(api, 'Lease', { group, count, waitMs }, options, nameRequest);
     const { jobs } = response as { jobs: JobData[] };
-    if (!stop.aborted) return jobs;
+    // The leases have begun before the response, and large jobs take long to arrive on a slow link.
+    const downloadMs = Date.now() - respondedMs;
+    if (!stop.aborted) return jobs.map((job) => ({ ...job, leaseMs: job.leaseMs - downloadMs }));
     const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
     if (jobs.length > 0) await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
   } catch (error) {

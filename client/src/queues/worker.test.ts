@@ -25,6 +25,7 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
     const method = url.replace(/^.*\//, '');
     // The client also waits for cancellations, and probes the connection at random times during an outage.
     const body = ['WaitForCancellations', 'graphql'].includes(method) ? stalls : respond(method, ++calls[method]);
+    if (body instanceof Response) return Promise.resolve(body);
     if (body !== stalls)
       return Promise.resolve(body).then((json) => Response.json(json, { status: json.status ?? 200 }));
     return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
@@ -80,6 +81,25 @@ test('the signal of a job is aborted when its lease ends, although an extension 
   assert.equal(jobs[0].signal.aborted, true);
   await pass(15_000);
   assert.match(errors[0], /No response from .* within 35 s/);
+});
+
+test('a lease counts from the beginning of the response that brings its job', async (t) => {
+  const slowBody = () =>
+    new ReadableStream({
+      start(controller) {
+        setTimeout(() => {
+          controller.enqueue(Buffer.from(JSON.stringify({ jobs: [jobOf('1')] })));
+          controller.close();
+        }, 24_000);
+      },
+    });
+  const jobs = [];
+  const respond = (method) => (method === 'Lease' ? new Response(slowBody()) : stalls);
+  const { calls, pass } = workerWith(t, respond, (job) => new Promise(() => jobs.push(job)));
+  await pass(29_000);
+  assert.deepEqual([calls.Extend > 0, jobs[0].signal.aborted], [true, false]);
+  await pass(1_500);
+  assert.equal(jobs[0].signal.aborted, true);
 });
 
 test('a worker takes no further jobs while its settlements are refused', async (t) => {
