@@ -16,7 +16,8 @@ const sections: Readonly<Record<Role, readonly string[]>> = {
 };
 
 const introduction = ` Written by \`grapevine init\`. Your changes are kept: later runs only update the addresses of other hosts.
- Paths are relative to this directory if a service is started with it, as in \`grapevine serve --config DIRECTORY\`.`;
+ Paths are relative to this directory if a service is started with it, as in \`grapevine serve --config DIRECTORY\`.
+ The units for systemd override \`node.dataDir\`: their node keeps its data in /var/lib/grapevine/node.`;
 /**
  * A running gateway rejects a new file that is a prefix of the previous file, because the file looks truncated. Without
  * this last line, removing the last cell or BFF in the file would have that effect.
