@@ -8,8 +8,9 @@ export interface JobData {
   readonly receipt: string;
   readonly fencingToken: string;
   readonly attempt: number;
-  /** What is left of the lease when the job has arrived. */
   readonly leaseMs: number;
+  /** How long the response with this job took to arrive after its headers. The library adds this field. */
+  readonly downloadMs: number;
   /** Empty or absent if there is none. */
   readonly idempotencyKey?: string;
   readonly keepsResult?: boolean;
@@ -47,10 +48,9 @@ export async function leaseJobs(api: Api, group: string, count: number, stop: Ab
   try {
     const options = { signal: call.signal, retryForMs: Infinity, isLongPoll: true, finishesResponse: true, onResponse };
     const response = await callQueues(api, 'Lease', { group, count, waitMs }, options, nameRequest);
-    const { jobs } = response as { jobs: JobData[] };
-    // The leases have begun before the response, and large jobs take long to arrive on a slow link.
+    const { jobs } = response as { jobs: Omit<JobData, 'downloadMs'>[] };
     const downloadMs = Date.now() - respondedMs;
-    if (!stop.aborted) return jobs.map((job) => ({ ...job, leaseMs: job.leaseMs - downloadMs }));
+    if (!stop.aborted) return jobs.map((job) => ({ ...job, downloadMs }));
     const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
     if (jobs.length > 0) await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
   } catch (error) {

@@ -83,23 +83,32 @@ test('the signal of a job is aborted when its lease ends, although an extension 
   assert.match(errors[0], /No response from .* within 35 s/);
 });
 
-test('a lease counts from the beginning of the response that brings its job', async (t) => {
+/** Starts a worker whose job, with a lease of 30 s, takes `downloadMs` to arrive. Its extensions get no response. */
+function workerOnSlowLink(t, downloadMs) {
   const slowBody = () =>
     new ReadableStream({
       start(controller) {
         setTimeout(() => {
           controller.enqueue(Buffer.from(JSON.stringify({ jobs: [jobOf('1')] })));
           controller.close();
-        }, 24_000);
+        }, downloadMs);
       },
     });
   const jobs = [];
   const respond = (method) => (method === 'Lease' ? new Response(slowBody()) : stalls);
-  const { calls, pass } = workerWith(t, respond, (job) => new Promise(() => jobs.push(job)));
-  await pass(29_000);
-  assert.deepEqual([calls.Extend > 0, jobs[0].signal.aborted], [true, false]);
-  await pass(1_500);
-  assert.equal(jobs[0].signal.aborted, true);
+  return { jobs, ...workerWith(t, respond, (job) => new Promise(() => jobs.push(job))) };
+}
+
+test('a lease is extended at once if much of it has passed while its job was arriving', async (t) => {
+  const { jobs, calls, pass } = workerOnSlowLink(t, 24_000);
+  await pass(28_000);
+  assert.deepEqual([calls.Extend, jobs[0].signal.aborted], [1, false]);
+});
+
+test('a job whose lease has ended on the way gets time to finish, because a late success still counts', async (t) => {
+  const { jobs, calls, pass } = workerOnSlowLink(t, 31_000);
+  await pass(35_000);
+  assert.deepEqual([calls.Extend, jobs[0].signal.aborted], [0, false]);
 });
 
 test('a worker takes no further jobs while its settlements are refused', async (t) => {
