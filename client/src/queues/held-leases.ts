@@ -1,5 +1,4 @@
 import type { Api } from '../transport/api.ts';
-import type { JobData } from './lease-jobs.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 interface Lease {
@@ -45,13 +44,10 @@ export class HeldLeases {
   }
 
   /** Calls `onLost` once if the lease ends before the job does. */
-  add({ receipt, leaseMs, downloadMs }: JobData, onLost: () => void): void {
+  add(receipt: string, leaseMs: number, onLost: () => void): void {
     this.#leases.set(receipt, { onLost, endsAtMs: 0, expiry: undefined });
     this.#renew(receipt, Date.now() + leaseMs);
     if (this.#next === undefined || intervalFor(leaseMs) < this.#everyMs) this.#extendEvery(intervalFor(leaseMs));
-    // On a slow link, much of the lease passes during the download. If all of it has passed, an extension could only
-    // abort the job, whose late success would still count.
-    if (downloadMs > intervalFor(leaseMs) / 2 && downloadMs < leaseMs) this.#extendAfter(0);
   }
 
   /**

@@ -106,7 +106,7 @@ export class Worker {
   }
 
   async #process(data: JobData): Promise<void> {
-    const { message, receipt, fencingToken, attempt, idempotencyKey } = data;
+    const { message, receipt, fencingToken, attempt, leaseMs, idempotencyKey } = data;
     this.#active++;
     this.#shutdown.jobStarted();
     const abort = new AbortController();
@@ -121,7 +121,7 @@ export class Worker {
       signal: abort.signal,
       progress: (value: unknown) => this.#progress.add(receipt, progressText(value, sealer), sealer),
     };
-    this.#leases.add(data, () => this.#lose(job, abort));
+    this.#leases.add(receipt, leaseMs, () => this.#lose(job, abort));
     this.#cancellations.add(job, abort);
     const { handle, timeoutMs, keepSealed } = this.#handlers;
     const { sealing } = this.#api;

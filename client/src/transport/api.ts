@@ -14,7 +14,6 @@ import {
   sendJson,
   type TransportError,
 } from './json-request.ts';
-import { KnownRoutes } from './known-routes.ts';
 import { briefMs, isBriefAttempt, pause, pauseMs, unlessAborted } from './retry.ts';
 import type { User } from './user.ts';
 import { checkMs } from './waking.ts';
@@ -112,7 +111,6 @@ export interface CallOptions extends RequestOptions {
 export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
-  readonly routes = new KnownRoutes();
   /**
    * The subscriptions that have no start position yet. A publish waits for the subscriptions that select its topic,
    * which would otherwise start after the message. If such a wait rejects, so does the attempt to publish.
@@ -327,7 +325,7 @@ export class Api {
       body: JSON.stringify(typeof body === 'function' ? body() : body),
       ...(this.session && { credentials: 'include' as const }),
     };
-    return this.routes.watch(path, sendJson(this.#fetch, request, options));
+    return sendJson(this.#fetch, request, options);
   }
 
   /** Returns a response, or throws the error in it. */

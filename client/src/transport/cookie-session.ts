@@ -1,7 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import type { ConnectionState } from './connection-state.ts';
 import { type Fetch, sendJson } from './json-request.ts';
-import { KnownRoutes } from './known-routes.ts';
 import { notify } from './notify.ts';
 import { isRetryable, pause, pauseMs } from './retry.ts';
 import { recall, remember, type User } from './user.ts';
@@ -76,7 +75,6 @@ export interface Session {
 export class CookieSession implements Session {
   readonly #url: string;
   readonly #fetch: Fetch;
-  readonly #routes = new KnownRoutes();
   readonly #connection: ConnectionState;
   readonly #onChange: (user: User | undefined) => void;
   readonly #listeners = new Set<(user: User | undefined) => void>();
@@ -211,7 +209,7 @@ export class CookieSession implements Session {
   #send(method: string, path: string, tag = 'any'): Promise<unknown> {
     const headers = { [sessionHeader]: tag, accept: 'application/json' };
     const request = { method, url: this.#url + path, headers, body: undefined, credentials: 'include' } as const;
-    return this.#routes.watch(path, sendJson(this.#fetch, request, { timeoutMs }));
+    return sendJson(this.#fetch, request, { timeoutMs });
   }
 }
 

@@ -246,7 +246,6 @@ export class Streams {
     connection.ready.then(
       () => {
         this.#connectedMs = Date.now();
-        this.#api.routes.add(graphqlPath);
       },
       () => undefined,
     );
