@@ -128,7 +128,7 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
 }
 
 /** Programs without types also pass null for an absent option. */
-function withoutAbsent<Members>(all: { readonly [Name in keyof Members]: Members[Name] | undefined }): Members {
+export function withoutAbsent<Members>(all: { readonly [Name in keyof Members]: Members[Name] | undefined }): Members {
   return Object.fromEntries(
     Object.entries(all).filter(([, value]) => value !== undefined && value !== null),
   ) as Members;

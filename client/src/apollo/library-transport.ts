@@ -111,9 +111,16 @@ export class LibraryTransport implements Transport {
       if (token) record(token, sent);
     };
     const body = { query: text, variables, operationName, extensions };
-    const result = this.#client.api.execute(body, { ...options, onResponse }, { ...headers, ...requiring(sent) });
-    return result as Promise<Result>;
+    const accepts = (error: GrapevineError, result: unknown) => options.retryForMs === 0 || isFinal(error, result);
+    const allHeaders = { ...headers, ...requiring(sent) };
+    return this.#client.api.execute(body, { ...options, onResponse }, allHeaders, accepts) as Promise<Result>;
   }
+}
+
+/** Whether the application gets a result with this error, instead of a retry. */
+function isFinal({ code, retryable }: GrapevineError, result: unknown): boolean {
+  // A field that may be null leaves data beside `NOT_YET`, and `OwnReads` has to see that error too.
+  return !retryable || (Boolean(Object(result).data) && code !== 'NOT_YET');
 }
 
 /** An error of the server becomes a GraphQL error again. A failed connection stays an error of the network. */

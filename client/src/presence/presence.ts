@@ -153,12 +153,12 @@ export class Presence<State = unknown> {
       joined.abort();
       throw error;
     });
-    if (first.done === true) return;
+    if (first.done) return;
     this.#id = first.value.event.id;
     this.#joined?.abort();
     this.#joined = joined;
     const stay = async (): Promise<void> => {
-      while ((await results.next()).done !== true);
+      while (!(await results.next()).done);
     };
     stay().catch((error: unknown) => this.#fail(error));
   }

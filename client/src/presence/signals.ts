@@ -56,7 +56,7 @@ export function readSignals<Body>(transports: Transports, topic: string, ended: 
   ready.catch(() => ended.abort());
   async function* read(): AsyncGenerator<Signal<Body>, void> {
     try {
-      for (let step = await first; step.done !== true; step = await lists.next()) yield* step.value.event;
+      for (let step = await first; !step.done; step = await lists.next()) yield* step.value.event;
     } finally {
       ended.abort();
     }

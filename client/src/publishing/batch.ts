@@ -1,9 +1,9 @@
 import { type GrapevineError, itemError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api, Call, Start } from '../transport/api.ts';
-import { endsWithin } from '../transport/ends-within.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { pause, reasonOf, retryForMs } from '../transport/retry.ts';
+import { endsWithin } from '../transport/time-limit.ts';
 import { uncompressed } from '../transport/uncompressed.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { FullTopics } from './full-topics.ts';

@@ -3,9 +3,9 @@ import type { BodyFor } from '../declared-types.ts';
 import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
 import { untilClosed } from '../transport/cut-offs.ts';
-import { endsWithin } from '../transport/ends-within.ts';
 import { defaultTimeoutMs, isTooLarge } from '../transport/json-request.ts';
 import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
+import { endsWithin } from '../transport/time-limit.ts';
 import { whenAwake } from '../transport/waking.ts';
 import { FullTopics } from './full-topics.ts';
 import { defaultStorage, type OutboxStorage } from './outbox-storage.ts';
@@ -221,7 +221,7 @@ export class Outbox {
     if (draft.body.length > maxBodyLength) {
       // `onRefused` may publish, which waits for this call. Nothing was stored, so a failed removal does no harm.
       const tooLarge = new GrapevineError('PAYLOAD_TOO_LARGE', 'The message is too large.');
-      return void this.#remove(key, draft, tooLarge).catch(() => {});
+      return void this.#remove(key, draft, tooLarge).catch(() => undefined);
     }
     await this.#storage.setItem(key, JSON.stringify(draft));
     this.#report('waiting', plain);

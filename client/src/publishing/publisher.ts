@@ -1,7 +1,7 @@
 import type { Draft } from '../message.ts';
 import type { Api } from '../transport/api.ts';
 import { endOfTurn } from '../transport/end-of-turn.ts';
-import { endsWithin } from '../transport/ends-within.ts';
+import { endsWithin } from '../transport/time-limit.ts';
 import { Batch } from './batch.ts';
 import { type Copies, outboxPath, type Published } from './publishing.ts';
 

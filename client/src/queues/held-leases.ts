@@ -1,4 +1,5 @@
 import type { Api } from '../transport/api.ts';
+import type { JobData } from './lease-jobs.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 interface Lease {
@@ -6,7 +7,7 @@ interface Lease {
   onLost: (() => void) | undefined;
   /** When the lease ends, as `Date.now()`. */
   endsAtMs: number;
-  expiry: ReturnType<typeof setTimeout> | undefined;
+  expiry?: ReturnType<typeof setTimeout>;
 }
 
 interface Extended {
@@ -44,10 +45,14 @@ export class HeldLeases {
   }
 
   /** Calls `onLost` once if the lease ends before the job does. */
-  add(receipt: string, leaseMs: number, onLost: () => void): void {
-    this.#leases.set(receipt, { onLost, endsAtMs: 0, expiry: undefined });
+  add({ receipt, leaseMs, downloadMs }: JobData, onLost: () => void): void {
+    this.#leases.set(receipt, { onLost, endsAtMs: 0 });
     this.#renew(receipt, Date.now() + leaseMs);
-    if (this.#next === undefined || intervalFor(leaseMs) < this.#everyMs) this.#extendEvery(intervalFor(leaseMs));
+    const everyMs = intervalFor(leaseMs);
+    if (this.#next === undefined || everyMs < this.#everyMs) this.#extendEvery(everyMs);
+    // On a slow link, much of the lease passes during the download. If all of it has passed, an extension could only
+    // abort the job, whose late success would still count.
+    if (downloadMs > everyMs / 2 && downloadMs < leaseMs) this.#extendAfter(0);
   }
 
   /**

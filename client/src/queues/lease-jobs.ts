@@ -9,6 +9,8 @@ export interface JobData {
   readonly fencingToken: string;
   readonly attempt: number;
   readonly leaseMs: number;
+  /** How long the response with this job took to arrive after its headers. The library adds this field. */
+  readonly downloadMs: number;
   /** Empty or absent if there is none. */
   readonly idempotencyKey?: string;
   readonly keepsResult?: boolean;
@@ -38,12 +40,16 @@ export async function leaseJobs(api: Api, group: string, count: number, stop: Ab
     leaseRequest = randomKey();
     return { 'grapevine-lease-request': leaseRequest };
   };
+  let respondedMs = 0;
+  const onResponse = (): void => {
+    respondedMs = Date.now();
+  };
   stop.addEventListener('abort', end);
   try {
-    const options = { signal: call.signal, retryForMs: Infinity, isLongPoll: true, finishesResponse: true };
+    const options = { signal: call.signal, retryForMs: Infinity, isLongPoll: true, finishesResponse: true, onResponse };
     const response = await callQueues(api, 'Lease', { group, count, waitMs }, options, nameRequest);
-    const { jobs } = response as { jobs: JobData[] };
-    if (!stop.aborted) return jobs;
+    const { jobs } = response as { jobs: Omit<JobData, 'downloadMs'>[] };
+    if (!stop.aborted) return jobs.map((job) => ({ ...job, downloadMs: Date.now() - respondedMs }));
     const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
     if (jobs.length > 0) await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
   } catch (error) {

@@ -1,6 +1,6 @@
 import type { Received } from '../declared-types.ts';
 import { jsonText } from '../json-text.ts';
-import type { PublishOptions } from '../message.ts';
+import { type PublishOptions, withoutAbsent } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
 import type { Api } from '../transport/api.ts';
@@ -269,17 +269,15 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
    */
   async inspect({ signal }: Pick<WorkOptions, 'signal'> = {}): Promise<GroupReport> {
     const report = (await this.#call('Inspect', { limit: 1 }, signal)) as GroupFigures;
+    const { filter, rateLimit, maxDepth, leaseMs } = report;
     const oldestMs = Number(report.oldestMs);
     return {
       topics: report.topics,
-      ...(report.filter && { filter: report.filter }),
       ordered: report.ordered,
       orderAcrossAuthors: report.orderAcrossAuthors,
       maxAttempts: report.maxAttempts,
       maxInFlight: report.maxInFlight,
-      ...(report.rateLimit && { rateLimit: report.rateLimit }),
-      ...(report.maxDepth !== undefined && { maxDepth: report.maxDepth }),
-      ...(report.leaseMs !== undefined && { leaseMs: report.leaseMs }),
+      ...withoutAbsent({ filter, rateLimit, maxDepth, leaseMs }),
       keepResults: report.keepResults,
       paused: report.paused,
       depth: Number(report.depth),
@@ -342,7 +340,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
  */
 function msOf(time: Date): number {
   const ms = time.getTime();
-  if (Number.isNaN(ms)) throw new RangeError('Expected a valid date.');
+  if (Number.isNaN(ms)) throw new RangeError('Expected a valid Date.');
   // The API has no negative times, and no message is that old.
   return Math.max(0, ms);
 }

@@ -25,6 +25,7 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
     const method = url.replace(/^.*\//, '');
     // The client also waits for cancellations, and probes the connection at random times during an outage.
     const body = ['WaitForCancellations', 'graphql'].includes(method) ? stalls : respond(method, ++calls[method]);
+    if (body instanceof Response) return Promise.resolve(body);
     if (body !== stalls)
       return Promise.resolve(body).then((json) => Response.json(json, { status: json.status ?? 200 }));
     return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
@@ -80,6 +81,34 @@ test('the signal of a job is aborted when its lease ends, although an extension 
   assert.equal(jobs[0].signal.aborted, true);
   await pass(15_000);
   assert.match(errors[0], /No response from .* within 35 s/);
+});
+
+/** Starts a worker whose job, with a lease of 30 s, takes `downloadMs` to arrive. Its extensions get no response. */
+function workerOnSlowLink(t, downloadMs) {
+  const slowBody = () =>
+    new ReadableStream({
+      start(controller) {
+        setTimeout(() => {
+          controller.enqueue(Buffer.from(JSON.stringify({ jobs: [jobOf('1')] })));
+          controller.close();
+        }, downloadMs);
+      },
+    });
+  const jobs = [];
+  const respond = (method) => (method === 'Lease' ? new Response(slowBody()) : stalls);
+  return { jobs, ...workerWith(t, respond, (job) => new Promise(() => jobs.push(job))) };
+}
+
+test('a lease is extended at once if much of it has passed while its job was arriving', async (t) => {
+  const { jobs, calls, pass } = workerOnSlowLink(t, 24_000);
+  await pass(28_000);
+  assert.deepEqual([calls.Extend, jobs[0].signal.aborted], [1, false]);
+});
+
+test('a job whose lease has ended on the way gets time to finish, because a late success still counts', async (t) => {
+  const { jobs, calls, pass } = workerOnSlowLink(t, 31_000);
+  await pass(35_000);
+  assert.deepEqual([calls.Extend, jobs[0].signal.aborted], [0, false]);
 });
 
 test('a worker takes no further jobs while its settlements are refused', async (t) => {

@@ -106,7 +106,7 @@ export class Worker {
   }
 
   async #process(data: JobData): Promise<void> {
-    const { message, receipt, fencingToken, attempt, leaseMs, idempotencyKey } = data;
+    const { message, receipt, fencingToken, attempt, idempotencyKey } = data;
     this.#active++;
     this.#shutdown.jobStarted();
     const abort = new AbortController();
@@ -121,7 +121,7 @@ export class Worker {
       signal: abort.signal,
       progress: (value: unknown) => this.#progress.add(receipt, progressText(value, sealer), sealer),
     };
-    this.#leases.add(receipt, leaseMs, () => this.#lose(job, abort));
+    this.#leases.add(data, () => this.#lose(job, abort));
     this.#cancellations.add(job, abort);
     const { handle, timeoutMs, keepSealed } = this.#handlers;
     const { sealing } = this.#api;
@@ -140,7 +140,7 @@ export class Worker {
         // A subscription ends without an error when its signal is aborted, so the job may have missed input.
         if (hasCutOff(job.signal)) throw job.signal.reason;
         if (isCutOff()) throwIfAborted(this.#stop.signal);
-        if (data.keepsResult === true) settlement = { ...settlement, result: resultText(value, sealer) };
+        if (data.keepsResult) settlement = { ...settlement, result: resultText(value, sealer) };
       }
     } catch (error) {
       // Without a key, the stack of an encrypted job would be stored as plain text.

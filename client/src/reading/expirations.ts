@@ -1,8 +1,7 @@
-import type { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents/documents.ts';
 import type { Message } from '../message.ts';
 import { resubscribe, type Transports } from '../transport/resubscribe.ts';
-import { pause, pauseMs } from '../transport/retry.ts';
+import { isRetryable, pause, pauseMs } from '../transport/retry.ts';
 import { keepTrying } from './keep-trying.ts';
 import type { Page, PageOptions } from './pages.ts';
 
@@ -43,7 +42,7 @@ export async function* followExpirations(
         }
       } catch (error) {
         if (signal.aborted) return;
-        if (!(error as GrapevineError).retryable) throw error;
+        if (!isRetryable(error)) throw error;
       }
     }
   } finally {

@@ -14,7 +14,7 @@ export async function keepTrying<Result>(read: () => Promise<Result>, signal: Ab
       return await read();
     } catch (error) {
       // No `instanceof`: the class of the error is not in the bundle of the hooks.
-      if ((error as Partial<GrapevineError> | undefined)?.retryable !== true) throw error;
+      if (!(error as Partial<GrapevineError> | undefined)?.retryable) throw error;
       await pause(pauseMs(Math.min(attempt, lastAttempt), error), signal);
     }
   }

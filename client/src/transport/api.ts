@@ -15,6 +15,7 @@ import {
   type TransportError,
 } from './json-request.ts';
 import { briefMs, isBriefAttempt, pause, pauseMs, unlessAborted } from './retry.ts';
+import { withTimeLimit } from './time-limit.ts';
 import type { User } from './user.ts';
 import { checkMs } from './waking.ts';
 
@@ -111,6 +112,8 @@ export interface CallOptions extends RequestOptions {
 export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
+  /** The APIs that have responded to this client, as `apiOf` names them. */
+  readonly routed = new Set<string | undefined>();
   /**
    * The subscriptions that have no start position yet. A publish waits for the subscriptions that select its topic,
    * which would otherwise start after the message. If such a wait rejects, so does the attempt to publish.
@@ -193,25 +196,25 @@ export class Api {
     options: CallOptions,
     headers: Call['headers'] = {},
   ): Promise<Data> {
-    const call: Call = {
-      method: 'POST',
-      path: graphqlPath,
-      body: { query, variables },
-      headers,
-      errorIn: graphqlErrorIn,
-    };
-    const { data } = ((await this.call(call, options)) ?? {}) as { data?: Data | null };
+    const { data } = ((await this.execute({ query, variables }, options, headers)) ?? {}) as { data?: Data | null };
     if (!data) throw new GrapevineError('UPSTREAM_FAILED', 'The response has no data.');
     return data;
   }
 
-  /** Returns the whole result of an application's GraphQL request, with the errors that are not retried. */
-  execute(body: object, options: CallOptions, headers: Call['headers'] = {}): Promise<unknown> {
-    const errorIn = (response: unknown): GrapevineError | undefined => {
-      const error = graphqlErrorIn(response);
-      // A field that may be null leaves data beside `NOT_YET`, and `OwnReads` has to see that error too.
-      const hasFailed = !Object(response).data || error?.code === 'NOT_YET';
-      return error?.retryable && options.retryForMs > 0 && hasFailed ? error : undefined;
+  /**
+   * Returns the whole result of a GraphQL request. Its first error is retried or thrown, unless `accepts` returns true
+   * for that error.
+   */
+  execute(
+    body: object,
+    options: CallOptions,
+    headers: Call['headers'] = {},
+    accepts?: (error: GrapevineError, result: unknown) => boolean,
+  ): Promise<unknown> {
+    const errorIn = (result: unknown): GrapevineError | undefined => {
+      const report = (result as { errors?: readonly unknown[] } | null)?.errors?.[0];
+      const error = report === undefined ? undefined : errorFrom(report, 'The request failed.');
+      return error && accepts?.(error, result) ? undefined : error;
     };
     return this.call({ method: 'POST', path: graphqlPath, body, headers, errorIn }, options);
   }
@@ -307,7 +310,7 @@ export class Api {
    */
   replaceToken(forbidden: string, signal: AbortSignal | undefined): Promise<boolean> {
     return unlessAborted(
-      inTime(this.credentials.replace(forbidden), undefined).catch(() => false),
+      inTime(this.credentials.replace(forbidden)).catch(() => false),
       signal,
     );
   }
@@ -319,23 +322,29 @@ export class Api {
       headers: {
         ...(typeof headers === 'function' ? headers() : headers),
         ...(this.session ? { [sessionHeader]: token } : { authorization: `Bearer ${token}` }),
-        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+        ...(body !== undefined && { 'content-type': 'application/json' }),
         accept: 'application/json',
       },
       body: JSON.stringify(typeof body === 'function' ? body() : body),
       ...(this.session && { credentials: 'include' as const }),
     };
-    return sendJson(this.#fetch, request, options);
+    return sendJson(this.#fetch, request, { ...options, isRouted: this.routed.has(apiOf(path)) });
   }
 
   /** Returns a response, or throws the error in it. */
-  #checked({ errorIn }: Call, response: unknown, mayRenew: boolean): unknown {
+  #checked({ path, errorIn }: Call, response: unknown, mayRenew: boolean): unknown {
+    this.routed.add(apiOf(path));
     const error = errorIn?.(response, mayRenew);
     if (!error?.retryable) this.connection.works(this);
     if (error) throw error;
     this.credentials.accepted();
     return response;
   }
+}
+
+/** The first segment of a path, by which a proxy usually chooses its route. */
+export function apiOf(path: string): string | undefined {
+  return path.split('/')[1];
 }
 
 /**
@@ -346,21 +355,14 @@ function isOutage({ code, retryable }: GrapevineError, options: CallOptions): bo
   return retryable && code !== 'NOT_YET' && (code !== 'RATE_LIMITED' || options.retryForMs > 0);
 }
 
-function graphqlErrorIn(response: unknown): GrapevineError | undefined {
-  const error = (response as { errors?: readonly unknown[] } | null)?.errors?.[0];
-  return error === undefined ? undefined : errorFrom(error, 'The request failed.');
-}
-
 /**
  * Limits the wait for the application's token function. A retry waits for the same call of that function, because the
  * function may ask a person to sign in.
  */
-function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const limited = new Promise<Result>((resolve, reject) => {
+function inTime<Result>(waiting: Promise<Result>, signal?: AbortSignal): Promise<Result> {
+  const fail = async (): Promise<never> => {
     const message = `The function for new tokens has not returned within ${defaultTimeoutMs / 1_000} s.`;
-    timer = setTimeout(() => reject(new GrapevineError('CONNECTION_FAILED', message)), defaultTimeoutMs);
-    waiting.then(resolve, reject);
-  });
-  return unlessAborted(limited, signal).finally(() => clearTimeout(timer));
+    throw new GrapevineError('CONNECTION_FAILED', message);
+  };
+  return withTimeLimit(defaultTimeoutMs, () => unlessAborted(waiting, signal), fail);
 }

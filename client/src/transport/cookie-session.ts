@@ -208,8 +208,8 @@ export class CookieSession implements Session {
 
   #send(method: string, path: string, tag = 'any'): Promise<unknown> {
     const headers = { [sessionHeader]: tag, accept: 'application/json' };
-    const request = { method, url: this.#url + path, headers, body: undefined, credentials: 'include' } as const;
-    return sendJson(this.#fetch, request, { timeoutMs });
+    const request = { method, url: this.#url + path, headers, credentials: 'include' } as const;
+    return sendJson(this.#fetch, request, { timeoutMs, isRouted: this.#state !== undefined });
   }
 }
 

@@ -1,4 +1,5 @@
 import { type ErrorCode, errorFrom, GrapevineError } from '../client-error.ts';
+import { descriptionOf } from '../thrown.ts';
 import { responseText, type TextSource } from './response-text.ts';
 import { briefMs, throwIfAborted } from './retry.ts';
 import { checkMs } from './waking.ts';
@@ -26,7 +27,7 @@ export interface JsonRequest {
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   /** JSON text. */
-  readonly body: string | undefined;
+  readonly body?: string | undefined;
   readonly credentials?: 'include';
 }
 
@@ -51,6 +52,11 @@ export interface RequestOptions {
   readonly finishesResponse?: boolean;
   /** Until the response begins, this set has a function that makes the request time out at once. */
   readonly unanswered?: Set<() => void> | undefined;
+  /**
+   * Whether this API has responded before. A proxy's 404 is then an outage, and no mistake in its routes: proxies such
+   * as Traefik lose their route while the gateway restarts.
+   */
+  readonly isRouted?: boolean;
   /** Is called with each response as soon as it begins. */
   readonly onResponse?: (response: FetchResponse) => void;
 }
@@ -60,6 +66,7 @@ export type TransportFailure = 'no response' | 'timeout' | 'incomplete response'
 interface Exchange {
   readonly url: string;
   readonly response: FetchResponse | undefined;
+  readonly isRouted?: boolean | undefined;
   readonly cause?: unknown;
 }
 
@@ -70,9 +77,13 @@ export class TransportError extends GrapevineError {
   /** Undefined if no response has begun. */
   readonly status: number | undefined;
 
-  constructor(failure: TransportFailure, message: string, { url, response, cause }: Exchange) {
+  constructor(failure: TransportFailure, message: string, { url, response, isRouted, cause }: Exchange) {
     const isComplete = response !== undefined && (failure === 'no JSON' || failure === 'no error code');
-    super(isComplete ? codeOf(response.status) : 'CONNECTION_FAILED', message, response && retryAfterOf(response));
+    super(
+      isComplete ? codeOf(response.status, isRouted) : 'CONNECTION_FAILED',
+      message,
+      response && retryAfterOf(response),
+    );
     this.failure = failure;
     this.url = url;
     this.status = response?.status;
@@ -93,7 +104,7 @@ export function isTooLarge(error: unknown): error is GrapevineError {
 export async function sendJson(
   fetch: Fetch,
   { url, ...request }: JsonRequest,
-  { signal, timeoutMs = defaultTimeoutMs, isBrief, finishesResponse, unanswered, onResponse }: RequestOptions,
+  { signal, timeoutMs = defaultTimeoutMs, isBrief, finishesResponse, unanswered, isRouted, onResponse }: RequestOptions,
 ): Promise<unknown> {
   throwIfAborted(signal);
   const controller = new AbortController();
@@ -137,10 +148,11 @@ export async function sendJson(
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
   }
-  return response.status === 204 ? undefined : resultOf(url, response, text);
+  return response.status === 204 ? undefined : resultOf({ url, response, isRouted }, text);
 }
 
-function resultOf(url: string, response: FetchResponse, text: string): unknown {
+function resultOf(exchange: Exchange & { readonly response: FetchResponse }, text: string): unknown {
+  const { url, response } = exchange;
   const { ok, status } = response;
   const hint = unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
   let result: { readonly errors?: readonly unknown[] } | null;
@@ -150,7 +162,7 @@ function resultOf(url: string, response: FetchResponse, text: string): unknown {
     const target = response.headers.get('location');
     const advice = target ? ` It redirects to ${target}.` : hint;
     const message = `${url} responded with status ${status} and without JSON.${advice}`;
-    throw new TransportError('no JSON', message, { url, response });
+    throw new TransportError('no JSON', message, exchange);
   }
   if (ok) return result;
   const graphqlError = result?.errors?.[0];
@@ -161,14 +173,8 @@ function resultOf(url: string, response: FetchResponse, text: string): unknown {
     graphqlError ? codeOf(status) : '',
     retryAfterOf(response),
   );
-  if (error.code === '') throw new TransportError('no error code', error.message + hint, { url, response });
+  if (error.code === '') throw new TransportError('no error code', error.message + hint, exchange);
   throw error.message === noRoute ? new GrapevineError(error.code, description + hint) : error;
-}
-
-/** Node has the reason in the cause. */
-function descriptionOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
 }
 
 /** Browsers do not tell a page whether CORS or the network has failed a request. Other platforms have no origin. */
@@ -182,8 +188,8 @@ function withCorsHint(message: string, url: string): string {
  * The error code for a response that has none. Such a response comes not from the gateway, but from something in front
  * of the gateway, or from a wrong address.
  */
-function codeOf(status: number): ErrorCode {
-  if (status === 404) return 'NOT_FOUND';
+function codeOf(status: number, isRouted?: boolean): ErrorCode {
+  if (status === 404) return isRouted ? 'UPSTREAM_FAILED' : 'NOT_FOUND';
   return status >= 400 && status < 500 && status !== 408 && status !== 429 ? 'BAD_REQUEST' : 'UPSTREAM_FAILED';
 }
 

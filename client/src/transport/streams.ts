@@ -1,5 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
-import { type Api, graphqlPath } from './api.ts';
+import { type Api, apiOf, graphqlPath } from './api.ts';
 import { LiveConnection, lostError, type SocketConstructor } from './live-connection.ts';
 import { isBriefAttempt, isRetryable, pauseMs, throwIfAborted, unlessAborted } from './retry.ts';
 import { SilenceLimit } from './silence-limit.ts';
@@ -246,6 +246,7 @@ export class Streams {
     connection.ready.then(
       () => {
         this.#connectedMs = Date.now();
+        this.#api.routed.add(apiOf(graphqlPath));
       },
       () => undefined,
     );
