@@ -32,7 +32,11 @@ export function guardCrashes(
     const node = await start(config, logger, sources).catch((error: unknown) =>
       unmark().then(() => Promise.reject(error)),
     );
-    setTimeout(unmark, provenMs).unref();
-    return { ...node, parts: [{ name: mark, stop: unmark }, ...node.parts] };
+    const proven = setTimeout(unmark, provenMs).unref();
+    const stop = (): Promise<void> => {
+      clearTimeout(proven);
+      return unmark();
+    };
+    return { ...node, parts: [{ name: mark, stop }, ...node.parts] };
   };
 }

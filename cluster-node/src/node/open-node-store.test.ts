@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/nodes/origin-log.ts';
@@ -52,3 +52,18 @@ for (const [code, obstacle] of Object.entries(obstacles)) {
     assert.deepEqual(openFilesIn(directory.path), []);
   });
 }
+
+test('a start that cannot open the tables of its database leaves nothing open', async () => {
+  await using directory = await temporaryFolder();
+  await (await openNodeStore(directory.path)).close();
+  const file = join(databaseDirectory(directory.path), 'data.mdb');
+  const bytes = readFileSync(file);
+  const pageBytes = 4_096;
+  // The first two pages are LMDB's headers.
+  for (let at = 2 * pageBytes; at < bytes.length; at += pageBytes) {
+    if (bytes.subarray(at, at + pageBytes).includes('segments')) bytes.fill(0, at, at + pageBytes);
+  }
+  writeFileSync(file, bytes);
+  await assert.rejects(openNodeStore(directory.path), { code: 'DATA_DAMAGED' });
+  assert.deepEqual(openFilesIn(directory.path), []);
+});

@@ -124,3 +124,19 @@ test('a reload that opens very many paths lists 500, and counts the others', asy
   const lines = await linesAfter([...guards, ...prefixes], prefixes);
   assert.deepEqual([lines.length, lines.at(-1).unlisted], [501, 24 * 24 - 500]);
 });
+
+test('a reload names each header about the caller that clients can now send', async () => {
+  const profile = route('profile', '/profile', 'authenticated', {
+    claimHeaders: { 'X-User': 'sub', 'x-team': 'team' },
+  });
+  const teams = route('teams', '/teams', 'authenticated', { claimHeaders: { 'x-team': 'team' } });
+  const maintenance = block('profile', '/profile', 503);
+  const freedBy = async (next) =>
+    (await linesAfter([profile, teams, all], next))
+      .filter(({ header }) => header)
+      .map(({ header, routes }) => [header, routes]);
+  assert.deepEqual(await freedBy([maintenance, teams, all]), [['x-user', ['teams', 'all']]]);
+  const requestHeaders = { remove: ['x-user'] };
+  assert.deepEqual(await freedBy([maintenance, { ...teams, requestHeaders }, { ...all, requestHeaders }]), []);
+  assert.deepEqual(await freedBy([profile, all]), []);
+});

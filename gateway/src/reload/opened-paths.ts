@@ -14,6 +14,7 @@ import type { Judge } from '@grapevine/shared/routes/judge.ts';
 import type { Route } from '@grapevine/shared/routes/route.ts';
 import { isDevelopment, RouteTable } from '@grapevine/shared/routes/route-table.ts';
 import type { Logger } from 'pino';
+import { freedHeaders } from './freed-headers.ts';
 import { type Access, accessOf, lostGuard } from './lost-guard.ts';
 import { type Sample, samplesOf } from './samples.ts';
 
@@ -42,8 +43,9 @@ const maxListedPaths = 500;
 export async function logOpenedPaths(before: Config, next: Config, logger: Logger, clock: Clock): Promise<void> {
   if (isDeepStrictEqual(routesInUse(before.gateway), routesInUse(next.gateway))) return;
   const options = { development: isDevelopment(before) };
-  const comparison = new Comparison(new RouteTable(before.gateway, options), new RouteTable(next.gateway, options));
-  const { opened, isComplete } = await comparison.run(clock);
+  const [tableBefore, nextTable] = [new RouteTable(before.gateway, options), new RouteTable(next.gateway, options)];
+  for (const freed of freedHeaders(tableBefore, nextTable)) logger.warn(freed, 'the reload lets clients send a header');
+  const { opened, isComplete } = await new Comparison(tableBefore, nextTable).run(clock);
   for (const path of opened.slice(0, maxListedPaths)) logger.warn(path, 'the reload has opened a path');
   const unlisted = opened.length - maxListedPaths;
   if (unlisted > 0) logger.warn({ unlisted }, 'the reload has opened more paths than it lists');

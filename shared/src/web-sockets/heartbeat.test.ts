@@ -17,3 +17,9 @@ test('a client that misses two pings is disconnected, and one that responds is n
   assert.deepEqual(present(), [3, 0]);
   assert.deepEqual(vanished(), [2, 1]);
 });
+
+test('a heartbeat has no timer before its first socket, so a server that fails to listen leaves none', (t) => {
+  const setInterval = t.mock.method(globalThis, 'setInterval');
+  new Heartbeat().stop();
+  assert.equal(setInterval.mock.callCount(), 0);
+});

@@ -15,12 +15,14 @@ const maxUnanswered = 2;
 /** Detects vanished clients and keeps the connections of the other clients open. */
 export class Heartbeat {
   readonly #sockets = new Map<WebSocket, { readonly group: number; unanswered: number }>();
-  readonly #timer = setInterval(() => this.#ping(), pingMs / groups);
+  /** Starts with the first socket, so that a server that fails to listen leaves no timer behind. */
+  #timer: NodeJS.Timeout | undefined;
   #added = 0;
   #turn = 0;
 
   /** Pings a socket until it closes. */
   add(socket: WebSocket): void {
+    this.#timer ??= setInterval(() => this.#ping(), pingMs / groups);
     const state = { group: this.#added++ % groups, unanswered: 0 };
     this.#sockets.set(socket, state);
     socket.on('pong', () => {

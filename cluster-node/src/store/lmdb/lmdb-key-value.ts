@@ -238,12 +238,14 @@ export class LmdbKeyValue implements RawDatabase {
 
   #open(): void {
     const env = openEnvironment(this.#directory, this.#options);
-    this.#env = env;
     try {
       this.#databases = databasesOf(env);
     } catch (error) {
+      // Nothing was written, so the environment closes at once.
+      void env.close();
       throw explainCorruption(error);
     }
+    this.#env = env;
   }
 
   async #commit(changes: readonly Change[]): Promise<void> {

@@ -29,9 +29,14 @@ export function currentCookies({ context, headers }: EdgeRequest): string | unde
   if (lines === undefined) return headers.cookie;
   const names = new Set(lines.map(nameOf));
   const kept = headers.cookie?.split(';').filter((pair) => !names.has(nameOf(pair))) ?? [];
-  // A line with an empty value removes its cookie.
-  const refreshed = lines.map((line) => line.replace(/;.*/, '')).filter((pair) => /=\s*\S/.test(pair));
+  const refreshed = lines.filter((line) => !isRemoval(line)).map((line) => line.replace(/;.*/, ''));
   return [...kept, ...refreshed].map((pair) => pair.trim()).join('; ') || undefined;
+}
+
+/** Whether a line of `Set-Cookie` has no value, or a `Max-Age` of 0 or less (RFC 6265 section 5.2.2). */
+function isRemoval(line: string): boolean {
+  const maxAge = /;\s*max-age\s*=\s*(-?\d+)/i.exec(line)?.[1];
+  return Number(maxAge) <= 0 || !/^[^;]*=\s*[^;\s]/.test(line);
 }
 
 /** `cookie` is a line of `Set-Cookie`, or a pair of `Cookie`. */
