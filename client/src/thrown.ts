@@ -7,9 +7,10 @@ export function descriptionOf(thrown: unknown): string {
 
 /** Returns `thrown`, followed by its cause if it has one. */
 export function withCause(thrown: unknown): unknown[] {
-  const cause =
-    thrown instanceof AggregateError ? thrown.errors[0] : thrown instanceof Error ? thrown.cause : undefined;
-  return cause === undefined ? [thrown] : [thrown, cause];
+  // No `instanceof`: not every platform has `AggregateError`.
+  const { name, errors, cause } = Object(thrown);
+  const first = name === 'AggregateError' ? errors?.[0] : cause;
+  return first ? [thrown, first] : [thrown];
 }
 
 /** Anything can be thrown, and some objects cannot be converted to a text. */

@@ -1,4 +1,5 @@
 import type { RouteTable } from '@grapevine/shared/routes/route-table.ts';
+import { isRelayed } from '../upstreams/forwarding/forwarded-headers.ts';
 
 /** These `routes` now forward `header` from clients, although a service may still trust that header. */
 export interface FreedHeader {
@@ -13,7 +14,9 @@ export interface FreedHeader {
 export function freedHeaders(before: RouteTable, next: RouteTable): FreedHeader[] {
   const forwarding = next.routes.filter(({ isExtra, upstream }) => isExtra && upstream !== undefined);
   return [...before.callerHeaders].flatMap((header) => {
-    const routes = forwarding.filter(({ requestRules }) => !requestRules?.dropped.has(header)).map(({ name }) => name);
+    const routes = forwarding
+      .filter(({ config, requestRules }) => isRelayed(header, config.keepHeaders, requestRules?.dropped))
+      .map(({ name }) => name);
     return routes.length > 0 ? { header, routes } : [];
   });
 }

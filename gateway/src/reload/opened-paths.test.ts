@@ -140,3 +140,15 @@ test('a reload names each header about the caller that clients can now send', as
   assert.deepEqual(await freedBy([maintenance, { ...teams, requestHeaders }, { ...all, requestHeaders }]), []);
   assert.deepEqual(await freedBy([profile, all]), []);
 });
+
+test('a reload does not name a header that the gateway never forwards from clients', async () => {
+  const forwardAuth = {
+    upstream: 'front',
+    copyHeaders: ['authorization', 'x-forwarded-user', 'x-api-key', 'remote-user'],
+  };
+  const lines = await linesAfter([route('profile', '/profile', 'public', { forwardAuth }), all], [all]);
+  assert.deepEqual(
+    lines.flatMap(({ header }) => header ?? []),
+    ['remote-user'],
+  );
+});

@@ -216,7 +216,8 @@ function isWithheld(name: string, rules: HeaderRules | undefined): boolean {
   return notReturned.has(name) || (rules?.keepsCors !== true && corsHeader.test(name));
 }
 
-function isRelayed(name: string, kept: KeptHeaders, dropped: ReadonlySet<string> | undefined): boolean {
+/** Whether a route with these rules forwards a client's header. */
+export function isRelayed(name: string, kept: KeptHeaders, dropped: ReadonlySet<string> | undefined): boolean {
   const plain = plainHeaderName(name);
   if (plain !== name && name.includes('_') && !kept.includes(underscoreNames)) return false;
   if (dropped !== undefined && (dropped.has(plain) || dropped.has(name))) return false;
