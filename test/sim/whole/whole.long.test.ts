@@ -25,6 +25,7 @@ for (const [name, seed] of [
   ['a restored node may return an erased message that has expired, until retention reaches it', 502],
   ['a copy may stay that only a frozen node has until the erasure of its message is pruned', 688],
   ['a second repair ends a fork that the first repair has shown to its node', 908],
+  ['a schedule that a wrong clock has dated ahead outlasts those that are published before that date', 1685],
 ]) {
   test(name, async () => {
     const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });

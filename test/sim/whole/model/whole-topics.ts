@@ -20,11 +20,11 @@ export async function overdueMessage(world: World): Promise<string | undefined> 
   return undefined;
 }
 
-/** Returns the messages to which a wrong clock has given a date that is still in the future. */
-export async function datedAhead(world: World, topic: string): Promise<Message[]> {
+/** Returns the messages to which a wrong clock may have given a date after `atMs`, by default one in the future. */
+export async function datedAhead(world: World, topic: string, atMs?: number): Promise<Message[]> {
   if (!world.excuses.had('wrong clock')) return [];
   const all = await readAll(world, world.suspect.name, 'readPage', topic);
-  return all.filter(({ hlc }) => hlcMs(BigInt(`0x${hlc}`)) > trueWallMs(world.time.nowMs));
+  return all.filter(({ hlc }) => hlcMs(BigInt(`0x${hlc}`)) > trueWallMs(atMs ?? world.time.nowMs));
 }
 
 /** "All nodes list the messages of a topic in the same order", and their states and counts agree with that list. */

@@ -17,13 +17,14 @@ export const cronJobs: StartActivity = (world, ledger) => {
       Date.parse(message.headers[runHeader] ?? '') <= trueWallMs(time.nowMs) + 1 + excuses.clockErrorMs(askedMs);
     story.expect(isDue, 'a job waits for its time', `${message.body} is early`);
   };
-  let current = { body: '', atMs: 0 };
+  let current = { body: '', startedMs: 0, atMs: 0 };
   const schedule = async (): Promise<void> => {
     const { body, key } = ledger.add(topic, 'report');
     const messages = [{ topic, key, body, idempotencyKey: body, headers: { 'grapevine-cron': '*/10 * * * * *' } }];
     const request = { messages, acks: Math.min(2, world.nodes.length), requireAcks: true };
+    const startedMs = time.nowMs;
     await world.insist(`schedule ${body}`, (bff: ClusterClient) => bff.publish(service, request));
-    current = { body, atMs: time.nowMs };
+    current = { body, startedMs, atMs: time.nowMs };
   };
   return {
     async run() {
@@ -34,11 +35,12 @@ export const cronJobs: StartActivity = (world, ledger) => {
     },
     async unfinished() {
       const last = workers.deliveries.at(-1);
-      const runs = last?.job.message.body === current.body && last.askedMs > current.atMs;
+      const isRunning = (body: string): boolean => last?.job.message.body === body && last.askedMs > current.atMs;
+      if (isRunning(current.body)) return undefined;
       // A message with a date in the future "stays the newest of its key", and its schedule "begins at that date".
-      return runs || (await datedAhead(world, topic)).length > 0
-        ? undefined
-        : `the cron job ${current.body} does not run`;
+      const newest = (await datedAhead(world, topic, current.startedMs)).at(-1);
+      const isExcused = newest && (isRunning(newest.body) || (await datedAhead(world, topic)).length > 0);
+      return isExcused ? undefined : `the cron job ${current.body} does not run`;
     },
   };
 };
