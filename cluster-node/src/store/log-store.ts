@@ -69,6 +69,9 @@ export interface LogStore {
   restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void;
   /** Call it when a repair has added a missing id to the index, because an erasure may have missed that message. */
   reindexed(id: string): void;
-  /** Sets the listener for segments that `segmentsFrom` could not read. There is only one listener. */
+  /**
+   * Sets the listener for segments that `segmentsFrom` could not read, and for records such as revocations that the
+   * store could not load, also before this call. There is only one listener.
+   */
   onCorruption(listener: (corruption: DataCorruption) => void): void;
 }

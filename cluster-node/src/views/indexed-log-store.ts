@@ -14,10 +14,10 @@ import type { LocalEntry } from '../log/archived-record.ts';
 import { isPrunedRange, type Segment, segmentFirstSeq } from '../log/segment.ts';
 import { isMissingBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
-import { type DataCorruption, unlessCorrupted } from '../store/corruption.ts';
+import { type DataCorruption, orCorrupted, unlessCorrupted } from '../store/corruption.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes/indexes.ts';
-import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
+import type { Change, KeyValueReader, KeyValueStore } from '../store/key-value.ts';
 import { isPostingKey, postingOfKey, seqKey, topicKey } from '../store/keys.ts';
 import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
 import { requireSchema } from '../store/schema.ts';
@@ -28,10 +28,11 @@ import { eraseAtOnce } from './erasure/erase-at-once.ts';
 import { ErasedVersions } from './erasure/erased-versions.ts';
 import { hideCopiesNamedBy, hideLateCopiesIn, type LateCopyParts } from './erasure/late-copies.ts';
 import { RequestedErasures } from './erasure/requested-erasures.ts';
-import { walkForward } from './postings.ts';
+import { type PostedMessage, walkForward } from './postings.ts';
 import { SegmentCache } from './reading/segment-cache.ts';
 import { LoggedRevocations } from './records/logged-revocations.ts';
 import { TopicSchemas } from './records/topic-schemas.ts';
+import type { StoredEntry } from './stored-entry.ts';
 import { StoredHeads } from './stored-heads.ts';
 import { Views } from './views.ts';
 
@@ -53,6 +54,8 @@ export class IndexedLogStore implements LogStore {
   readonly closedLogs: ClosedLogs;
   readonly #segments: SegmentCache;
   readonly #writes: WriteQueue;
+  /** The records that `#loadRecords` has left out, because their segments or their hashes in the tree are corrupted. */
+  #unread: PostedMessage[] = [];
   #onCorruption: (corruption: DataCorruption) => void = () => undefined;
   #restore: (segment: Segment) => Uint8Array | undefined = () => undefined;
 
@@ -146,9 +149,7 @@ export class IndexedLogStore implements LogStore {
         return () => {
           for (const memory of [this.erasures, this.erasedVersions]) memory.forget(forgotten);
           for (const { table, key } of changes) if (table === 'segments') this.#segments.forget(key);
-          // A repaired segment may contain records that could not be read before, and a log that was cut has lost some
-          // records.
-          if (changes.some(({ table }) => table === 'quarantine' || table === 'heads')) this.#loadRecords();
+          if (this.#changesRecords(changes)) this.#loadRecords();
           resolve(result);
         };
       } catch (error) {
@@ -185,6 +186,7 @@ export class IndexedLogStore implements LogStore {
 
   onCorruption(listener: (corruption: DataCorruption) => void): void {
     this.#onCorruption = listener;
+    for (const record of this.#unread) this.#read(record);
   }
 
   async close(): Promise<void> {
@@ -208,7 +210,16 @@ export class IndexedLogStore implements LogStore {
     return { reader: this.flushed, indexes: this.#indexes, erasures: this.erasures };
   }
 
+  /** A repair may make records readable again, and a log that was cut has lost some records. */
+  #changesRecords(changes: readonly Change[]): boolean {
+    const tables = new Set(changes.map(({ table }) => table));
+    if (tables.has('quarantine') || tables.has('heads')) return true;
+    // Pruning changes tiles too, and far too often to load all records each time.
+    return tables.has('tiles') && this.#unread.some((record) => this.#read(record) !== 'damaged');
+  }
+
   #loadRecords(): void {
+    this.#unread = [];
     this.erasures.forgetPositions();
     for (const entry of this.#entriesOf(erasuresTopic)) {
       this.erasures.add(entry, false);
@@ -221,11 +232,16 @@ export class IndexedLogStore implements LogStore {
   }
 
   *#entriesOf(topic: string): Generator<LocalEntry> {
-    for (const { origin, firstSeq, seq } of walkForward(this.flushed, topic)) {
-      // The repair of a corrupted segment adds its records again.
-      const record = unlessCorrupted(() => this.#segments.entry(origin, firstSeq, seq));
-      if (record !== undefined) yield record.entry;
+    for (const record of walkForward(this.flushed, topic)) {
+      const stored = this.#read(record);
+      if (stored === 'damaged') this.#unread.push(record);
+      else if (stored !== undefined) yield stored.entry;
     }
+  }
+
+  /** Reports corruption, so that the scrub repairs the record next. Until then, the record has no effect. */
+  #read({ origin, firstSeq, seq }: PostedMessage): StoredEntry | undefined | 'damaged' {
+    return orCorrupted(() => this.#segments.entry(origin, firstSeq, seq), this.#onCorruption);
   }
 
   #enqueue<Result>(
