@@ -27,6 +27,7 @@ for (const [name, seed] of [
   ['a second repair ends a fork that the first repair has shown to its node', 908],
   ['a schedule that a wrong clock has dated ahead outlasts those that are published before that date', 1685],
   ['revocations that a start could not read apply once their tree is repaired', 1858],
+  ['a node whose clock was just corrected may date a message by a late report of the time', 1955],
 ]) {
   test(name, async () => {
     const [{ failure }] = await sweepSeeds({ seeds: [seed], jobs: 1 });

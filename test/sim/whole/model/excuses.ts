@@ -24,6 +24,12 @@ const rememberedMs = 10_000;
  */
 const toleratedMs = 41_000;
 
+/**
+ * The correction of a clock is a jump too. Until the next comparison, its node dates messages "by the times that the
+ * other nodes have last reported", and a report may have arrived late.
+ */
+const comparisonMs = 10_000;
+
 /** A write, as its caller knows it. */
 export interface Written {
   readonly startedMs: number;
@@ -90,7 +96,7 @@ export class Excuses {
    */
   clockErrorMs(sinceMs = 0): number {
     if (this.had('unnoticed clock', sinceMs)) return Number.POSITIVE_INFINITY;
-    return this.had('inexact clock', sinceMs) ? toleratedMs : 0;
+    return this.had('inexact clock', sinceMs - comparisonMs) ? toleratedMs : 0;
   }
 
   /** The branches of a fork have different messages, and can displace those of other logs. */

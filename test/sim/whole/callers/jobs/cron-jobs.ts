@@ -37,7 +37,7 @@ export const cronJobs: StartActivity = (world, ledger) => {
       const last = workers.deliveries.at(-1);
       const isRunning = (body: string): boolean => last?.job.message.body === body && last.askedMs > current.atMs;
       if (isRunning(current.body)) return undefined;
-      // A message with a date in the future "stays the newest of its key", and its schedule "begins at that date".
+      // A message with a date in the future "stays the newest message of its key", and its schedule begins then.
       const newest = (await datedAhead(world, topic, current.startedMs)).at(-1);
       const isExcused = newest && (isRunning(newest.body) || (await datedAhead(world, topic)).length > 0);
       return isExcused ? undefined : `the cron job ${current.body} does not run`;
