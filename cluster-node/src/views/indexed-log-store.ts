@@ -14,7 +14,7 @@ import type { LocalEntry } from '../log/archived-record.ts';
 import { isPrunedRange, type Segment, segmentFirstSeq } from '../log/segment.ts';
 import { isMissingBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
-import { type DataCorruption, orCorrupted, unlessCorrupted } from '../store/corruption.ts';
+import { type DataCorruption, unlessCorrupted } from '../store/corruption.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes/indexes.ts';
 import type { Change, KeyValueReader, KeyValueStore } from '../store/key-value.ts';
@@ -28,11 +28,11 @@ import { eraseAtOnce } from './erasure/erase-at-once.ts';
 import { ErasedVersions } from './erasure/erased-versions.ts';
 import { hideCopiesNamedBy, hideLateCopiesIn, type LateCopyParts } from './erasure/late-copies.ts';
 import { RequestedErasures } from './erasure/requested-erasures.ts';
-import { type PostedMessage, walkForward } from './postings.ts';
+import { FailedReads } from './failed-reads.ts';
+import { walkForward } from './postings.ts';
 import { SegmentCache } from './reading/segment-cache.ts';
 import { LoggedRevocations } from './records/logged-revocations.ts';
 import { TopicSchemas } from './records/topic-schemas.ts';
-import type { StoredEntry } from './stored-entry.ts';
 import { StoredHeads } from './stored-heads.ts';
 import { Views } from './views.ts';
 
@@ -54,8 +54,7 @@ export class IndexedLogStore implements LogStore {
   readonly closedLogs: ClosedLogs;
   readonly #segments: SegmentCache;
   readonly #writes: WriteQueue;
-  /** The records that `#loadRecords` has left out, because their segments or their hashes in the tree are corrupted. */
-  #unread: PostedMessage[] = [];
+  readonly #failedReads: FailedReads;
   #onCorruption: (corruption: DataCorruption) => void = () => undefined;
   #restore: (segment: Segment) => Uint8Array | undefined = () => undefined;
 
@@ -65,6 +64,7 @@ export class IndexedLogStore implements LogStore {
     this.#hash = hash;
     this.flushed = data;
     this.#segments = new SegmentCache(data, hash);
+    this.#failedReads = new FailedReads(data, (corruption) => this.#onCorruption(corruption));
     this.erasedVersions = new ErasedVersions(data);
     this.closedLogs = new ClosedLogs((origin) => sizeOf(data, origin));
     const heads = new StoredHeads(data, this.closedLogs);
@@ -186,7 +186,7 @@ export class IndexedLogStore implements LogStore {
 
   onCorruption(listener: (corruption: DataCorruption) => void): void {
     this.#onCorruption = listener;
-    for (const record of this.#unread) this.#read(record);
+    if (this.#failedReads.retry()) this.#loadRecords();
   }
 
   async close(): Promise<void> {
@@ -207,19 +207,17 @@ export class IndexedLogStore implements LogStore {
   }
 
   get #lateCopyParts(): LateCopyParts {
-    return { reader: this.flushed, indexes: this.#indexes, erasures: this.erasures };
+    return { reader: this.flushed, indexes: this.#indexes, erasures: this.erasures, failedReads: this.#failedReads };
   }
 
   /** A repair may make records readable again, and a log that was cut has lost some records. */
   #changesRecords(changes: readonly Change[]): boolean {
-    const tables = new Set(changes.map(({ table }) => table));
-    if (tables.has('quarantine') || tables.has('heads')) return true;
-    // Pruning changes tiles too, and far too often to load all records each time.
-    return tables.has('tiles') && this.#unread.some((record) => this.#read(record) !== 'damaged');
+    if (changes.some(({ table }) => table === 'quarantine' || table === 'heads')) return true;
+    return changes.length > 0 && this.#failedReads.retry();
   }
 
   #loadRecords(): void {
-    this.#unread = [];
+    this.#failedReads.clear();
     this.erasures.forgetPositions();
     for (const entry of this.#entriesOf(erasuresTopic)) {
       this.erasures.add(entry, false);
@@ -232,16 +230,10 @@ export class IndexedLogStore implements LogStore {
   }
 
   *#entriesOf(topic: string): Generator<LocalEntry> {
-    for (const record of walkForward(this.flushed, topic)) {
-      const stored = this.#read(record);
-      if (stored === 'damaged') this.#unread.push(record);
-      else if (stored !== undefined) yield stored.entry;
+    for (const { origin, firstSeq, seq } of walkForward(this.flushed, topic)) {
+      const record = this.#failedReads.attempt(() => this.#segments.entry(origin, firstSeq, seq));
+      if (record !== undefined) yield record.entry;
     }
-  }
-
-  /** Reports corruption, so that the scrub repairs the record next. Until then, the record has no effect. */
-  #read({ origin, firstSeq, seq }: PostedMessage): StoredEntry | undefined | 'damaged' {
-    return orCorrupted(() => this.#segments.entry(origin, firstSeq, seq), this.#onCorruption);
   }
 
   #enqueue<Result>(

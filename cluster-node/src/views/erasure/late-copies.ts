@@ -2,11 +2,11 @@
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import { unlessCorrupted } from '../../store/corruption.ts';
 import type { Indexes } from '../../store/indexes/indexes.ts';
 import type { KeyValueReader } from '../../store/key-value.ts';
 import type { CheckedSegment } from '../../store/log-store.ts';
 import { checkedIdAt } from '../../store/stored-log.ts';
+import type { FailedReads } from '../failed-reads.ts';
 import { erasedKeysIn, storedCopiesOf } from './erased-keys.ts';
 import type { RequestedErasures } from './requested-erasures.ts';
 
@@ -15,6 +15,7 @@ export interface LateCopyParts {
   readonly reader: KeyValueReader;
   readonly indexes: Indexes;
   readonly erasures: RequestedErasures;
+  readonly failedReads: FailedReads;
 }
 
 /** Call this for each committed segment. A late copy can arrive before or after the erasure. */
@@ -30,9 +31,9 @@ export function hideLateCopiesIn(parts: LateCopyParts, { entries, leafHashes }: 
 }
 
 /** Ignores entries that are not records of erased keys. A corrupted copy is found after its repair. */
-export function hideCopiesNamedBy({ reader, indexes, erasures }: LateCopyParts, record: LocalEntry): void {
+export function hideCopiesNamedBy({ reader, indexes, erasures, failedReads }: LateCopyParts, record: LocalEntry): void {
   for (const erased of erasedKeysIn(record)) {
-    unlessCorrupted(() => {
+    failedReads.attempt(() => {
       for (const copy of storedCopiesOf(reader, indexes, erased))
         erasures.addLateCopy(checkedIdAt(reader, copy), erased);
     });
