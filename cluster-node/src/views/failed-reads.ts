@@ -2,15 +2,22 @@ import { type DataCorruption, orCorrupted, unlessCorrupted } from '../store/corr
 import type { KeyValueReader } from '../store/key-value.ts';
 import { isQuarantined } from '../store/quarantine.ts';
 
+interface FailedRead {
+  readonly read: () => unknown;
+  isReported: boolean;
+}
+
 /**
  * The reads that corruption has stopped while the store filled its memory with revocations, erasures and other
- * records. There is at most one for each such record. The scrub is told of one corruption after another, and after the
- * last repair, the store loads its records again.
+ * records. There is at most one for each such record. They are reported one at a time, because one repair usually
+ * helps many of them.
  */
 export class FailedReads {
   readonly #reader: KeyValueReader;
   readonly #report: (corruption: DataCorruption) => void;
-  #reads: (() => unknown)[] = [];
+  readonly #reads = new Set<FailedRead>();
+  /** Whether a read has succeeded since `retry` last returned true. */
+  #hasRecovered = false;
 
   constructor(reader: KeyValueReader, report: (corruption: DataCorruption) => void) {
     this.#reader = reader;
@@ -19,23 +26,35 @@ export class FailedReads {
 
   /** Returns the result of `read`, or undefined if it finds corruption. `read` must be safe to repeat. */
   attempt<Result>(read: () => Result): Result | undefined {
-    return unlessCorrupted(read, (corruption) => {
-      const { origin, seq } = corruption.position ?? {};
+    return unlessCorrupted(read, ({ position }) => {
       // A quarantined segment may never be repaired, and its repair makes the store load its records anyway.
-      if (origin !== undefined && seq !== undefined && isQuarantined(this.#reader, origin, seq)) return;
-      if (this.#reads.push(read) === 1) this.#report(corruption);
+      if (position?.seq !== undefined && isQuarantined(this.#reader, position.origin, position.seq)) return;
+      this.#reads.add({ read, isReported: false });
     });
   }
 
-  /** Repeats the reads, and reports the first that still fails. Returns true if there were some, and none is left. */
+  /**
+   * Repeats the reads, up to the first failure that was not reported yet, and reports that failure. Returns whether to
+   * load the records again: some reads have succeeded, and nothing is left to report.
+   */
   retry(): boolean {
-    const hadAny = this.#reads.length > 0;
-    const failing = this.#reads.findIndex((read) => orCorrupted(read, this.#report) === 'damaged');
-    this.#reads = failing === -1 ? [] : this.#reads.slice(failing);
-    return hadAny && failing === -1;
+    for (const failed of this.#reads) {
+      const { read, isReported } = failed;
+      if (orCorrupted(read, isReported ? undefined : this.#report) !== 'damaged') {
+        this.#reads.delete(failed);
+        this.#hasRecovered = true;
+      } else if (!isReported) {
+        failed.isReported = true;
+        return false;
+      }
+    }
+    const hasRecovered = this.#hasRecovered;
+    this.#hasRecovered = false;
+    return hasRecovered;
   }
 
   clear(): void {
-    this.#reads = [];
+    this.#reads.clear();
+    this.#hasRecovered = false;
   }
 }
