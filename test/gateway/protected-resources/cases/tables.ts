@@ -68,7 +68,14 @@ export function generateTable(dice: Dice): RouteTable {
   for (let more = dice.below(4); more > 0; more--) kinds.push(dice.chance(0.5) ? 'public' : dice.pick(strictKinds));
   const routes: Route[] = [];
   for (const [index, kind] of kinds.entries()) insert(routes, generateRoute(dice, `r${index}`, kind, habits), dice);
+  if (habits.keepHost > 0 && hosts > 0 && dice.chance(0.5)) routes.unshift(generateDemo(dice, habits));
   return { routes, ...(dice.chance(habits.cors / 3) && { cors: generateCors(dice) }) };
+}
+
+/** Returns a public route for one host that drops `Host`. It must open nothing on the sites that other routes name. */
+function generateDemo(dice: Dice, { focus }: Habits): Route {
+  const path = patternText({ segments: focus.slice(0, 1 + dice.below(2)), isOpen: true });
+  return { name: 'demo', path, scopes: 'public', hosts: [dice.pick(namedSites)] };
 }
 
 /** Puts the route anywhere, but seldom where it hides or is hidden, because the configuration may refuse that. */

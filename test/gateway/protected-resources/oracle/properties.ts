@@ -124,9 +124,15 @@ function guardsEveryWay(route: Route, access: Access): boolean {
     !isProtected(other) &&
     matches(upstreamPattern(other), resource.path) &&
     standsForMethod(other, resource.method) &&
-    (!passesHost(other) || (other.hosts ?? sites).some((host) => siteBehind(other, host) === resource.site));
+    leadsToSite(other, access);
   const ways = [entrance, ...table.routes.filter(opens)];
   return ways.every((way) => standingOf(route, { ...access, entrance: way }) === 'apply');
+}
+
+/** A route that drops `Host` leads to any site, unless it has `hosts` and the entrance has told the server its site. */
+function leadsToSite(route: Route, { entrance, resource }: Access): boolean {
+  if (!passesHost(route)) return route.hosts === undefined || !passesHost(entrance);
+  return (route.hosts ?? sites).some((host) => siteBehind(route, host) === resource.site);
 }
 
 /** A destination may also pass by a public route of its own, instead of the entrance. */
