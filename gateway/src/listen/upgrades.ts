@@ -1,14 +1,17 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { lingeringClose } from '../http/linger.ts';
+import { announcedBytes } from '../limit/body-size.ts';
 import type { EdgeApp } from './edge-app.ts';
 import { type Http1Request, Http1Response } from './http1-exchange.ts';
 import type { EdgeServer } from './protocol-errors.ts';
 
 /**
- * Whether a request asks for a WebSocket. The gateway ignores other upgrades, as a server may (RFC 9110 section 7.8).
+ * Whether a request asks for a WebSocket. The gateway ignores other upgrades, as a server may (RFC 9110 section 7.8). A
+ * handshake has no body: an upstream could read a body as a request of its own.
  */
 export function isWebSocketUpgrade({ method, httpVersion, headers }: IncomingMessage): boolean {
+  if (announcedBytes({ headers }) > 0 || headers['transfer-encoding'] !== undefined) return false;
   return method === 'GET' && httpVersion === '1.1' && headers.upgrade?.toLowerCase() === 'websocket';
 }
 

@@ -17,7 +17,7 @@ export interface HttpRequestOptions {
   readonly body: string | Buffer | Readable | undefined;
   /** Whether the request asks for a WebSocket. */
   readonly upgrade: boolean;
-  /** Whether no other request may use its HTTP/1.1 connection afterwards. */
+  /** Whether the request has `Connection: close`. Its HTTP/1.1 connection is not reused, whatever the server does. */
   readonly closesConnection?: boolean;
 }
 

@@ -109,7 +109,7 @@ for (const [engine, create] of Object.entries(engines)) {
         ['HTTP/1.1 200 OK\r\nKeep-Alive: timeout=1\r\nContent-Length: 0\r\n\r\n', {}],
         ['HTTP/1.1 204 No Content\r\nContent-Length: 5\r\n\r\n', {}],
         [empty, { method: 'HEAD' }],
-        [empty, { body: 'a body with GET' }],
+        [empty, { body: 'a body with GET', closesConnection: true }],
         [empty, { method: 'POST', body: upload }],
       ];
       const { client, opened } = await start(

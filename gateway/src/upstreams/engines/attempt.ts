@@ -55,6 +55,8 @@ export interface AttemptedRequest {
   readonly isCall: boolean;
   /** Whether the upstream may wait for news before it responds. */
   readonly isLongPoll: boolean;
+  /** Whether the upstream is asked to close the connection after its response. */
+  readonly closesConnection?: boolean;
   /** When the response must have started, by the monotonic clock. */
   readonly deadlineMs: number;
   /** Whether the client has set a deadline, and the route has no shorter timeout. */
@@ -158,7 +160,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
       this.#abort(new GrapevineError('UPSTREAM_FAILED', message));
       return;
     }
-    if (headers.connection === 'close') this.#owner.host.suspect();
+    if (headers.connection === 'close' && this.#request.closesConnection !== true) this.#owner.host.suspect();
     this.#status = status;
     this.#headers = headers;
     this.#flow = flow;

@@ -1,8 +1,8 @@
 import { identityHeader, timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
-import { headerIndex } from '../../http/header-index.ts';
 import type { RequestContext } from '../../request/request-context.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
+import { mustCloseConnection } from './connection-reuse.ts';
 import { StreamedBody } from './request-body.ts';
 import type { Engine } from './upstream.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
@@ -53,20 +53,14 @@ export class Exchange {
 
   constructor(options: ExchangeOptions) {
     const { method, path, body, upgrade } = options;
-    this.options = options;
+    const closesConnection = mustCloseConnection(method, options.headers, body);
+    this.options = { ...options, closesConnection };
     // HTTP/2 has no upgrades.
     this.engine = upgrade && options.engine === 'http2' ? 'proxy' : options.engine;
     this.#headers = options.headers;
     if (options.signIdentity !== undefined) this.#headers.push(identityHeader, '');
     this.#headers.push(timeLeftHeader, '');
-    this.#request = {
-      method,
-      path,
-      headers: this.#headers,
-      body,
-      upgrade,
-      closesConnection: authenticatesConnection(this.#headers),
-    };
+    this.#request = { method, path, headers: this.#headers, body, upgrade, closesConnection };
   }
 
   /** Whether the client no longer waits for a response. */
@@ -115,13 +109,4 @@ export class Exchange {
     for (const attempt of this.#attempts) attempt.cancel();
     if (this.options.body instanceof StreamedBody) this.options.body.destroy();
   }
-}
-
-/**
- * With the authentication schemes of Windows, a server may treat all later requests on the connection as coming from
- * the same user.
- */
-function authenticatesConnection(headers: readonly string[]): boolean {
-  const index = headerIndex(headers, 'authorization');
-  return index !== -1 && /^(?:ntlm|negotiate|kerberos)\b/i.test(headers[index + 1] ?? '');
 }

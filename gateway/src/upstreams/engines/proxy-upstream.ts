@@ -8,9 +8,6 @@ import { headersByName } from '../../http/headers-by-name.ts';
 import { agentFor } from './connecting-agent.ts';
 import type { Upstream } from './upstream.ts';
 
-/** Servers expect a body with these methods. With other methods, some servers would read a body as the next request. */
-const methodsWithBody = ['POST', 'PUT', 'PATCH'];
-
 /**
  * The engine `proxy`: sends requests with http-proxy-middleware. The library ends a request and its response together
  * with the upstream's, so each attempt has its own pair. With the client's pair, nothing could be retried, hedged or
@@ -98,6 +95,7 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
     this.headers.host = String(this.headers.host ?? host);
     this.#hasLength = this.headers['content-length'] !== undefined;
     if (upgrade) Object.assign(this.headers, { connection: 'upgrade', upgrade: 'websocket' });
+    else if (closesConnection) this.headers.connection = 'close';
     if (body !== undefined && !(body instanceof Readable)) {
       this.headers['content-length'] = String(Buffer.byteLength(body));
     }
@@ -178,14 +176,9 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
     this.#end()?.upgraded(headersDistinct, socket.pause());
   }
 
-  /**
-   * Whether the upstream might still send or read something that the next request on the connection would mistake for
-   * its own data.
-   */
+  /** Whether the upstream might still send something that the next request would mistake for its own response. */
   #mayLeaveBytes(response: IncomingMessage): boolean {
-    const { method = '' } = this;
-    const hasUnexpectedBody = this.#body !== undefined && !methodsWithBody.includes(method);
-    if (method === 'HEAD' || hasUnexpectedBody) return true;
+    if (this.method === 'HEAD') return true;
     return response.statusCode === 204 && Number(response.headers['content-length']) > 0;
   }
 
