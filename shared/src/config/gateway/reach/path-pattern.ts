@@ -88,9 +88,17 @@ function withoutFinalSlash({ segments }: PathPattern): PathPattern['segments'] {
   return segments.at(-1) === '' ? segments.slice(0, -1) : segments;
 }
 
-/** Converts to upper case first, because that turns `ſ` into `S` and `ı` into `I`, as some servers do. */
+/**
+ * Servers compare in lower or in upper case, and some letters meet in only one of the two, such as `ſ` and `s`. Go and
+ * Java convert `İ` to `i`, whereas JavaScript keeps its dot as a combining mark.
+ */
 function foldSegment(segment: string): string {
   let end = segment.length;
   while (end > 1 && (segment[end - 1] === '.' || segment[end - 1] === ' ')) end--;
-  return segment.slice(0, end).toUpperCase().toLowerCase();
+  return segment
+    .slice(0, end)
+    .toLowerCase()
+    .toUpperCase()
+    .toLowerCase()
+    .replace(/i\u0307+/g, 'i');
 }
