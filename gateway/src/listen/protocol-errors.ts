@@ -30,7 +30,7 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     if (refused.has(socket)) return;
     refused.add(socket);
     // The client has only gone away.
-    if (error.code === 'ECONNRESET') return void socket.destroy();
+    if (error.code === 'ECONNRESET' || error.code === 'EPIPE') return void socket.destroy();
     // Clients open connections in advance, and would mistake an error for the response to their first request.
     if (socket instanceof Socket && socket.bytesRead === 0) return void socket.destroy();
     const problem = errorFor(error);
