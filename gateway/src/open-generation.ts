@@ -13,7 +13,6 @@ import { ReturnedIdentities } from './identify/returned-identity.ts';
 import { withAllRevocations } from './identify/revocations/all-revocations.ts';
 import { openSignIn } from './identify/sign-in/open-sign-in.ts';
 import { SessionGate } from './identify/sign-in/session-gate.ts';
-import { StreamWatch } from './identify/stream-watch.ts';
 import { TokenVerifier } from './identify/tokens/token-verifier.ts';
 import { AddressRates } from './limit/address-rates.ts';
 import { ApiKeyRates } from './limit/api-key-rates.ts';
@@ -34,6 +33,7 @@ export async function openGeneration(
 ): Promise<Generation> {
   const { development, clock, openPoints, notifyWorkers } = dependencies;
   const { auth, rateLimit } = config;
+  const { streams } = shared;
   using resources = new DisposableStack();
   /**
    * Returns the part that an earlier generation has made with the same `options`, with its state, or else a new part.
@@ -45,7 +45,7 @@ export async function openGeneration(
   const openAuthentication = async (): Promise<Authentication> => {
     await using opened = new AsyncDisposableStack();
     const configured = await dependencies.openCredentials(auth, shared.fetchedKeys);
-    const credentials = withAllRevocations(configured, shared.revocations, shared.revocationFile, assignment);
+    const credentials = withAllRevocations(configured, shared.revocations, assignment);
     opened.defer(() => credentials.stop());
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
@@ -53,11 +53,10 @@ export async function openGeneration(
     const signIn = await openSignIn(auth, credentials, dependencies, openKeyFile);
     const returned = new ReturnedIdentities(credentials, dependencies.edgeKeys, clock);
     const verifiers = { tokens, apiKeys, returned, sessions: signIn?.sessions };
-    const streams = new StreamWatch(verifiers, clock);
     credentials.onChange(() => streams.checkAll());
     if (signIn !== undefined) opened.defer(signIn.keyFile.onChange(() => streams.checkAll()));
     const running = opened.move();
-    return { ...verifiers, credentials, streams, signIn, close: () => running.disposeAsync() };
+    return { ...verifiers, credentials, signIn, close: () => running.disposeAsync() };
   };
   const identify = await kept(shared.authentications, [auth, assignment?.id], openAuthentication);
   const { credentials, signIn } = identify;
@@ -99,13 +98,22 @@ export async function openGeneration(
   const app = pipeline(config, dependencies, shared, {
     routes,
     cells,
-    identify: { ...identify, signIn: signInParts },
+    identify: { ...identify, streams, signIn: signInParts },
     limit: { byAddress, byPrincipal, byApiKey, byRoute },
     cache,
     upstreams: opened,
     forwarder,
     readiness,
   });
-  const parts = { routes: routes.routes, upstreams, clusters, rates, readiness, cache, credentials };
+  const parts = {
+    routes: routes.routes,
+    upstreams,
+    clusters,
+    rates,
+    readiness,
+    cache,
+    credentials,
+    verifiers: identify,
+  };
   return new Generation(parts, app, resources.move());
 }

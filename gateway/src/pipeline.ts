@@ -12,6 +12,7 @@ import { authorize } from './identify/steps/authorize.ts';
 import { awaitConnectionParams, confineAccepted } from './identify/steps/connection-params.ts';
 import { identityKeys } from './identify/steps/identity-keys.ts';
 import { serveSignIn } from './identify/steps/sign-in.ts';
+import type { StreamWatch } from './identify/stream-watch.ts';
 import type { AddressRates } from './limit/address-rates.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import type { KeyedRateLimiter } from './limit/rate-limiter.ts';
@@ -46,7 +47,8 @@ import { restoreTags } from './upstreams/forwarding/steps/restore-tags.ts';
 interface PipelineParts {
   readonly routes: RouteTable;
   readonly cells: readonly Cell[];
-  readonly identify: Pick<Authentication, 'tokens' | 'apiKeys' | 'returned' | 'streams'> & {
+  readonly identify: Pick<Authentication, 'tokens' | 'apiKeys' | 'returned'> & {
+    readonly streams: StreamWatch;
     readonly signIn: EndpointParts | undefined;
   };
   readonly limit: {

@@ -6,6 +6,7 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { GatewayStatus } from './admin/admin.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import type { GatewayDependencies } from './dependencies.ts';
+import type { Verifiers } from './identify/stream-watch.ts';
 import { AddressLimit } from './limit/address-limit.ts';
 import { limitConnections } from './limit/connection-limit.ts';
 import type { EdgeApp } from './listen/edge-app.ts';
@@ -57,7 +58,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   const app: EdgeApp = (request, response) => current.handle(request, response);
   const instancesOf = (name: string): readonly UpstreamInstance[] => current.parts.upstreams.instancesOf(name);
   const currentCache = (): ResponseCache => current.parts.cache;
-  const shared = createSharedParts(dependencies, certificates, app, instancesOf, currentCache);
+  const currentVerifiers = (): Verifiers => current.parts.verifiers;
+  const shared = createSharedParts(dependencies, certificates, app, instancesOf, currentCache, currentVerifiers);
   const { pipelining, drain, fleet, revocations, warnClosed, load, freezes } = shared;
   freezes.start();
   opened.defer(() => freezes.stop());
@@ -121,7 +123,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
         commit: () => {
           const before = current;
           current = generation;
-          current.parts.credentials.makeCurrent();
+          if (before.parts.verifiers !== current.parts.verifiers) shared.streams.checkAll();
           void revocations.follow(current.parts.clusters);
           setRequestTimeouts(server, next);
           certificates.configure(next);

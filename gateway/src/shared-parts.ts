@@ -5,11 +5,10 @@ import { RefCountedMap } from './collections/ref-counted.ts';
 import type { GatewayDependencies } from './dependencies.ts';
 import { CellKeys } from './identify/cell-keys.ts';
 import { KeyFiles } from './identify/key-files.ts';
-import type { GenerationCredentials } from './identify/revocations/all-revocations.ts';
+import type { OpenCredentials } from './identify/open-credentials.ts';
 import { ClusterRevocations } from './identify/revocations/cluster-revocations.ts';
-import { CurrentRevocationFile } from './identify/revocations/current-file.ts';
 import { type SignIn, signInRotateAfterMs } from './identify/sign-in/open-sign-in.ts';
-import type { StreamWatch, Verifiers } from './identify/stream-watch.ts';
+import { StreamWatch, type Verifiers } from './identify/stream-watch.ts';
 import type { FetchedKeys } from './identify/tokens/jwks-url.ts';
 import type { ApiKeyRates } from './limit/api-key-rates.ts';
 import { closedConnectionWarnings } from './limit/closed-connections.ts';
@@ -29,8 +28,7 @@ export type SharedParts = Readonly<ReturnType<typeof createSharedParts>>;
 
 /** Credentials, with the verifiers and their caches. */
 export interface Authentication extends Verifiers {
-  readonly credentials: GenerationCredentials;
-  readonly streams: StreamWatch;
+  readonly credentials: OpenCredentials;
   readonly signIn: SignIn | undefined;
   readonly close: () => Promise<void>;
 }
@@ -48,6 +46,7 @@ export function createSharedParts(
   currentApp: EdgeApp,
   currentInstances: FleetPorts['currentInstances'],
   currentCache: () => ResponseCache,
+  currentVerifiers: () => Verifiers,
 ) {
   const warnClosed = closedConnectionWarnings(logger, clock);
   const limited = new LimitedPrincipals(metrics, clock);
@@ -67,7 +66,7 @@ export function createSharedParts(
     signInKeys: new KeyFiles({ rotateAfterMs: signInRotateAfterMs, clock, logger }),
     fetchedKeys: new RefCountedMap<FetchedKeys>(),
     revocations: new ClusterRevocations({ clock, logger }),
-    revocationFile: new CurrentRevocationFile(),
+    streams: new StreamWatch(currentVerifiers, clock),
     authentications: new RefCountedMap<Promise<Authentication>>((authentication) => {
       // If the credentials could not be opened, there is nothing to close, and the error was already reported.
       authentication

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { apiKeyHash } from '@grapevine/shared/identity/api-key.ts';
 import { SignJWT } from 'jose';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { initWith, openWaiting } from '../fixtures/graphql-socket.ts';
@@ -337,6 +338,25 @@ describe('with protections that a reload cannot remove', () => {
     assert.deepEqual(ended, ['mallory']);
     writeFileSync(revocationsFile, '{"subjects":["mallory","eve"]}');
     await until('the second stream has ended', () => ended.length === 2);
+  });
+
+  test('a stream ends when its API key is removed, also if a reload has moved the file of keys', async () => {
+    const id = '0123456789abcdef';
+    const apiKey = `gvk_${id}_${'s'.repeat(43)}`;
+    const sha256 = Buffer.from(apiKeyHash(apiKey)).toString('hex');
+    const keys = [{ id, sha256, subject: 'importer', scopes: ['messages:read'] }];
+    const [first, second] = [join(directory, 'keys.json'), join(directory, 'moved-keys.json')];
+    for (const path of [first, second]) writeFileSync(path, JSON.stringify({ keys }));
+    await add('auth', { apiKeysFile: first });
+    const stream = await get(apiKey, '/web/events');
+    assert.equal(stream.status, 200);
+    let hasEnded = false;
+    void stream.text().then(() => (hasEnded = true));
+    await add('auth', { apiKeysFile: second });
+    assert.equal((await get(apiKey)).status, 200);
+    assert.equal(hasEnded, false);
+    writeFileSync(second, '{"keys":[]}');
+    await until('the stream has ended', () => hasEnded);
   });
 
   test('a change of auth does not interrupt the rotation of the key of sessions', async () => {

@@ -29,7 +29,12 @@ async function startWatch(context: TestContext) {
     claims: claims.parse(undefined),
     issuers: {},
   };
-  const streams = new StreamWatch({ tokens: new TokenVerifier({ tokenKeys, revocations }, rules, clock) }, clock);
+  const verifiers = { tokens: new TokenVerifier({ tokenKeys, revocations }, rules, clock) };
+  const streams = new StreamWatch(() => verifiers, clock);
+  const reload = (change: object): void => {
+    verifiers.tokens = new TokenVerifier({ tokenKeys, revocations }, { ...rules, ...change }, clock);
+    streams.checkAll();
+  };
   const ended: string[] = [];
   const open = async (subject: string, seconds: number): Promise<void> => {
     const claims = { iss: 'i', aud: 'a', sub: subject, exp: Math.floor(clock.wallMs() / 1_000) + seconds };
@@ -44,7 +49,7 @@ async function startWatch(context: TestContext) {
     context.mock.timers.tick(seconds * 1_000);
     await turn();
   };
-  return { streams, tokenKeys, revocations, revoked, ended, open, pass };
+  return { streams, tokenKeys, revocations, revoked, ended, open, pass, reload };
 }
 
 test('a stream is not checked again until its token expires', async (context) => {
@@ -89,9 +94,17 @@ test('a stream ends when its key is removed while those of an issuer are not kno
   assert.deepEqual(ended, ['ada UNAVAILABLE']);
 });
 
+test('a stream ends when a reload has removed the issuer of its token', async (context) => {
+  const { ended, open, reload } = await startWatch(context);
+  await open('ada', 60);
+  reload({ issuer: 'another' });
+  await until(() => ended.length > 0);
+  assert.deepEqual(ended, ['ada UNAUTHENTICATED']);
+});
+
 test('a stream ends when its API key is given to another principal', async () => {
   const entry = { identity: { subject: 'ada', scopes: [] }, expiresMs: Infinity };
-  const streams = new StreamWatch({ apiKeys: { verify: () => entry } }, new ManualClock());
+  const streams = new StreamWatch(() => ({ apiKeys: { verify: () => entry } }), new ManualClock());
   let hasEnded = false;
   streams.watch({ credential: { apiKey: 'key' }, identity: entry.identity, endStream: () => (hasEnded = true) });
   await turn();

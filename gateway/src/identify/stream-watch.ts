@@ -5,7 +5,7 @@ import type { Caller } from '../request/caller.ts';
 import type { Credential, WatchedStream } from '../request/credential.ts';
 import type { ApiKeyVerifier } from './api-keys.ts';
 import type { ReturnedIdentities } from './returned-identity.ts';
-import type { Sessions } from './sign-in/sessions.ts';
+import { type Sessions, signedOut } from './sign-in/sessions.ts';
 import type { TokenVerifier, VerifiedToken } from './tokens/token-verifier.ts';
 
 /** A verifier for each kind of credential. */
@@ -18,7 +18,8 @@ export interface Verifiers {
 
 /** What the last check of a stream has found. */
 interface LastCheck {
-  token: VerifiedToken | undefined;
+  /** The stream's token, and the verifier that has accepted the token. */
+  verified: { readonly token: VerifiedToken; readonly by: TokenVerifier } | undefined;
   /** Wall-clock time of the next check, unless the credentials change before. */
   dueMs: number;
 }
@@ -43,24 +44,24 @@ const rejections: ReadonlySet<string> = new Set([
 /**
  * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or
  * its key was removed) or loses a scope. A stream is checked when it begins, when its credential expires, and by
- * `checkAll`.
+ * `checkAll`. Every check uses the current configuration, also if the stream began under an earlier configuration.
  */
 export class StreamWatch {
-  readonly #verifiers: Verifiers;
+  readonly #currentVerifiers: () => Verifiers;
   readonly #clock: Clock;
   readonly #open = new Map<WatchedStream, LastCheck>();
   /** The earliest time at which the check of any stream can be due. */
   #firstDueMs = Infinity;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(verifiers: Verifiers, clock: Clock) {
-    this.#verifiers = verifiers;
+  constructor(currentVerifiers: () => Verifiers, clock: Clock) {
+    this.#currentVerifiers = currentVerifiers;
     this.#clock = clock;
   }
 
   /** Watches `stream` until it is ended, or the returned function is called. */
   watch(stream: WatchedStream): () => void {
-    const last = { token: undefined, dueMs: Infinity };
+    const last = { verified: undefined, dueMs: Infinity };
     this.#open.set(stream, last);
     this.#timer ??= setInterval(() => this.#checkDue(), tickMs).unref();
     // The credentials may have changed since the request was authenticated.
@@ -68,7 +69,7 @@ export class StreamWatch {
     return () => void this.#open.delete(stream);
   }
 
-  /** Must be called after keys or revocations have changed. */
+  /** Must be called after keys, revocations or the verifiers have changed. */
   checkAll(): void {
     for (const [stream, last] of this.#open) void this.#check(stream, last);
   }
@@ -108,17 +109,17 @@ export class StreamWatch {
    * must not wait for thousands of signature checks.
    */
   async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
-    const { tokens, apiKeys, returned, sessions } = this.#verifiers;
+    const { tokens, apiKeys, returned, sessions } = this.#currentVerifiers();
     if ('apiKey' in credential) return apiKeys.verify(credential.apiKey);
     if ('returned' in credential) return returned.verify(credential.returned);
     if ('session' in credential) {
-      sessions?.check(credential.session);
-      return credential.session;
+      if (sessions === undefined) throw signedOut('The gateway no longer accepts sessions.');
+      return sessions.check(credential.session);
     }
-    if (last.token === undefined || !tokens.isStillValid(last.token)) {
-      last.token = await tokens.verify(credential.token);
+    if (last.verified?.by !== tokens || !tokens.isStillValid(last.verified.token)) {
+      last.verified = { token: await tokens.verify(credential.token), by: tokens };
     }
-    return last.token;
+    return last.verified.token;
   }
 
   #end(stream: WatchedStream, refusal?: GrapevineError): void {

@@ -1,7 +1,8 @@
 import type { Route } from '@grapevine/shared/routes/route.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
-import type { GenerationCredentials } from '../identify/revocations/all-revocations.ts';
+import type { OpenCredentials } from '../identify/open-credentials.ts';
 import type { FollowedClusters } from '../identify/revocations/cluster-revocations.ts';
+import type { Verifiers } from '../identify/stream-watch.ts';
 import type { RateStatus } from '../limit/rate-limiter.ts';
 import type { EdgeApp } from '../listen/edge-app.ts';
 import type { Readiness } from '../observe/readiness.ts';
@@ -16,7 +17,8 @@ export interface GenerationParts {
   readonly rates: () => readonly RateStatus[];
   readonly readiness: () => Readiness;
   readonly cache: ResponseCache;
-  readonly credentials: Pick<GenerationCredentials, 'reload' | 'staleSources' | 'makeCurrent'>;
+  readonly credentials: Pick<OpenCredentials, 'reload' | 'staleSources'>;
+  readonly verifiers: Verifiers;
 }
 
 /**
