@@ -102,6 +102,20 @@ test('a stream ends when a reload has removed the issuer of its token', async (c
   assert.deepEqual(ended, ['ada UNAUTHENTICATED']);
 });
 
+test('the check of many streams lets other work run in between, and reaches every stream', async (context) => {
+  const identity = { subject: 'ada', scopes: [] };
+  const verify = context.mock.fn(() => ({ identity, expiresMs: Infinity }));
+  const streams = new StreamWatch(() => ({ apiKeys: { verify } }), new ManualClock());
+  const count = 2_000;
+  for (let i = 0; i < count; i++) streams.watch({ credential: { apiKey: `key-${i}` }, identity, endStream: () => {} });
+  verify.mock.resetCalls();
+  streams.checkAll();
+  streams.checkAll();
+  assert.ok(verify.mock.callCount() < count / 2);
+  await until(() => new Set(verify.mock.calls.map((call) => call.arguments[0])).size === count);
+  assert.ok(verify.mock.callCount() < 2 * count);
+});
+
 test('a stream ends when its API key is given to another principal', async () => {
   const entry = { identity: { subject: 'ada', scopes: [] }, expiresMs: Infinity };
   const streams = new StreamWatch(() => ({ apiKeys: { verify: () => entry } }), new ManualClock());

@@ -30,6 +30,11 @@ interface LastCheck {
  */
 const tickMs = 1_000;
 /**
+ * Streams that are checked in one turn of the event loop. After a change of keys or verifiers, each check verifies a
+ * signature, and 16,000 checks at once would stall the gateway for most of a second.
+ */
+const checksPerTurn = 500;
+/**
  * The errors that end a stream. `UNAVAILABLE` is among these errors because it can mean that the token's key was
  * removed, while the issuer's keys cannot be fetched.
  */
@@ -50,6 +55,9 @@ export class StreamWatch {
   readonly #currentVerifiers: () => Verifiers;
   readonly #clock: Clock;
   readonly #open = new Map<WatchedStream, LastCheck>();
+  /** Streams that wait for their check. */
+  readonly #waiting = new Set<WatchedStream>();
+  #nextTurn: NodeJS.Immediate | undefined;
   /** The earliest time at which the check of any stream can be due. */
   #firstDueMs = Infinity;
   #timer: NodeJS.Timeout | undefined;
@@ -71,7 +79,17 @@ export class StreamWatch {
 
   /** Must be called after keys, revocations or the verifiers have changed. */
   checkAll(): void {
-    for (const [stream, last] of this.#open) void this.#check(stream, last);
+    for (const stream of this.#open.keys()) this.#waiting.add(stream);
+    if (this.#nextTurn === undefined) this.#checkWaiting();
+  }
+
+  #checkWaiting(): void {
+    for (const stream of this.#waiting.values().take(checksPerTurn)) {
+      this.#waiting.delete(stream);
+      const last = this.#open.get(stream);
+      if (last !== undefined) void this.#check(stream, last);
+    }
+    this.#nextTurn = this.#waiting.size === 0 ? undefined : setImmediate(() => this.#checkWaiting());
   }
 
   #checkDue(): void {

@@ -115,17 +115,22 @@ export class Sessions {
 
   async #decrypt(cookie: string, cacheKey: string): Promise<Session> {
     const unsealed = await unseal(cookie, contentSchema, this.#options.keys);
-    if (unsealed?.content.issuer !== this.#options.config.issuer) throw unreadable();
+    if (unsealed === undefined) throw unreadable();
     const { content, key } = unsealed;
+    this.#requireSameConfiguration(content);
     const { subject, cell } = content.identity;
-    const { cells } = this.#options.credentials;
-    if (cell === undefined ? cells !== undefined : cells?.has(cell, content.tenant) !== true) {
-      throw signedOut('The cells of the gateway have changed.');
-    }
     const tag = hash('sha256', cell === undefined ? subject : `${cell}/${subject}`, 'base64url').slice(0, 22);
     const session = { ...content, key, tag };
     this.#opened?.set(cacheKey, session);
     return session;
+  }
+
+  #requireSameConfiguration({ issuer, tenant, identity: { cell } }: Content | Session): void {
+    if (issuer !== this.#options.config.issuer) throw unreadable();
+    const { cells } = this.#options.credentials;
+    if (cell === undefined ? cells !== undefined : cells?.has(cell, tenant) !== true) {
+      throw signedOut('The cells of the gateway have changed.');
+    }
   }
 
   /** Returns `session` if it is valid now. Throws `SIGNED_OUT`, or `UNAVAILABLE` while the revocations are unknown. */
@@ -133,6 +138,8 @@ export class Sessions {
     const { keys, credentials, clock } = this.#options;
     if (clock.wallMs() >= session.expiresMs) throw signedOut('The session has expired.');
     if (!keys.verifying.some((key) => Buffer.compare(key, session.key) === 0)) throw unreadable();
+    // The session of a stream may have been opened under an earlier configuration.
+    this.#requireSameConfiguration(session);
     try {
       rejectRevoked(credentials.revocations, proofOfSession(session).revocable);
     } catch (error) {
