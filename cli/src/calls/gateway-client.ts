@@ -4,7 +4,7 @@ import { readProof } from '@grapevine/client/reading/proofs.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call, type CallOptions } from '@grapevine/client/transport/api.ts';
 import type { ConnectionListener } from '@grapevine/client/transport/connection-state.ts';
-import { retryForMs } from '@grapevine/client/transport/retry.ts';
+import { isRetryable, pause, pauseMs, retryForMs } from '@grapevine/client/transport/retry.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
 import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/edge/cells.ts';
 import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
@@ -15,7 +15,7 @@ import { errorForUser } from './gateway-errors.ts';
 import { findTarget, type Target, type TargetOptions } from './target.ts';
 
 /**
- * Commands do not retry, because not all commands are safe to repeat. Commands wait longer than the gateway's own
+ * Commands do not retry after failures, because not all commands are safe to repeat. Commands wait longer than the gateway's own
  * timeouts, so that the user sees the gateway's reason.
  */
 const once = { retryForMs: 0, timeoutMs: 45_000 };
@@ -40,6 +40,8 @@ export class GatewayClient {
   readonly #target: Target;
   readonly #options: CallOptions;
   #hasCells = false;
+  /** Whether the gateway has served a request of this client. */
+  #hasSucceeded = false;
 
   constructor(target: Target, signal?: AbortSignal, options: CallOptions = once) {
     this.#target = target;
@@ -57,7 +59,7 @@ export class GatewayClient {
   }
 
   async graphql<T>(schema: z.ZodType<T>, query: string, variables: object = {}): Promise<T> {
-    const data = await this.#api().graphql(query, variables, this.#options).catch(this.#fail);
+    const data = await this.#withinRate(() => this.#api().graphql(query, variables, this.#options)).catch(this.#fail);
     return parseInput(schema, data, 'the response of the web API', 'UPSTREAM_FAILED');
   }
 
@@ -75,7 +77,7 @@ export class GatewayClient {
 
   /** Calls the REST API. */
   async call<T>(schema: z.ZodType<T>, call: Call): Promise<T> {
-    const body = await this.#api().call(call, this.#options).catch(this.#fail);
+    const body = await this.#withinRate(() => this.#api().call(call, this.#options)).catch(this.#fail);
     return parseInput(schema, body, `the response of ${call.path}`, 'UPSTREAM_FAILED');
   }
 
@@ -105,6 +107,26 @@ export class GatewayClient {
       this.#fail(error);
     } finally {
       api.connection.close();
+    }
+  }
+
+  /**
+   * Repeats a request that a rate limit has refused, so that a command with many requests does not stop midway. A
+   * refusal of the first request is reported, because the command has not caused that refusal.
+   */
+  async #withinRate<T>(send: () => Promise<T>): Promise<T> {
+    const endMs = performance.now() + retryForMs;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const response = await send();
+        this.#hasSucceeded = true;
+        return response;
+      } catch (error) {
+        const waitMs = pauseMs(attempt, error);
+        const isLimited = isRetryable(error) && error.code === 'RATE_LIMITED';
+        if (!isLimited || !this.#hasSucceeded || performance.now() + waitMs > endMs) throw error;
+        await pause(waitMs, this.#options.signal);
+      }
     }
   }
 

@@ -27,6 +27,21 @@ test('prints all pages, each with the token of the one before', async () => {
   assert.deepEqual(second?.variables, { topic: 'hello', first: 100, after: 'c', consistencyToken: 'after-1' });
 });
 
+test('waits for the rate limit between pages, but reports a refusal of the first page', async () => {
+  const refusal = [429, { code: 'RATE_LIMITED', detail: 'Too many requests.' }];
+  const responses = [
+    refusal,
+    [200, page([message(null, 'one')], 'c')],
+    refusal,
+    [200, page([message(null, 'two')], null)],
+  ];
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, ...responses.shift()));
+  const print = () => runCommand(['messages', 'hello', ...gateway.target]);
+  assert.match((await print()).stderr, /RATE_LIMITED/);
+  const { code, stdout } = await print();
+  assert.deepEqual([code, stdout.match(/\w+$/gm)], [0, ['one', 'two']]);
+});
+
 test('--newest-per-key prints the state with its keys', async () => {
   await using gateway = await fakeGateway((_request, response) =>
     sendJson(response, 200, page([message('order-17', '4 crates')], null)),
