@@ -26,6 +26,11 @@ export class Agenda {
   readonly #touched = new Set<GroupQueue>();
   /** Queues that wait for this node's right to deliver, or for the predecessors of a job. */
   readonly #stalled = new Set<GroupQueue>();
+  /**
+   * Queues that have more of their backlog to read, in the order of their turns, with the time at which each began to
+   * wait. One read can take 30 ms, so only one of these queues reads in each turn of the event loop.
+   */
+  readonly #readers = new Map<GroupQueue, number>();
   readonly #timers = new Timers<GroupQueue>();
   /** For each idle queue, the monotonic time at which it was first found idle. */
   readonly #idleSinceMs = new Map<GroupQueue, number>();
@@ -45,7 +50,8 @@ export class Agenda {
   }
 
   get wakeAtMs(): number {
-    return this.#timers.earliestMs;
+    const [nextReadMs = Number.POSITIVE_INFINITY] = this.#readers.values();
+    return Math.min(this.#timers.earliestMs, nextReadMs);
   }
 
   /** Call this when a queue is loaded into memory. */
@@ -57,6 +63,7 @@ export class Agenda {
     this.#size--;
     this.#touched.delete(queue);
     this.#stalled.delete(queue);
+    this.#readers.delete(queue);
     this.#timers.delete(queue);
     this.#idleSinceMs.delete(queue);
   }
@@ -71,13 +78,23 @@ export class Agenda {
     for (const queue of this.#stalled) this.#touched.add(queue);
   }
 
+  /** Lets the queue that has waited longest read more of its backlog, at the end of the step. */
+  grantRead(): void {
+    const [queue] = this.#readers.keys();
+    if (queue === undefined) return;
+    this.#readers.delete(queue);
+    this.#touched.add(queue);
+  }
+
   /** Advances the queues that were touched or whose time has come. */
   advance(now: Now): void {
     for (const queue of this.#timers.take(now.monotonicMs)) this.#touched.add(queue);
     if (this.#touched.size === 0) return;
     for (const queue of this.#touched) {
       const mayDeliver = this.#ports.mayDeliver(queue.state.group, now.monotonicMs);
-      queue.advance(now, mayDeliver);
+      queue.advance(now, mayDeliver, !this.#readers.has(queue));
+      if (queue.hasMoreToRead(now)) this.#readers.getOrInsert(queue, now.monotonicMs);
+      else this.#readers.delete(queue);
       if (mayDeliver && !queue.waiting.awaitsPredecessors) this.#stalled.delete(queue);
       else this.#stalled.add(queue);
       if (queue.isIdle) {

@@ -49,6 +49,27 @@ describe('a group with a filter', () => {
     assert.deepEqual(idsOf(node, node.leaseAll('jobs')), [5_000]);
   });
 
+  it('takes turns with other groups to read a long backlog, and leaves time for other work in between', (t) => {
+    const node = new SingleNode();
+    const groups = ['jobs', 'billing'];
+    for (const group of groups) assert.equal(node.define({ topics: ['jobs'], filter }, { group }), 'defined');
+    node.publish(...Array.from({ length: 5_000 }, () => bob), ada);
+    const { mock: reads } = t.mock.method(node.disk, 'read');
+    const tickets = groups.map((group) => {
+      const ticket = node.nextTicket();
+      node.step({ type: 'lease', ticket, group, count: 1, timeoutMs: 1_000 });
+      return ticket;
+    });
+    assert.equal(reads.callCount(), groups.length);
+    for (let turn = 0; turn < 8; turn++) {
+      reads.resetCalls();
+      node.publish(bob);
+      node.wait(1);
+      assert.equal(reads.callCount(), 1, `turn ${turn}`);
+    }
+    for (const ticket of tickets) assert.deepEqual(idsOf(node, node.response(ticket).deliveries), [5_000]);
+  });
+
   it('makes no dead letter of a skipped message that expires', () => {
     const node = filtered();
     node.publish(bob, ada);

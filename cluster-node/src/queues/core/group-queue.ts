@@ -46,6 +46,8 @@ export class GroupQueue {
   readonly inFlight: InFlight;
   readonly reports: WorkerReports;
   #wants: Want[] = [];
+  /** Whether a worker has asked for messages since the last `advance`. */
+  #hasNewWant = false;
   /** By ticket, the messages that a worker gets once their leases are written down. */
   readonly #promised = new Map<number, readonly Message[]>();
 
@@ -76,6 +78,7 @@ export class GroupQueue {
 
   /** A worker wants messages. */
   want(want: Want): void {
+    this.#hasNewWant = true;
     if (this.#wants.length < maxWants) this.#wants.push(want);
     else this.ports.effects.refuse(want.ticket, 'too-many');
   }
@@ -111,13 +114,17 @@ export class GroupQueue {
     this.reports.settle(ticket, settlements, now);
   }
 
-  /** Delivers what can be delivered. `mayDeliver`: whether this node has the right to deliver at this moment. */
-  advance(now: Now, mayDeliver: boolean): void {
+  /**
+   * Delivers what can be delivered. `mayDeliver`: whether this node has the right to deliver at this moment. `mayRead`:
+   * whether it is this queue's turn to read its backlog. A new request always gets one read, because it may not wait.
+   */
+  advance(now: Now, mayDeliver: boolean, mayRead: boolean): void {
     // Without the right to deliver, another owner may have extended these leases, and a failed attempt would end the
     // leases at that owner too.
     if (mayDeliver) this.inFlight.endLeases(now);
     if (this.#wants.length === 0) return;
-    this.waiting.refill(now);
+    if (mayRead || this.#hasNewWant) this.waiting.refill(now);
+    this.#hasNewWant = false;
     if (mayDeliver && !this.#isHalted) this.#deliver(now);
     this.#wants = this.#wants.filter(({ ticket, deadlineMs }) => {
       if (deadlineMs + this.#graceMs > now.monotonicMs) return true;
@@ -127,11 +134,16 @@ export class GroupQueue {
     });
   }
 
-  /** Monotonic time of the next `advance`, if nothing happens before. */
+  /** Whether workers wait, and more of the backlog should be read for them. */
+  hasMoreToRead(now: Now): boolean {
+    return this.#wants.length > 0 && this.backlog.hasMore(now.wallMs);
+  }
+
+  /** Monotonic time of the next `advance`, if nothing happens before, apart from turns to read. */
   wakeAtMs(now: Now, mayDeliver: boolean): number {
     let atMs = mayDeliver ? this.inFlight.leases.wakeAtMs : Number.POSITIVE_INFINITY;
     if (this.#wants.length === 0) return atMs;
-    atMs = Math.min(atMs, this.waiting.refillAtMs(now));
+    atMs = Math.min(atMs, this.waiting.refillAtMs);
     if (atMs <= now.monotonicMs) return atMs;
     for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs + this.#graceMs);
     if (!mayDeliver || this.#isHalted || this.inFlight.isFull) return atMs;

@@ -119,7 +119,7 @@ it('an owner without its right lets no lease fail, because the next owner may ha
     write: (records) => written.push(...records),
   });
   queue.want({ ticket: 1, count: 1, deadlineMs: 0, calls: [] });
-  queue.advance(now, true);
+  queue.advance(now, true, true);
   const later = { ...now, monotonicMs: now.monotonicMs + 60_000 };
   queue.advance(later, false);
   assert.deepEqual([written, queue.wakeAtMs(later, false)], [[], Number.POSITIVE_INFINITY]);

@@ -212,6 +212,7 @@ export class Queues {
   #handle(event: QueueEvent, now: Now): boolean {
     switch (event.type) {
       case 'wake':
+        this.#agenda.grantRead();
         break;
       case 'flushed':
         return this.#flushed(event, now);

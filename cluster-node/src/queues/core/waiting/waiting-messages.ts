@@ -71,9 +71,9 @@ export class WaitingMessages {
     this.load(now);
   }
 
-  /** Monotonic time of the next `refill`, if no messages arrive before. */
-  refillAtMs(now: Now): number {
-    return this.#backlog.hasMore(now.wallMs) ? now.monotonicMs : this.#dropAgainMs;
+  /** Monotonic time at which `refill` has to read the messages again that could not be settled. */
+  get refillAtMs(): number {
+    return this.#dropAgainMs;
   }
 
   /** Takes the next message that can be delivered now, if one more may be in flight. */
