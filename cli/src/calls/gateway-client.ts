@@ -15,8 +15,8 @@ import { errorForUser } from './gateway-errors.ts';
 import { findTarget, type Target, type TargetOptions } from './target.ts';
 
 /**
- * Commands do not retry after failures, because not all commands are safe to repeat. Commands wait longer than the gateway's own
- * timeouts, so that the user sees the gateway's reason.
+ * Commands do not retry after failures, because not all commands are safe to repeat. Commands wait longer than the
+ * gateway's own timeouts, so that the user sees the gateway's reason.
  */
 const once = { retryForMs: 0, timeoutMs: 45_000 };
 
@@ -83,9 +83,9 @@ export class GatewayClient {
 
   /** Returns the proof of a message, unverified, from a node that has what `token` covers. Null if there is none. */
   proof(id: string, token?: string): Promise<unknown> {
-    return readProof((document) => this.#api().graphql(document, { id }, this.#options, requiring(token))).catch(
-      this.#fail,
-    );
+    return this.#withinRate(() =>
+      readProof((document) => this.#api().graphql(document, { id }, this.#options, requiring(token))),
+    ).catch(this.#fail);
   }
 
   /** Runs `use` with the library's calls for auditors. */

@@ -31,6 +31,8 @@ export class Agenda {
    * wait. One read can take 30 ms, so only one of these queues reads in each turn of the event loop.
    */
   readonly #readers = new Map<GroupQueue, number>();
+  /** The queue whose turn it is in this step. */
+  #reader: GroupQueue | undefined;
   readonly #timers = new Timers<GroupQueue>();
   /** For each idle queue, the monotonic time at which it was first found idle. */
   readonly #idleSinceMs = new Map<GroupQueue, number>();
@@ -83,6 +85,7 @@ export class Agenda {
     const [queue] = this.#readers.keys();
     if (queue === undefined) return;
     this.#readers.delete(queue);
+    this.#reader = queue;
     this.#touched.add(queue);
   }
 
@@ -92,7 +95,7 @@ export class Agenda {
     if (this.#touched.size === 0) return;
     for (const queue of this.#touched) {
       const mayDeliver = this.#ports.mayDeliver(queue.state.group, now.monotonicMs);
-      queue.advance(now, mayDeliver, !this.#readers.has(queue));
+      queue.advance(now, mayDeliver, queue === this.#reader);
       if (queue.hasMoreToRead(now)) this.#readers.getOrInsert(queue, now.monotonicMs);
       else this.#readers.delete(queue);
       if (mayDeliver && !queue.waiting.awaitsPredecessors) this.#stalled.delete(queue);
@@ -107,5 +110,6 @@ export class Agenda {
       }
     }
     this.#touched.clear();
+    this.#reader = undefined;
   }
 }

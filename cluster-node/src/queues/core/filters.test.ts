@@ -70,6 +70,22 @@ describe('a group with a filter', () => {
     for (const ticket of tickets) assert.deepEqual(idsOf(node, node.response(ticket).deliveries), [5_000]);
   });
 
+  it('waits for its turn to read also when a late write has freed its memory', (t) => {
+    const node = filtered({ isOrdered: true });
+    node.publish(...Array.from({ length: 10_000 }, () => bob), ada);
+    const delayed = t.mock.method(node, 'carryOut', () => {});
+    const ticket = node.nextTicket();
+    node.step({ type: 'lease', ticket, group: 'jobs', count: 1, timeoutMs: 1_000 });
+    node.wait(20);
+    const effects = delayed.mock.calls.flatMap((call) => call.arguments[0]);
+    delayed.mock.restore();
+    const { mock: reads } = t.mock.method(node.disk, 'read');
+    node.carryOut(effects);
+    assert.equal(reads.callCount(), 0);
+    node.wait(20);
+    assert.deepEqual(idsOf(node, node.response(ticket).deliveries), [10_000]);
+  });
+
   it('makes no dead letter of a skipped message that expires', () => {
     const node = filtered();
     node.publish(bob, ada);

@@ -115,15 +115,16 @@ export class GroupQueue {
   }
 
   /**
-   * Delivers what can be delivered. `mayDeliver`: whether this node has the right to deliver at this moment. `mayRead`:
-   * whether it is this queue's turn to read its backlog. A new request always gets one read, because it may not wait.
+   * Delivers what can be delivered. `mayDeliver`: whether this node has the right to deliver at this moment. `hasTurn`:
+   * whether it is this queue's turn to read more of a long backlog.
    */
-  advance(now: Now, mayDeliver: boolean, mayRead: boolean): void {
+  advance(now: Now, mayDeliver: boolean, hasTurn: boolean): void {
     // Without the right to deliver, another owner may have extended these leases, and a failed attempt would end the
     // leases at that owner too.
     if (mayDeliver) this.inFlight.endLeases(now);
     if (this.#wants.length === 0) return;
-    if (mayRead || this.#hasNewWant) this.waiting.refill(now);
+    // A new request always gets one read, because its worker may not wait for a turn.
+    if (hasTurn || this.#hasNewWant || !this.backlog.isCatchingUp) this.waiting.refill(now);
     this.#hasNewWant = false;
     if (mayDeliver && !this.#isHalted) this.#deliver(now);
     this.#wants = this.#wants.filter(({ ticket, deadlineMs }) => {

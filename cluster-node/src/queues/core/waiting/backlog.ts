@@ -34,6 +34,8 @@ interface LaneProgress {
   loaded: number;
   /** Whether all messages of this lane on the disk have been read. */
   isAtEnd: boolean;
+  /** Whether the last read of this lane did not reach the end of the disk. */
+  isBehind: boolean;
 }
 
 /** The unsettled messages of a group that its owner has in memory. The rest of the backlog stays on disk. */
@@ -63,7 +65,7 @@ export class Backlog {
     // The order by key needs all messages in one sequence.
     const lanes: Lane[] = state.rules.isOrdered ? ['all'] : [0, 1, 2, 'scheduled'];
     const after = state.floor();
-    this.#lanes = lanes.map((lane) => ({ lane, after, loaded: 0, isAtEnd: false }));
+    this.#lanes = lanes.map((lane) => ({ lane, after, loaded: 0, isAtEnd: false, isBehind: false }));
     this.#scheduledLane = this.#lanes.find(({ lane }) => lane === 'scheduled');
   }
 
@@ -122,6 +124,11 @@ export class Backlog {
     return (
       this.#overflow.next !== undefined || wallMs >= this.#skippedDueMs || this.#lanes.some((lane) => this.#isDue(lane))
     );
+  }
+
+  /** Whether `load` would continue to read a long backlog, rather than only the messages that have just arrived. */
+  get isCatchingUp(): boolean {
+    return this.#lanes.some((lane) => lane.isBehind && this.#isDue(lane));
   }
 
   /** Monotonic time at which the next message is due, in memory or on disk. */
@@ -217,6 +224,7 @@ export class Backlog {
     for (const lane of lanes) {
       lane.after = reached;
       lane.isAtEnd = positions.length < readSize;
+      lane.isBehind = !lane.isAtEnd;
     }
     const names = lanes.map(({ lane }) => lane);
     for (const position of positions) {
