@@ -103,6 +103,7 @@ test('a stream ends when a reload has removed the issuer of its token', async (c
 });
 
 test('the check of many streams lets other work run in between, and reaches every stream', async (context) => {
+  context.mock.timers.enable({ apis: ['setInterval'] });
   const identity = { subject: 'ada', scopes: [] };
   const verify = context.mock.fn(() => ({ identity, expiresMs: Infinity }));
   const streams = new StreamWatch(() => ({ apiKeys: { verify } }), new ManualClock());
