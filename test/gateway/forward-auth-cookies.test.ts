@@ -105,6 +105,23 @@ test('a later question has the cookies that an earlier one has set, and not thos
   assert.equal(gateway.last().headers.cookie, headers.cookie);
 });
 
+test('if a later question renews the session and its headers, all questions are asked once more', async (t) => {
+  const forwardAuth = { ...asking().forwardAuth, copyHeaders: ['x-token'] };
+  const gateway = await start(t, [{ path: '/', transparent: true, forwardAuth }]);
+  const putWhile = async (renews) => {
+    let [questions, token] = [0, 0];
+    gateway.mobile.respondWith((_request, response) => {
+      if (renews(++questions)) response.setHeader('set-cookie', `id=${++token}`);
+      response.writeHead(200, { 'x-token': token }).end();
+    });
+    const { status } = await ask(gateway.url, { method: 'POST', headers: { 'x-http-method-override': 'PUT' } });
+    return { status, questions };
+  };
+  assert.deepEqual(await putWhile((question) => question === 2), { status: 200, questions: 4 });
+  assert.equal(gateway.last().headers['x-token'], '1');
+  assert.deepEqual(await putWhile(() => true), { status: 403, questions: 4 });
+});
+
 test('the handshake of a WebSocket has the refreshed cookie', async (t) => {
   const gateway = await startRefreshing(t, [{ path: '/', webSockets: true, ...asking() }]);
   gateway.web.upgradeWith((request, socket) => echoWebSocket(request, socket));

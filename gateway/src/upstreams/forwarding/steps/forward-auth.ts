@@ -69,6 +69,7 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
   const firstRefusal = async (
     request: EdgeRequest,
     services: readonly ForwardAuthConfig[],
+    mayRepeat = true,
   ): Promise<UpstreamResponse | undefined> => {
     const { context } = request;
     const copied = new Map<string, string | string[] | undefined>();
@@ -85,7 +86,11 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
       returnCookies(received.headers, context);
       for (const name of question.service.copyHeaders) {
         const value = received.headers[name];
-        if (copied.has(name) && !isDeepStrictEqual(copied.get(name), value)) throw disputed(name);
+        if (copied.has(name) && !isDeepStrictEqual(copied.get(name), value)) {
+          // If this response has renewed the session, the earlier responses describe the old session.
+          if (mayRepeat && received.headers['set-cookie'] !== undefined) return firstRefusal(request, services, false);
+          throw disputed(name);
+        }
         copied.set(name, value);
       }
     }
