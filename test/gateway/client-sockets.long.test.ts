@@ -387,14 +387,17 @@ test('the gateway keeps one copy of a large message, although each receiver has 
   assert.ok(clients[7].received[0] === `7 ${shared}}`);
 });
 
-test('a handshake with a body is tunnelled, because the body would be read as frames too', async (t) => {
+test('a handshake with a body is an ordinary request, because the body would be read as frames too', async (t) => {
   const { gateway, bff } = await start(t);
   const connection = connect(gateway.port, '127.0.0.1');
   t.after(() => connection.destroy());
   connection.on('error', () => {});
-  connection.write(`${handshake(await gateway.token(), { 'Content-Length': 100_000 })}abc`);
-  await until(() => bff.served.length === 1);
-  assert.equal(bff.links.length, 0);
+  const token = await gateway.token();
+  connection.write(handshake(token, { Authorization: `Bearer ${token}`, 'Content-Length': 100_000 }));
+  connection.write('x'.repeat(100_000));
+  const [head] = await once(connection, 'data');
+  assert.match(String(head), /^HTTP\/1.1 200 /);
+  assert.deepEqual([bff.served.length, bff.links.length], [0, 0]);
 });
 
 test('clients lose their connections with the link, and the next one gets a new link', async (t) => {

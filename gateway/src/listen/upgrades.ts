@@ -8,7 +8,7 @@ import type { EdgeServer } from './protocol-errors.ts';
 
 /**
  * Whether a request asks for a WebSocket. The gateway ignores other upgrades, as a server may (RFC 9110 section 7.8). A
- * handshake has no body: an upstream could read a body as a request of its own.
+ * handshake has no body: a body would be read as frames, or by an upstream as a request of its own.
  */
 export function isWebSocketUpgrade({ method, httpVersion, headers }: IncomingMessage): boolean {
   if (announcedBytes({ headers }) > 0 || headers['transfer-encoding'] !== undefined) return false;

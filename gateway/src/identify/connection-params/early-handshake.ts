@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
-import { announcedBytes } from '../../limit/body-size.ts';
 import type { EdgeRequest } from '../../request/request-context.ts';
 import { offered } from '../bearer-subprotocol.ts';
 
@@ -9,18 +8,12 @@ const protocol = 'graphql-transport-ws';
 const keyPattern = /^[+/0-9A-Za-z]{22}==$/;
 const keySuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 
-/**
- * Whether this is a valid handshake for `graphql-transport-ws`. A handshake must have no body, because its bytes would
- * be read as frames.
- */
-export function isGraphqlHandshake(request: EdgeRequest): boolean {
-  const { headers } = request;
+/** Whether this is a valid handshake for `graphql-transport-ws`. */
+export function isGraphqlHandshake({ headers }: EdgeRequest): boolean {
   return (
     offered(headers).includes(protocol) &&
     headers['sec-websocket-version'] === '13' &&
-    keyPattern.test(headers['sec-websocket-key'] ?? '') &&
-    announcedBytes(request) === 0 &&
-    !request.hasOpenBody
+    keyPattern.test(headers['sec-websocket-key'] ?? '')
   );
 }
 

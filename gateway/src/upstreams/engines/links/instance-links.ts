@@ -52,16 +52,13 @@ export class InstanceLinks implements LinkOwner {
     this.#maxMessageBytes = Number(headers[linkHeader]) || undefined;
   }
 
-  /**
-   * Asks the BFF for a socket. Returns undefined if the BFF accepts no links, or if the request has a body: the rest of
-   * the body would be read as frames too.
-   */
+  /** Asks the BFF for a socket. Returns undefined if the BFF accepts no links. */
   open(
-    { path, headers: lines, body }: HttpRequestOptions,
+    { path, headers: lines }: HttpRequestOptions,
     outcomes: Pick<SocketRequest, 'onAccepted' | 'onDeclined'>,
   ): LinkedSocket | undefined {
     const maxMessageBytes = this.#maxMessageBytes;
-    if (maxMessageBytes === undefined || body !== undefined) return undefined;
+    if (maxMessageBytes === undefined) return undefined;
     const headers: Record<string, string> = {};
     for (let at = 0; at < lines.length; at += 2) {
       const name = lines[at] ?? '';
