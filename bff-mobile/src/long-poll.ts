@@ -86,7 +86,7 @@ async function withErasures(
   using subscriptions = new DisposableStack();
   subscriptions.adopt(feeds.messages(identity, request, sink), (one) => one.close());
   subscriptions.adopt(feeds.erasures(identity, request, sink), (one) => one.close());
-  for (let { since } = wait; ; ) {
+  for (let { since } = wait; ;) {
     await alarm.next();
     const delta = await readOn(read, await readCovered(read, since, cause), alarm);
     if (hasNews(delta) || alarm.isOver) return delta;

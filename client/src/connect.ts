@@ -528,7 +528,7 @@ export class Grapevine {
     type Edge = { readonly cursor: string; readonly node: { readonly name: string } };
     type Data = { readonly topics: { readonly edges: readonly Edge[]; readonly pageInfo: { hasNextPage: boolean } } };
     const names: string[] = [];
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const { topics }: Data = await this.#read<Data>(documents.topics, { after }, signal);
       for (const { node } of topics.edges) names.push(node.name);
       after = topics.edges.at(-1)?.cursor;

@@ -55,7 +55,7 @@ export const proxy: Benchmark = {
       const stack = { name, port, tokenKey: benchKey, processes: [{ name, pid: child.pid ?? 0 }] };
       const load = { clients, seconds, scriptFile: join(folder, 'load.lua') };
       const measure = () => putLoad(stack, { name: path, method: 'GET', path, tokens }, load);
-      for (let made = 0; made < (quick ? 8_000 : 20_000); ) made += (await measure()).requests;
+      for (let made = 0; made < (quick ? 8_000 : 20_000);) made += (await measure()).requests;
       return async () => (await measure()).cpu;
     };
 

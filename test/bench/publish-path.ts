@@ -74,7 +74,7 @@ export const publishPath: Benchmark = {
         return measured;
       };
       for (const variant of busy) {
-        for (let made = 0; made < warmUpRequests; ) made += (await measure(variant, warmUpSeconds)).requests;
+        for (let made = 0; made < warmUpRequests;) made += (await measure(variant, warmUpSeconds)).requests;
       }
       const run = async (part: number): Promise<number[]> => {
         const variant = variants[part];

@@ -8,7 +8,7 @@ interface Loaded {
  */
 export async function warmUp(contenders: readonly Loaded[], parts: number, requests: number): Promise<void> {
   for (let part = 0; part < parts; part++) {
-    for (let made = 0; made < requests * contenders.length; ) {
+    for (let made = 0; made < requests * contenders.length;) {
       for (const { measure } of contenders) made += (await measure(part)).requests;
     }
   }

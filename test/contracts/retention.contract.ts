@@ -276,7 +276,7 @@ function build(plan: readonly PlannedSegment[]): CheckedSegment[] {
 /** Changes the order of arrival, but keeps the order of each origin. */
 function* shuffled(segments: readonly CheckedSegment[], roll: () => number): Generator<CheckedSegment> {
   const queues = [...Map.groupBy(segments, ({ segment }) => segment.origin).values()].map((queue) => [...queue]);
-  for (let left = segments.length; left > 0; ) {
+  for (let left = segments.length; left > 0;) {
     const next = queues[roll() % queues.length]?.shift();
     if (next === undefined) continue;
     left -= 1;

@@ -193,7 +193,7 @@ export class ViewsModel {
     for (const limit of [1, 4, 1000]) {
       let vector: ReadonlyMap<string, number> = new Map([['ab'.repeat(16), 7]]);
       const seen: StoredEntry[] = [];
-      for (let more = true; more; ) {
+      for (let more = true; more;) {
         const batch = views.since(vector, topics, limit);
         assert.ok(batch.items.length <= limit);
         seen.push(...batch.items);
@@ -224,7 +224,7 @@ type Selection = Pick<PageQuery, 'filter' | 'newestPerKey'>;
 
 function readForward(views: Views, topic: string, limit: number, selection: Selection = {}): string[] {
   const ids: string[] = [];
-  for (let after: TopicPosition | undefined; ; ) {
+  for (let after: TopicPosition | undefined; ;) {
     const page = views.page({
       topic,
       limit,
@@ -242,7 +242,7 @@ function readForward(views: Views, topic: string, limit: number, selection: Sele
 
 function readBackward(views: Views, topic: string, limit: number, selection: Selection = {}): string[] {
   const ids: string[] = [];
-  for (let before: TopicPosition | undefined; ; ) {
+  for (let before: TopicPosition | undefined; ;) {
     const page = views.page({
       topic,
       limit,

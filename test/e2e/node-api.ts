@@ -124,7 +124,7 @@ export class NodeApi {
     name: string,
     attempt: <Page>(load: () => Promise<Page>) => Promise<Page> = (load) => load(),
   ): AsyncGenerator<Message, void> {
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const path = `/v1/topics/${encodeURIComponent(name)}/messages?limit=${limits.pageSize}${after}`;
       const { items, hasNext } = await attempt(() => this.#get(messagesResponseSchema, path));
       yield* items;

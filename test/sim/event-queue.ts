@@ -6,7 +6,7 @@ export class EventQueue {
   add(atMs: number, run: () => void): void {
     const heap = this.#heap;
     heap.push({ atMs, order: this.#order++, run });
-    for (let child = heap.length - 1; child > 0; ) {
+    for (let child = heap.length - 1; child > 0;) {
       const parent = (child - 1) >> 1;
       if (!this.#before(child, parent)) break;
       this.#swap(child, parent);
@@ -22,7 +22,7 @@ export class EventQueue {
     const last = heap.pop();
     if (last === undefined || heap.length === 0) return first;
     heap[0] = last;
-    for (let parent = 0; ; ) {
+    for (let parent = 0; ;) {
       let least = parent;
       for (const child of [2 * parent + 1, 2 * parent + 2]) {
         if (child < heap.length && this.#before(child, least)) least = child;

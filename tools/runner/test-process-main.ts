@@ -9,8 +9,7 @@ import type { Failure } from './file-report.ts';
 import { awaitLeftovers, listOpen, trackResources } from './leftovers.ts';
 
 export type TestProcessRequest =
-  | { readonly type: 'run'; readonly file: string; readonly closingMs: number }
-  | { readonly type: 'list' };
+  { readonly type: 'run'; readonly file: string; readonly closingMs: number } | { readonly type: 'list' };
 
 export type TestProcessMessage =
   | { readonly type: 'passed' }

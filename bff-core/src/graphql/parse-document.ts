@@ -49,7 +49,7 @@ function requireTokensWithin(maxTokens: number, text: string, spend: Spend): voi
   const lexer = new Lexer(new Source(text));
   let tokens = 0;
   try {
-    for (let nesting = 0; lexer.advance().kind !== TokenKind.EOF; ) {
+    for (let nesting = 0; lexer.advance().kind !== TokenKind.EOF;) {
       nesting += nestingSteps.get(lexer.token.kind) ?? 0;
       if (++tokens > maxTokens) throw tooComplex(`${maxTokens} lexical tokens`);
       if (nesting > maxNesting) throw tooComplex(`${maxNesting} nested brackets`);

@@ -325,7 +325,7 @@ test('reads the history of a key in both directions, even if a node finds nothin
     ['before', '&before=end'],
   ]) {
     const bodies = [];
-    for (let position = start; position !== undefined; ) {
+    for (let position = start; position !== undefined;) {
       const { items, next } = await page(messagesOf('edited', `?limit=1&key=a%26b${position}`));
       bodies.push(...items.map(({ body }) => body));
       position = next === null ? undefined : `&${parameter}=${next}`;

@@ -52,7 +52,7 @@ export async function* publishStream(
   const storeNext = async (): Promise<readonly PublishStreamResult[]> =>
     store(ports, caller, await incoming.take(requestSize));
   try {
-    for (let storing = storeNext(); ; ) {
+    for (let storing = storeNext(); ;) {
       const responses = await storing;
       if (responses.length === 0) break;
       // Storing begins before the client reads the responses, so that the disk does not wait for the client.

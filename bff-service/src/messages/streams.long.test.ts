@@ -57,7 +57,7 @@ const numbered = (topic, count) => Array.from({ length: count }, (_, i) => ({ to
 async function bodiesIn(topic) {
   const bodies = [];
   const messages = service.messages();
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await messages.list({ topic, limit: 100, after });
     bodies.push(...page.messages.map(({ body }) => body));
     if (page.next === '') return bodies;
@@ -225,7 +225,7 @@ test('a subscription takes patterns, a list and a filter, within the permissions
     assert.equal((await nextMessage(stream)).message.body, topic);
   }
   const skipped = decodeToken((await publish('hall', 'image')).published.consistencyToken);
-  for (let isCovered = false; !isCovered; ) {
+  for (let isCovered = false; !isCovered;) {
     const { value } = await stream.next();
     assert.equal(value.message, undefined);
     isCovered = covers(decodeToken(value.consistencyToken), skipped);

@@ -55,7 +55,7 @@ async function* withHeartbeats<Item>(
 ): AsyncGenerator<Item, void, undefined> {
   closing.addEventListener('abort', reader.end);
   try {
-    for (let last: Item | undefined; !closing.aborted; ) {
+    for (let last: Item | undefined; !closing.aborted;) {
       const step = await reader.nextWithin(heartbeatMs);
       if (step?.done === true) break;
       last = step === undefined ? last && heartbeat(last) : step.value;

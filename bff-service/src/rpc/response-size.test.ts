@@ -29,7 +29,7 @@ for (const [direction, start] of [
 ] as const) {
   test(`pages of large messages fit into one response by gRPC (${direction})`, async () => {
     const pages: number[][] = [];
-    for (let next = start; pages.length === 0 || next !== ''; ) {
+    for (let next = start; pages.length === 0 || next !== '';) {
       const page = await service.messages('gRPC').list({ topic: 'large', limit: 100, [direction]: next });
       assert.ok(toBinary(MessagesListResponseSchema, page).length < maxBytes);
       pages.push(page.messages.map(numberOf));

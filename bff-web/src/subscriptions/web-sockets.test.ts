@@ -228,7 +228,7 @@ test('the connection of a client that does not read is closed with a reason, and
     const next = client(own);
     let token = events.at(-1)?.consistencyToken;
     let rest = added(next, token);
-    for (let i = events.length; i < count; ) {
+    for (let i = events.length; i < count;) {
       const { value } = await rest.next();
       if (value?.data == null) {
         // On a busy machine this client can be too slow as well; it resumes in the same way.

@@ -239,7 +239,7 @@ export class Outbox {
   async #sendAll(): Promise<void> {
     const { signal } = this.#closed;
     const { connection } = this.#api;
-    for (let attempt = 0; this.#mustLookAgain && !signal.aborted; ) {
+    for (let attempt = 0; this.#mustLookAgain && !signal.aborted;) {
       try {
         this.#mustLookAgain = false;
         for (let mayHaveMore = true; mayHaveMore; attempt = 0) {

@@ -41,7 +41,7 @@ export async function followUnread(
   show: (count: UnreadCount) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let isOutdated = true; isOutdated && !signal.aborted; ) {
+  for (let isOutdated = true; isOutdated && !signal.aborted;) {
     const run = endedBy(signal);
     isOutdated = await new Counter(client, topic, options, show, run.signal).follow().finally(() => run.abort());
     if (isOutdated) await pause(pauseMs(0, undefined), signal);

@@ -15,7 +15,7 @@ export async function* merged<Item>(sources: readonly AsyncIterator<Item, void>[
     next.then(note, note);
   };
   sources.forEach(pull);
-  for (let open = sources.length; open > 0; ) {
+  for (let open = sources.length; open > 0;) {
     const [source, next] = settled.shift() ?? [];
     const result = await (next ??
       new Promise<void>((resolve) => {

@@ -11,7 +11,7 @@ export function oneByOne<Item>(
   const hasNext = (): boolean => at < list.length && !signal.aborted;
   const flatten = async function* (): AsyncGenerator<Item, void, unknown> {
     try {
-      for await (list of lists) for (at = 0; hasNext(); ) yield list[at++] as Item;
+      for await (list of lists) for (at = 0; hasNext();) yield list[at++] as Item;
     } finally {
       list = [];
     }

@@ -197,7 +197,7 @@ export class Subscriptions {
       if (!signal.aborted) connection.works(signal);
     };
     let wasRefused = false;
-    for (let attempt = 0; ; ) {
+    for (let attempt = 0; ;) {
       try {
         // Servers confirm a subscription before they ask a node, and may not ask at all. Without this read, each retry
         // would be reported as the end of the outage.

@@ -89,7 +89,7 @@ export class TopicState<Body = unknown> {
   async *changes({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<LiveMessage<Body>, void> {
     const ended = untilClosed(this.#source.closing, signal);
     try {
-      for (let attempt = 0; !ended.signal.aborted; ) {
+      for (let attempt = 0; !ended.signal.aborted;) {
         try {
           if (this.#mustReadAll) yield* this.#readAgain(ended.signal);
           for await (const change of this.#follow(endedBy(ended.signal))) {

@@ -34,7 +34,7 @@ export async function* resubscribe<Event>(
   // Counted from the server's first error, because a busy server can take long to get to a subscription.
   let lastRetryMs: number | undefined;
   try {
-    for (let attempt = 0; ; ) {
+    for (let attempt = 0; ;) {
       try {
         let isFirst = true;
         for await (const results of streams.read<{ event: Event }>(query, variables, signal)) {

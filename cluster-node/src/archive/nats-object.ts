@@ -178,7 +178,7 @@ async function chunksAtSeqs(
 export async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: Description): Promise<StoredMsg[]> {
   const found: StoredMsg[] = [];
   let length = 0;
-  for (let seq = 1; found.length < chunks && length <= size; ) {
+  for (let seq = 1; found.length < chunks && length <= size;) {
     const query = { seq, next_by_subj: chunkSubject(bucket, nuid) };
     const chunk = await bucket.manager.streams.getMessage(streamOf(bucket), query);
     if (chunk === null) break;

@@ -30,7 +30,7 @@ function writer(name) {
 function read(store, from, limit) {
   const tokens = [];
   const bodies = [];
-  for (let since = from; ; ) {
+  for (let since = from; ;) {
     const { items, vector, more } = store.views.since(since, everyTopic, limit);
     bodies.push(...items.map(({ entry }) => new TextDecoder().decode(entry.body)));
     tokens.push(encodeToken(vector));

@@ -166,7 +166,7 @@ export class TileWriter {
     const group = (level - local) / tileLevels;
     const perTile = tileWidth >>> local;
     const words = wordsOf(hashes);
-    for (let at = 0, index = first; at < words.length; ) {
+    for (let at = 0, index = first; at < words.length;) {
       const tile = Math.floor(index / perTile);
       const start = index - tile * perTile;
       const count = Math.min(perTile - start, (words.length - at) / hashWords);

@@ -64,7 +64,7 @@ function viewsProgress(data: KeyValueReader): { readonly origin: string; readonl
 }
 
 async function deleteStates(data: KeyValueStore): Promise<void> {
-  for (let { from } = allRecords; ; ) {
+  for (let { from } = allRecords; ;) {
     const deleted: Change[] = [];
     for (const [key] of data.range('meta', { ...allRecords, from })) {
       deleted.push({ table: 'meta', key: key.slice(), value: undefined });

@@ -38,7 +38,7 @@ export interface LogChecks {
 
 /** The origins in the keys of `table`, in order. */
 export function* originsIn(reader: KeyValueReader, table: 'heads' | 'segments' | 'tiles'): Generator<string> {
-  for (let from: Uint8Array = everything.from; ; ) {
+  for (let from: Uint8Array = everything.from; ;) {
     const [next] = reader.range(table, { from, to: everything.to });
     if (next === undefined) return;
     const origin = next[0].slice(0, originLength);

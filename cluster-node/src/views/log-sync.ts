@@ -161,7 +161,7 @@ export class LogSync {
     const log = from < end ? readHead(this.#reader, origin)?.head : undefined;
     if (log === undefined) return;
     const seeker = new TopicSeeker(this.#reader, log, [erasuresTopic]);
-    for (let firstSeq = this.#segments.startOf(origin, from) ?? end; firstSeq < Math.min(end, log.size); ) {
+    for (let firstSeq = this.#segments.startOf(origin, from) ?? end; firstSeq < Math.min(end, log.size);) {
       const segment = this.#segments.segment(origin, firstSeq);
       for (const seq of this.#postedIn(segment, erasuresTopic)) {
         const record = seq >= from && seq < end ? this.#entries.stored(origin, seq, firstSeq)?.entry : undefined;

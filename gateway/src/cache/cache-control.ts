@@ -11,7 +11,7 @@ export class CacheDirectives {
   readonly #arguments = new Map<string, string>();
 
   constructor(text: string) {
-    for (let at = 0; at < text.length; ) {
+    for (let at = 0; at < text.length;) {
       directivePattern.lastIndex = at;
       const [whole, name, quoted, token] = directivePattern.exec(text) ?? [];
       if (whole === undefined || name === undefined) {

@@ -33,7 +33,7 @@ export function peaks(size: number): NodeId[] {
 export function subtreesBetween(from: number, to: number): NodeId[] {
   requireSize(to);
   const found: NodeId[] = [];
-  for (let start = from; start < to; ) {
+  for (let start = from; start < to;) {
     let level = 0;
     while (start % 2 ** (level + 1) === 0 && start + 2 ** (level + 1) <= to) level++;
     found.push({ level, index: start / 2 ** level });

@@ -12,7 +12,7 @@ const logger = createLogger({ name: 'test', level: 'info', destination: output }
 const ballast = `${process.argv[2]}/ballast`;
 
 function fillDisk(): void {
-  for (let bytes = 65_536; bytes >= 1; ) {
+  for (let bytes = 65_536; bytes >= 1;) {
     try {
       appendFileSync(ballast, new Uint8Array(bytes));
     } catch {

@@ -40,9 +40,7 @@ export interface CheckpointProblem {
 }
 
 export type PipelineResult =
-  | { readonly valid: true; readonly messages: number }
-  | MessageDifference
-  | CheckpointProblem;
+  { readonly valid: true; readonly messages: number } | MessageDifference | CheckpointProblem;
 
 /** Limits memory, and the size of a checkpoint: each message takes about 50 bytes and its id. */
 export const maxCheckpointMessages = 10_000;

@@ -36,7 +36,7 @@ export class Users {
 
   async send(seconds: number, perSecond: number): Promise<Result[]> {
     const calls: Promise<Result>[] = [];
-    for (const startMs = performance.now(); calls.length < seconds * perSecond; ) {
+    for (const startMs = performance.now(); calls.length < seconds * perSecond;) {
       calls.push(this.call(calls.length % tokens.length));
       await delay(Math.max(0, startMs + (1_000 * calls.length) / perSecond - performance.now()));
     }

@@ -24,7 +24,7 @@ async function connectToNats(url: string, onStored: (message: string) => void): 
 async function connectToRedis(url: string, onStored: (message: string) => void): Promise<Store> {
   const [writer, reader] = await Promise.all([createClient({ url }).connect(), createClient({ url }).connect()]);
   const follow = async (): Promise<never> => {
-    for (let id = '0'; ; ) {
+    for (let id = '0'; ;) {
       const read = await reader.xRead({ key: stream.name, id }, { BLOCK: 0 });
       for (const entry of read?.[0]?.messages ?? []) {
         id = entry.id;

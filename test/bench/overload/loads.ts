@@ -44,7 +44,7 @@ async function publishes(cluster: DefaultCluster): Promise<Load> {
   const topic = randomUUID();
   const countLost = async (acknowledged: readonly number[]): Promise<number> => {
     const missing = new Set(acknowledged);
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const { items, next } = await readPage(cluster, `${messagesPath(topic)}?limit=100${after}`);
       for (const { body } of items) missing.delete(Number(body));
       if (next === null) return missing.size;

@@ -77,7 +77,7 @@ const cursorsSchema = z.object({
 
 /** Returns the cursors of all messages, oldest first. */
 export async function cursorsOf(stack: Stack, topic: string): Promise<string[]> {
-  for (const cursors: string[] = []; ; ) {
+  for (const cursors: string[] = []; ;) {
     const request = { query: cursorsDocument, variables: { topic, before: cursors[0] } };
     const { edges } = cursorsSchema.parse(await call(stack, '/web/graphql', request)).data.messages;
     if (edges.length === 0) return cursors;

@@ -38,7 +38,7 @@ export class RunningCluster implements AsyncDisposable {
 
   /** The bytes that the largest database uses, once they have stopped changing. */
   async settledBytes(): Promise<number> {
-    for (let before = await this.#usedBytes(); ; ) {
+    for (let before = await this.#usedBytes(); ;) {
       await pause(quietMs);
       const now = await this.#usedBytes();
       // The list of free pages changes with every transaction.

@@ -62,7 +62,7 @@ const maxRefusedInARow = 100;
 export async function run(server: RealServer, { seed, requests }: Plan): Promise<Result> {
   const dice = new Dice(seed);
   const trial = new Trial(server);
-  for (let refused = 0; trial.counts.requests < requests && refused < maxRefusedInARow; ) {
+  for (let refused = 0; trial.counts.requests < requests && refused < maxRefusedInARow;) {
     // Each table has its own dice, so that the later ones stay the same if the configuration refuses it.
     const own = new Dice(dice.seed());
     const count = Math.min(requestsPerTable, requests - trial.counts.requests);

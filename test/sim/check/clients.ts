@@ -334,7 +334,7 @@ function topicOf(name: string): string {
 
 function readAll(views: Views): StoredEntry[] {
   const entries: StoredEntry[] = [];
-  for (let after = views.since(new Map(), new Set(), pageSize); ; ) {
+  for (let after = views.since(new Map(), new Set(), pageSize); ;) {
     entries.push(...after.items);
     if (!after.more) return entries;
     after = views.since(after.vector, new Set(), pageSize);

@@ -28,7 +28,7 @@ export async function shrink(plan: Plan, broken: Broken, options: ShrinkOptions)
     options.onProgress?.(best, runs);
     return true;
   };
-  for (let size = Number.POSITIVE_INFINITY; weightOf(best) < size; ) {
+  for (let size = Number.POSITIVE_INFINITY; weightOf(best) < size;) {
     size = weightOf(best);
     await fewerActs(() => best, attempt);
     await fewerNodes(() => best, attempt);
@@ -48,7 +48,7 @@ function weightOf({ settings, acts, endMs }: Plan): number {
 /** Removes sequences of acts, long ones first. */
 async function fewerActs(best: () => Plan, attempt: Attempt): Promise<void> {
   for (let length = best().acts.length; length >= 1; length = Math.floor(length / 2)) {
-    for (let at = 0; at < best().acts.length; ) {
+    for (let at = 0; at < best().acts.length;) {
       const { acts } = best();
       const isSmaller = await attempt({ ...best(), acts: [...acts.slice(0, at), ...acts.slice(at + length)] });
       if (!isSmaller) at += length;

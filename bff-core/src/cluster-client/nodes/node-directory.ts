@@ -146,7 +146,7 @@ export class NodeDirectory {
   /** Returns the names of the `count` best nodes for `affinity`, the same in all processes that know the same nodes. */
   bestFor(affinity: string, count: number): readonly string[] {
     const names: string[] = [];
-    for (const avoid = new Set<string>(); names.length < count; ) {
+    for (const avoid = new Set<string>(); names.length < count;) {
       const node = this.choose(avoid, { affinity });
       if (node === undefined) break;
       avoid.add(node.url);

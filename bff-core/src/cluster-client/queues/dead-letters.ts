@@ -204,7 +204,7 @@ async function clear(
   };
   let refusals: Refusals | undefined;
   try {
-    for (const waiting = [...new Set(ids)]; waiting.length > 0; ) {
+    for (const waiting = [...new Set(ids)]; waiting.length > 0;) {
       const leases = await Promise.allSettled(waiting.splice(0, parallelLeases).map(lease));
       jobs.push(...leases.flatMap((one) => (one.status === 'fulfilled' ? (one.value.job ?? []) : [])));
       const failed = leases.find((one) => one.status === 'rejected');

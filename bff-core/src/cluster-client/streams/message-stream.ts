@@ -79,7 +79,7 @@ export async function openSomewhere(
   const { nodes, clock, random } = calls;
   const tried = new Set<string>();
   let deadline: number | undefined;
-  for (let round = 0; ; ) {
+  for (let round = 0; ;) {
     await nodes.ready();
     try {
       const node = nodes.choose(tried, { operation: streams, affinity });

@@ -27,7 +27,7 @@ export function useSubscription<Name extends Operation>(
   useEffect(() => {
     const ended = new AbortController();
     const follow = async (): Promise<void> => {
-      for (let retry = 0; !ended.signal.aborted; ) {
+      for (let retry = 0; !ended.signal.aborted;) {
         let problem = 'The server ended the connection.';
         const silent = new AbortController();
         const watch = () => (silenceMs === undefined ? undefined : setTimeout(() => silent.abort(), silenceMs));

@@ -208,7 +208,7 @@ test('topics are returned in order of their names, in pages, with their messages
     return data?.['topics'] as Awaited<ReturnType<typeof read>>;
   };
   const names: string[] = [];
-  for (let after: string | null = null; ; ) {
+  for (let after: string | null = null; ;) {
     const { edges } = await read(after);
     names.push(...edges.map(({ node }) => node.name));
     after = edges.at(-1)?.cursor ?? null;

@@ -162,7 +162,7 @@ async function findMessages(
   using display = new ProgressDisplay(stderr);
   const ids: string[] = [];
   let searched = 0;
-  for (let since = start.since; ; ) {
+  for (let since = start.since; ;) {
     const query: URLSearchParams = new URLSearchParams({
       limit: '100',
       ...(topic && { topics: topic }),

@@ -82,7 +82,7 @@ async function printAll(context: Context, topic: string, options: MessagesOption
 }
 
 async function* allPages(read: ReadPage): AsyncGenerator<Page> {
-  for (let position: object = {}; ; ) {
+  for (let position: object = {}; ;) {
     const page = await read({ first: limits.pageSize, ...position });
     yield page;
     if (!page.pageInfo.hasNextPage) return;
@@ -98,7 +98,7 @@ async function* allPages(read: ReadPage): AsyncGenerator<Page> {
 async function newestPages(read: ReadPage, count: number): Promise<Page[]> {
   const pages: Page[] = [];
   let position: object = {};
-  for (let last = count; last > 0; ) {
+  for (let last = count; last > 0;) {
     const page = await read({ last, ...position });
     pages.unshift(page);
     const { hasPreviousPage, startCursor } = page.pageInfo;

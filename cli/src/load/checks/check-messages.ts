@@ -135,7 +135,7 @@ async function readTopic(readBack: ReadBack, topic: string, keys: ReadonlySet<st
   const present = new Set<string>();
   const doubled: string[] = [];
   let read = 0;
-  for (let path: string | undefined = first; path !== undefined; ) {
+  for (let path: string | undefined = first; path !== undefined;) {
     const { items, next } = await readPage(api, path, deadlineMs);
     for (const { body, headers } of items) {
       const key = keyIn(body, headers);

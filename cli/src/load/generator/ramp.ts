@@ -43,7 +43,7 @@ export async function findCapacity(
   let bad: number | undefined;
   // Code that is not compiled yet would miss the goal at any rate, so the first step does not count.
   if ((await measure(rate)) === undefined) return { rate: null, steps };
-  for (let next = rate, left = bisections; ; ) {
+  for (let next = rate, left = bisections; ;) {
     const step = await measure(next);
     if (step === undefined) break;
     steps.push(step);

@@ -87,7 +87,7 @@ export class SegmentStreams {
     let budget = limitBytes;
     for (const origin of origins ?? [...held.keys()].sort()) {
       const size = held.get(origin) ?? 0;
-      for (let seq = had.get(origin) ?? 0; seq < size && budget > 0; ) {
+      for (let seq = had.get(origin) ?? 0; seq < size && budget > 0;) {
         const segments = this.#service.log.segmentsFrom(origin, seq, Math.min(chunkBytes, budget));
         const last = segments.at(-1);
         if (last === undefined) {

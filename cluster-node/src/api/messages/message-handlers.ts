@@ -71,7 +71,7 @@ export function messageHandlers(
       // These views contain only the selected topics, so the read can use the topic index to skip all other topics.
       const views = readableViews(service.views, access);
       if (newestPerKey) await awaitPosition(service, since);
-      for (let most = limit; ; ) {
+      for (let most = limit; ;) {
         const { items, vector, more } = newestPerKey
           ? views.stateSince(since, topics, most, undefined, isWanted)
           : views.since(since, topics, most, undefined, isWanted);

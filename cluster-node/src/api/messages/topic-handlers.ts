@@ -68,7 +68,7 @@ function pageHandler(service: ClusterNode, newestPerKey: boolean) {
     const views = viewsFor(identity, service);
     const topic = views.topic(name) ?? topicOf(name, emptyTopic);
     if (isUnchanged(request, response, pageTag(topic, query, watermarks))) return responded;
-    for (let { limit } = query; ; ) {
+    for (let { limit } = query; ;) {
       const page = views.page({ topic: name, limit, ...bounds, filter: filterOf(query), newestPerKey });
       const { items, hasNext, hasPrevious, stop } = page;
       const { vector, clocks } = views.reach();

@@ -226,7 +226,7 @@ export class Archiver {
     const start = readUploaded(store.flushed, ownOrigin);
     const objects: ArchivedObject[] = [];
     let end = start;
-    for (let bytes = 0; bytes < batchBytes && end < start + batchBlocks * blockEntries; ) {
+    for (let bytes = 0; bytes < batchBytes && end < start + batchBlocks * blockEntries;) {
       const found = this.#objectsOf(ownOrigin, end);
       if (found === undefined) break;
       objects.push(...found);

@@ -20,7 +20,7 @@ export async function* scrubIndexes(
   let isCorrupted = (await repairer.repairManifests()) > 0;
   for (const index of indexNumbers) {
     for (const { id } of unlessCorrupted(() => readManifest(store.flushed, index))?.runs ?? []) {
-      for (let from: number | undefined = 0; from !== undefined; ) {
+      for (let from: number | undefined = 0; from !== undefined;) {
         const start: number = from;
         const { next, repaired } = await store.maintain((batch) =>
           repairIndexRun(batch, index, id, start, sliceChunks),

@@ -187,7 +187,7 @@ describe('a repair that an operator requests', () => {
     const { promise: isChecking, resolve: check } = Promise.withResolvers<void>();
     const clock = new ManualClock();
     function* endless() {
-      for (check(); ; ) yield true;
+      for (check(); ;) yield true;
     }
     const repairs = createRepairs(store.log, undefined, { clock, parity: { ...noParity, check: endless } });
     const reporting = repair(repairs);

@@ -21,7 +21,7 @@ export async function* scrubStates(
   store: Pick<LogStore, 'flushed' | 'maintain'>,
   repairer: Repairer,
 ): AsyncGenerator<number, void> {
-  for (let { from } = allRecords; ; ) {
+  for (let { from } = allRecords; ;) {
     const strays: Uint8Array[] = [];
     let checked = 0;
     for (const [key] of store.flushed.range('meta', { ...allRecords, from })) {

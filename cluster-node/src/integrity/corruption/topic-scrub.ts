@@ -107,7 +107,7 @@ function* count(reader: KeyValueReader, topic: string): Generator<number, TopicD
 /** Removes postings that no segment explains. Returns how many. */
 async function* removeStrays(store: Store, repairer: Repairer, topic: string): AsyncGenerator<number, number> {
   let removed = 0;
-  for (let { from, to } = postingsOf(topic); ; ) {
+  for (let { from, to } = postingsOf(topic); ;) {
     const strays: Uint8Array[] = [];
     let checked = 0;
     for (const [key] of store.flushed.range('postings', { from, to })) {
@@ -158,7 +158,7 @@ function topicOf(key: Uint8Array): string | undefined {
 
 /** Starts a new read for each topic, because an iterator must not stay open across an await. */
 function* topicKeys(reader: KeyValueReader): Generator<Uint8Array> {
-  for (let from = everything.from; ; ) {
+  for (let from = everything.from; ;) {
     const [next] = reader.range('topics', { from, to: everything.to });
     if (next === undefined) return;
     from = successor(next[0]);

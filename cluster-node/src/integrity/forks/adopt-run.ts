@@ -162,7 +162,7 @@ export class AdoptRun implements RepairTask {
     const messages: SetAsideReport['messages'] = [];
     const protective = new ProtectiveRecords(treeOf(store.flushed, origin), write);
     await using kept = await SetAside.create(directory, forkToJson(fork, peer, clock.wallMs()), clock.wallMs());
-    for (let next = from; next < endSeq; ) {
+    for (let next = from; next < endSeq;) {
       this.#stop.throwIfAborted();
       const found = await this.#read(origin, next);
       await kept.add(found);
@@ -190,7 +190,7 @@ export class AdoptRun implements RepairTask {
 
   async #replace(origin: string, { size, segments }: Branch): Promise<void> {
     const { store, checks, logger } = this.#parts;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       this.#stop.throwIfAborted();
       more = await store.maintain((batch, indexes) => {
         if (cutLog(batch, indexes, checks.hash, origin, size)) return true;

@@ -111,7 +111,7 @@ async function copy(
   range: KeyRange,
   read: (range: KeyRange) => Iterable<KeyValue>,
 ): Promise<void> {
-  for (let { from } = range; ; ) {
+  for (let { from } = range; ;) {
     const piece: Change[] = [];
     let bytes = 0;
     for (const [key, value] of read({ ...range, from })) {
@@ -192,7 +192,7 @@ class ViewsRebuild {
    * have these keys. They come from the notes that `spent-keys.ts` describes.
    */
   async #indexSpentKeys(origin: string, ordinal: number): Promise<void> {
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const notes = spentKeysFrom(this.#target, origin, from).take(maxSegmentRecords).toArray();
       const last = notes.at(-1);
       if (last === undefined) return;
@@ -231,7 +231,7 @@ class ViewsRebuild {
     this.#unread.set(origin, [...(this.#unread.get(origin) ?? []), range]);
     const hidden = { from: seqKey(origin, firstSeq), to: seqKey(origin, endSeq) };
     await copy(this.#target, 'hidden', hidden, (range) => readable(this.#source.range('hidden', range)));
-    for (let from = firstSeq; from < endSeq; ) {
+    for (let from = firstSeq; from < endSeq;) {
       const leaves = storedLeaves(this.#target, { origin, firstSeq: from, endSeq }).take(maxSegmentRecords).toArray();
       this.#indexes.reserve(this.#batch, leaves.length);
       for (const [seq, id] of leaves) this.#indexes.ids.add(id, { ordinal, seq });
@@ -262,7 +262,7 @@ class ViewsRebuild {
 
   /** Goes through the readable records of the source. `keep` returns the number of entries that it has kept. */
   async #keepEach(table: Table, range: KeyRange, keep: (key: Uint8Array, value: Uint8Array) => number): Promise<void> {
-    for (let { from } = range; ; ) {
+    for (let { from } = range; ;) {
       let seen: Uint8Array | undefined;
       for (const [key, value] of readable(this.#source.range(table, { ...range, from }))) {
         seen = key.slice();

@@ -88,7 +88,7 @@ export class HashOnlySearch {
   async #fetch(name: string, origin: string, seqs: readonly number[], openCases: OpenCases): Promise<number[]> {
     const { store, onFetched } = this.#parts;
     const done: number[] = [];
-    for (let rest = seqs; rest[0] !== undefined; ) {
+    for (let rest = seqs; rest[0] !== undefined;) {
       const copies = await this.#copiesFrom(name, origin, rest[0]);
       const endSeq = copies.at(-1)?.head.size ?? 0;
       if (endSeq <= rest[0]) break;

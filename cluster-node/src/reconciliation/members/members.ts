@@ -161,7 +161,7 @@ export class Members {
     if (this.#statuses.some(({ response }) => response !== 'same-rules')) return erased;
     // A node that has just started may not know yet that it has peers.
     if (this.clock.wallMs() === 0) return erased;
-    for (let rest = seqs; rest[0] !== undefined; ) {
+    for (let rest = seqs; rest[0] !== undefined;) {
       const poll = await this.#statusPoll.poll(origin, rest[0]);
       for (const seq of rest) if (seq < poll.endSeq && isErasedEverywhere(poll.votesOn(seq))) erased.add(seq);
       rest = rest.filter((seq) => seq >= poll.endSeq);

@@ -35,7 +35,7 @@ export class TestNetwork {
 
   /** Delivers messages until none are due. */
   async deliver(): Promise<void> {
-    for (let moved = true; moved; ) {
+    for (let moved = true; moved;) {
       moved = false;
       for (const from of this.replicas) {
         for (const sent of from.sent) this.#travelling.push({ from, sent, dueMs: from.nowMs + this.delayMs });

@@ -42,7 +42,7 @@ export function rebuildManifest(batch: Batch, index: number, newRunRecords: numb
 /** In the order of their ids. */
 function storedRuns(reader: KeyValueReader, index: number): StoredRun[] {
   const runs: StoredRun[] = [];
-  for (let from: Uint8Array = Uint8Array.of(index); ; ) {
+  for (let from: Uint8Array = Uint8Array.of(index); ;) {
     const first = firstChunkIn(reader, { from, to: Uint8Array.of(index + 1) });
     if (first === undefined) return runs;
     const { id, number } = first;

@@ -21,7 +21,7 @@ const hashOf = (seq) => hash('sha256', String(seq), 'buffer');
 
 /** Adds runs of `perRun` records each, and merges them. Calls `settled` after each. */
 async function fill(data, runs, settled = () => {}) {
-  for (let seq = 0; seq < runs * perRun; ) {
+  for (let seq = 0; seq < runs * perRun;) {
     const memtable = new Memtable(1_024);
     for (let i = 0; i < perRun; i++, seq++) memtable.add(hashOf(seq), { ordinal: 1, seq });
     const batch = new Batch(data);
@@ -74,7 +74,7 @@ test('the filters keep up with transactions that each flush twice, as in an impo
   const random = new SeededRandom(1);
   const keys = new PositionIndex(index, recentMessages, { mostlyNew: true });
   const get = t.mock.method(data, 'get');
-  for (let flush = 0, seq = 0; flush < 20; ) {
+  for (let flush = 0, seq = 0; flush < 20;) {
     const batch = new Batch(data);
     for (const _ of [1, 2]) {
       for (let i = 0; i < recentMessages; i++) keys.add(random.bytes(prefixBytes), { ordinal: 1, seq: seq++ });

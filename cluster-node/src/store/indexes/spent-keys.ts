@@ -94,7 +94,7 @@ export function forgetSpentKeys(batch: Batch, origin: string, seq: number): void
  * not ended.
  */
 export function* endedNotes(reader: KeyValueReader, nowMs: number): Generator<Uint8Array> {
-  for (let from: Uint8Array | undefined = spentNotes.from; from !== undefined; ) {
+  for (let from: Uint8Array | undefined = spentNotes.from; from !== undefined;) {
     const notes = reader.range('meta', { ...spentNotes, from });
     from = undefined;
     for (const [key, value] of notes) {

@@ -79,7 +79,7 @@ export function sealRecord(
 
 /** The valid records of a file, in order of position. */
 export function* recordsIn(file: Buffer, salt: Uint8Array): Generator<JournalRecord> {
-  for (let at = blockBytes; at < file.length; ) {
+  for (let at = blockBytes; at < file.length;) {
     const record = recordAt(file, at, salt);
     if (record !== undefined) yield record;
     // Skip invalid data by one block only, because valid records may follow.

@@ -70,7 +70,7 @@ async function isInOrder(database: RawDatabase, table: Table, checked: StepCount
 async function addStripes(database: RawDatabase, unfinished: Change, built: StepCounter): Promise<void> {
   const rest: Change[] = [];
   for (const table of stripedTables) {
-    for (let from: Uint8Array | undefined = builtUpTo(database, table); from !== undefined; ) {
+    for (let from: Uint8Array | undefined = builtUpTo(database, table); from !== undefined;) {
       const records = storedRecords(database, table, { from, to: lastKey }).take(builtRecords).toArray();
       const stripes = cut(table, from, lastKey, records);
       // If the table has more records, the last stripe is incomplete, and the next step begins with that stripe.

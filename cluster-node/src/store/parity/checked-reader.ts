@@ -111,7 +111,7 @@ export class CheckedReader implements KeyValueReader {
    */
   *checkAll(dryRun: boolean): Generator<boolean> {
     for (const table of stripedTables) {
-      for (let from: Uint8Array = firstKey; this.#hasStripes && !equalBytes(from, lastKey); ) {
+      for (let from: Uint8Array = firstKey; this.#hasStripes && !equalBytes(from, lastKey);) {
         const stripe = this.stripes.read(table, from);
         if (stripe === undefined) {
           if (!dryRun) this.distrustStripes();

@@ -28,7 +28,7 @@ test('a page whose messages are about to be erased says where to continue', asyn
     ]) {
       const seqs = [];
       let position: object | undefined;
-      for (let page = { [more]: true }; page[more]; ) {
+      for (let page = { [more]: true }; page[more];) {
         page = log.views.page({ topic: 'news', limit: 5, direction, newestPerKey, [side]: position });
         seqs.push(...page.items.map(({ entry }) => entry.seq));
         position = page.stop;

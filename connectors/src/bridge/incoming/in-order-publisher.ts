@@ -80,7 +80,7 @@ export class InOrderPublisher {
   async publishWithReceipts(drafts: readonly Draft[], batch: Batch, signal: AbortSignal): Promise<number> {
     const open = drafts.length === 0 ? [drafts] : [...requestsOf(drafts, maxRequestItems - 1)];
     let rejected = 0;
-    for (let start = 0; start < batch.count; ) {
+    for (let start = 0; start < batch.count;) {
       const request = open.shift() ?? [];
       const end = open[0]?.[0]?.index ?? batch.count;
       const receipt = batch.receiptOf(start, end);

@@ -110,7 +110,7 @@ export class IncomingRoute implements Stoppable {
       let progress = await keys.review(progressAt(source, before, source.isRenumbered || hasLostCopied), !before);
       await advance(progress);
       const { receiptOf } = source;
-      for (let reading: ReturnType<Source['next']> | undefined; !signal.aborted; ) {
+      for (let reading: ReturnType<Source['next']> | undefined; !signal.aborted;) {
         const messages: readonly SourceMessage[] = await (reading ?? source.next());
         this.#setDelay(source.delay);
         // The next messages arrive while these are published.

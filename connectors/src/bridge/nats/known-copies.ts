@@ -70,7 +70,7 @@ export class KnownCopies {
   async #readHeaders(stream: NatsStream, after: number, last: number): Promise<void> {
     const reader = await StreamReader.open(stream, after, { headers_only: true });
     try {
-      for (let seq = after; seq < last; ) {
+      for (let seq = after; seq < last;) {
         const deliveries = await reader.next();
         for (const { message, timeNs } of deliveries) {
           this.add(copyIn(message.subject, () => message.headers, Number(timeNs / BigInt(nanosPerMs))));
@@ -87,7 +87,7 @@ export class KnownCopies {
    * bodies.
    */
   async #readEach(stream: NatsStream, after: number, last: number): Promise<void> {
-    for (let seq = after; seq < last; ) {
+    for (let seq = after; seq < last;) {
       const requests = Array.from({ length: maxRequests }, (_, i) => stream.messageFrom(seq + 1 + i));
       const messages = await Promise.all(requests);
       for (const one of messages) this.add(one && copyIn(one.subject, () => one.header, one.time.getTime()));

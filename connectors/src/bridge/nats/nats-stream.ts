@@ -60,7 +60,7 @@ export class NatsStream {
    */
   async sequenceBefore(timeNs: bigint, { state }: StreamInfo): Promise<number> {
     let before = state.last_seq;
-    for (let low = Math.max(1, state.first_seq), high = state.last_seq; low <= high; ) {
+    for (let low = Math.max(1, state.first_seq), high = state.last_seq; low <= high;) {
       const middle = Math.floor((low + high) / 2);
       const message = await this.messageFrom(middle);
       if (message !== undefined && nanosOf(message.timestamp) < timeNs) low = message.seq + 1;

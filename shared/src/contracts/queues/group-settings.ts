@@ -104,15 +104,7 @@ export type CurrentSettings = z.output<typeof currentSettingsSchema>;
 
 /** The settings that every supported release knows. Unlike `addedSettings`, nodes need not list them in votes. */
 type KnownToAll =
-  | 'topics'
-  | 'filter'
-  | 'ordered'
-  | 'maxAttempts'
-  | 'maxInFlight'
-  | 'rateLimit'
-  | 'maxDepth'
-  | 'keepResults'
-  | 'paused';
+  'topics' | 'filter' | 'ordered' | 'maxAttempts' | 'maxInFlight' | 'rateLimit' | 'maxDepth' | 'keepResults' | 'paused';
 
 /**
  * The first release of each later setting. Any voter can become the owner of a group, so nodes list these settings in

@@ -120,7 +120,7 @@ export class Neighbour implements Disposable {
   }
 
   async *#poll(): AsyncGenerator<string> {
-    for (let since = beginning; ; ) {
+    for (let since = beginning; ;) {
       const text = await this.#call('REST', 'sync', { topics: topic, since, wait: 20, limit: limits.pageSize });
       yield* stringsIn(text, 'body');
       since = JSON.parse(text).token;

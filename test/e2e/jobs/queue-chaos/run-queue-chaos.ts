@@ -157,7 +157,7 @@ async function publishJobs(
       const body = `job-${bodies.length + i}`;
       return { topic: group, body, idempotencyKey: body };
     });
-    for (let isPublished = false; !isPublished; ) {
+    for (let isPublished = false; !isPublished;) {
       try {
         // Two nodes, because the only one that has a job can be cut off until the end of the partition.
         await client.publish(operator, { messages, acks: 2 });

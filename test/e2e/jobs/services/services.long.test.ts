@@ -148,7 +148,7 @@ test('a stream loses and repeats nothing while its node, the service and the gat
   assert.deepEqual(new Set(received), acknowledged);
   await until('all nodes agree', async () => (await consistency()).verdict === Verdict.EQUAL);
   const stored = [];
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await messages.list({ topic, limit: 100, after });
     stored.push(...page.messages.map(({ body }) => body));
     if (page.next === '') break;

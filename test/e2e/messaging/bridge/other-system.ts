@@ -29,7 +29,7 @@ export async function startNats(): Promise<OtherSystem> {
       const connection = await server.connect();
       const consumer = await jetstream(connection).consumers.get(stream, { deliver_policy: DeliverPolicy.All });
       const bodies: string[] = [];
-      for (let { num_pending: left } = await consumer.info(true); left > 0; ) {
+      for (let { num_pending: left } = await consumer.info(true); left > 0;) {
         for await (const message of await consumer.fetch({ max_messages: Math.min(left, batch) })) {
           bodies.push(message.string());
           left = message.info.pending;
@@ -53,7 +53,7 @@ export async function startRedis(): Promise<OtherSystem> {
       const client = createClient({ url: server.url });
       await client.connect();
       const bodies: string[] = [];
-      for (let last = '-'; ; ) {
+      for (let last = '-'; ;) {
         const entries = (await client.xRange(stream, last, '+', { COUNT: batch })) ?? [];
         for (const { id, message } of entries) {
           bodies.push(message['body'] ?? '');

@@ -70,7 +70,7 @@ export async function runBridge({ startSystem, messages, kills, print }: BridgeR
   breaking.catch(() => undefined);
   await publishAll(grapevine, messages, back);
   note(`${messages} messages are published`);
-  for (let before = -1; ; ) {
+  for (let before = -1; ;) {
     const now = await back();
     if (now >= messages) break;
     assert.ok(now > before, `no message came back for ${progressMs} ms; ${now} are there`);

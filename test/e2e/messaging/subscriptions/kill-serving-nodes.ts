@@ -115,7 +115,7 @@ const pageQuery = `query ($topic: String!, $after: String) { messages(topic: $to
 
 export async function idsIn(client: WebClient, topic: string): Promise<ReadonlySet<string>> {
   const ids = new Set<string>();
-  for (let after: string | null = null; ; ) {
+  for (let after: string | null = null; ;) {
     const { messages }: z.infer<typeof pageSchema> = await client.query(pageSchema, pageQuery, { topic, after });
     for (const { node } of messages.edges) ids.add(node.id);
     if (!messages.pageInfo.hasNextPage) return ids;

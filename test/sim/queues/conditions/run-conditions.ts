@@ -39,7 +39,7 @@ export function runConditions(seed: number): ConditionRun {
   world.onAppend.add((write) => checker.appending(write));
   world.onEntry.add((_, message) => checker.appended(message));
   const runFor = (ms: number): void => {
-    for (const untilMs = world.nowMs() + ms; world.nowMs() < untilMs; ) {
+    for (const untilMs = world.nowMs() + ms; world.nowMs() < untilMs;) {
       world.runUntil(world.nowMs() + checkMs);
       for (const node of nodes) checker.requireOrder(node);
       checker.requireSuccessors(nodes);

@@ -66,7 +66,7 @@ async function burst(world: World, greedy: GreedyName, callsPerSecond: number): 
   const { time, random } = world;
   const call: GreedyCall = greedyCalls[greedy];
   const calls: Promise<unknown>[] = [];
-  for (const endMs = time.nowMs + burstMs; time.nowMs < endMs; ) {
+  for (const endMs = time.nowMs + burstMs; time.nowMs < endMs;) {
     const number = calls.length;
     calls.push(world.call(`${greedy} ${number}`, (bff) => call(bff, number, world), ['RATE_LIMITED']));
     await time.sleep((2_000 / callsPerSecond) * random.float());

@@ -34,7 +34,7 @@ export class Time {
       hasEnded = true;
     };
     work.then(end, end);
-    for (await settle(); !hasEnded; ) {
+    for (await settle(); !hasEnded;) {
       const event = this.#events.next();
       if (event === undefined) throw new Error('Everything waits, and no event is left.');
       this.nowMs = event.atMs;

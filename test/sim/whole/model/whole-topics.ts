@@ -75,7 +75,7 @@ export async function checkUnread(world: World, since = encodeToken(new Map())):
 
 export async function readAll(world: World, node: string, name: 'readPage' | 'readState', topic: string) {
   const all: Message[] = [];
-  for (let after: string | undefined, hasNext = true; hasNext; ) {
+  for (let after: string | undefined, hasNext = true; hasNext;) {
     const read = (bff: ClusterClient) => bff.callAt(service, node, name, { topic, limit: 100, after });
     const readOnce = () => world.call(`read ${topic} at ${node}`, read, ['NOT_FOUND'], world.operator);
     let page = await readOnce();

@@ -104,7 +104,7 @@ export class InFlight {
   /** Counts a failed attempt for each lease whose time is up. */
   endLeases(now: Now): void {
     const failures: FailedMessage[] = [];
-    for (let ended = this.leases.takeEnded(now.monotonicMs); ended !== undefined; ) {
+    for (let ended = this.leases.takeEnded(now.monotonicMs); ended !== undefined;) {
       if (this.#ports.state.isSettled(ended.position)) this.remove(ended, now);
       else if (this.#wasReleased(ended)) this.release(ended, now);
       else failures.push(this.failureOf(ended, leaseEndedReason));

@@ -57,7 +57,7 @@ function openOwnership(isUsed = true) {
    * claims the slot.
    */
   const claimsWithin = (forMs, sizesAt) => {
-    for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
+    for (const untilMs = nowMs + forMs; nowMs < untilMs;) {
       for (const [i, size] of sizesAt(nowMs).entries()) {
         const response = { requestId: 0, agreed: [], vector: new Map([['b', size]]), isRecovering: false };
         ownership.respond(voters[i + 1], response, nowMs);

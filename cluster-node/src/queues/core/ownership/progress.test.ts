@@ -13,7 +13,7 @@ class Voter {
   #size = 0;
 
   pass(ms) {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += 100;
       this.progress.review(this.stalledSinceMs, this.othersMs, this.nowMs, this.isBusy);
     }

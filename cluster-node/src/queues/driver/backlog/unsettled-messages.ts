@@ -41,7 +41,7 @@ export async function* unsettledMessages(
   after?: OrderPosition,
 ): AsyncGenerator<UnsettledMessage> {
   let start = after ?? startAfter(reader, state.floor());
-  for (let walked = 0; start !== undefined; ) {
+  for (let walked = 0; start !== undefined;) {
     const { topics } = state.rules;
     const filter = walked < maxFiltered ? state.rules.filter : undefined;
     const size = filter === undefined ? sliceSize : sliceSize / filterCost;

@@ -34,7 +34,7 @@ export function* walkUnsettled(
   settledUntil: SettledUntil,
   next = new Map<string, number>(),
 ): Generator<PostedMessage> {
-  for (let start: OrderPosition | undefined = after; start !== undefined; ) {
+  for (let start: OrderPosition | undefined = after; start !== undefined;) {
     let settled = 0;
     let last: PostedMessage | undefined;
     for (const message of walkTopics(reader, topics, start)) {

@@ -53,7 +53,7 @@ export class Workers {
   async #work(): Promise<never> {
     const [world, group] = [this.#world, this.#group];
     const request = { group, count: 3, waitMs: 15_000 };
-    for (let ended: Delivery[] = []; ; ) {
+    for (let ended: Delivery[] = []; ;) {
       const settlements = ended.map((delivery) => settlementOf(delivery));
       const askedMs = world.time.nowMs;
       const work = (bff: ClusterClient) =>
