@@ -324,7 +324,7 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
 
     test('matches a simple model of the views, for any order of arrival', async () => {
       await fc.assert(
-        fc.asyncProperty(scenario, async ({ plan, seed }) => {
+        fc.property(scenario, async ({ plan, seed }) => {
           const segments = build(plan);
           const model = new ViewsModel(segments);
           await runWithStore(open, async (store, restart) => {

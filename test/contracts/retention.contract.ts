@@ -162,7 +162,7 @@ export function describeRetention(name: string, open: () => Promise<StoreUnderTe
 
     test('gives the same result on every store, for any order of arrival and at any time', async () => {
       await fc.assert(
-        fc.asyncProperty(scenario, fc.infiniteStream(fc.nat(9)), async ({ plan, rules }, dice) => {
+        fc.property(scenario, fc.iterator(fc.nat(9), { minLength: Infinity }), async ({ plan, rules }, dice) => {
           const segments = build(plan);
           const roll = () => dice.next().value ?? 0;
           const checked: CheckedSegment[][] = [];

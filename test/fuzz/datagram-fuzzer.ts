@@ -40,10 +40,14 @@ export class DatagramFuzzer {
   readonly #opener = new Opener(ring, receiverOrigin);
   readonly #reassembly = new Reassembly(reassemblyBytes);
 
-  constructor(seed: number) {
+  static async create(seed: number): Promise<DatagramFuzzer> {
+    return new DatagramFuzzer(seed, await fc.sample(messages, { seed, numRuns: 200 }));
+  }
+
+  private constructor(seed: number, samples: readonly NodeMessage[]) {
     this.#random = new SeededRandom(seed);
     this.#mutator = new Mutator(this.#random);
-    this.#plaintexts = fc.sample(messages, { seed, numRuns: 200 }).map((message) => encodeMessage(message));
+    this.#plaintexts = samples.map((message) => encodeMessage(message));
   }
 
   /** Returns the next datagram: random bytes, a corrupted or repeated real one, or correctly sealed random bytes. */

@@ -8,9 +8,9 @@ import type { Nudge } from '@grapevine/cluster-node/network/wire/messages.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
 import { attackerOrigin, DatagramFuzzer, receiverOrigin, ring } from './datagram-fuzzer.ts';
 
-test('15,000 hostile datagrams: none opened without the key, none decoded in two ways, nothing thrown', () => {
+test('15,000 hostile datagrams: none opened without the key, none decoded in two ways, nothing thrown', async () => {
   const seed = 7;
-  const fuzzer = new DatagramFuzzer(seed);
+  const fuzzer = await DatagramFuzzer.create(seed);
   for (let i = 0; i < 15_000; i++) {
     const hostile = fuzzer.next();
     try {
@@ -41,7 +41,7 @@ test('a real socket receives 10,000 of them, responds to none and counts each', 
   node.onMessage(() => {});
   stranger.onDatagram(() => assert.fail('a node responded to an unknown sender'));
 
-  const fuzzer = new DatagramFuzzer(8);
+  const fuzzer = await DatagramFuzzer.create(8);
   for (let sent = 1; sent <= 10_000; sent++) {
     stranger.send(node.address, fuzzer.next().datagram);
     // UDP drops datagrams when the receive buffer is full; a hundred at a time always fit.

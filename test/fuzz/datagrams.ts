@@ -30,8 +30,8 @@ function usedBytes(): number {
   return heapUsed + external;
 }
 
-const fuzzer = new DatagramFuzzer(seed);
-const decoders = new DecoderFuzzer(seed);
+const fuzzer = await DatagramFuzzer.create(seed);
+const decoders = await DecoderFuzzer.create(seed);
 let number = 0;
 
 function run(until: number): void {

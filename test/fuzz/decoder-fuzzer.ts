@@ -44,10 +44,14 @@ export class DecoderFuzzer {
   readonly #decoders: readonly Decoder[];
   readonly #journal: Uint8Array;
 
-  constructor(seed: number) {
+  static async create(seed: number): Promise<DecoderFuzzer> {
+    return new DecoderFuzzer(seed, await fc.sample(segments, { seed, numRuns: sampleCount }));
+  }
+
+  private constructor(seed: number, samples: readonly Uint8Array[]) {
     this.#random = new SeededRandom(seed);
     this.#mutator = new Mutator(this.#random);
-    this.#decoders = decodersWith(fc.sample(segments, { seed, numRuns: sampleCount }), this.#random);
+    this.#decoders = decodersWith(samples, this.#random);
     this.#journal = journalOf([10, 5_000, 300].map((length) => this.#random.bytes(length)));
   }
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DecoderFuzzer } from './decoder-fuzzer.ts';
 
-test('2,000 corrupted entries, segments, streams, tokens, cursors, watermarks and journals: rejected, or unchanged after decoding and encoding', () => {
+test('2,000 corrupted entries, segments, streams, tokens, cursors, watermarks and journals: rejected, or unchanged after decoding and encoding', async () => {
   const seed = 5;
-  const fuzzer = new DecoderFuzzer(seed);
+  const fuzzer = await DecoderFuzzer.create(seed);
   for (let turn = 0; turn < 2_000; turn++) {
     try {
       fuzzer.check();

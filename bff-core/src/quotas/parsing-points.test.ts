@@ -19,9 +19,9 @@ const valuesIn = (value) =>
         Object.values(value).reduce((sum, one) => sum + valuesIn(one), 0),
       );
 
-test('every value of JSON counts, and nothing in its strings', () => {
+test('every value of JSON counts, and nothing in its strings', async () => {
   const tricky = fc.string({ unit: fc.constantFrom('"', '\\', ',', '[', '{') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(fc.jsonValue(), tricky)), (value) => {
       const text = JSON.stringify(value).padEnd(1_000);
       assert.equal(pointsOf(text), text.length * points.jsonCharacter + valuesIn(value));

@@ -61,7 +61,7 @@ async function compare(document, variableValues, place) {
 
 test('generated documents get the data and errors of graphql-js', async () => {
   const haveErrors = [];
-  for (const { query, variables } of fc.sample(arbitraryRequest(schema, {}), { seed: 1, numRuns: 300 })) {
+  for (const { query, variables } of await fc.sample(arbitraryRequest(schema, {}), { seed: 1, numRuns: 300 })) {
     const document = graphql.parse(query);
     if (graphql.validate(schema, document).length > 0) continue;
     for (const place of ['a', 'b', 'c']) haveErrors.push(await compare(document, variables, place + haveErrors.length));

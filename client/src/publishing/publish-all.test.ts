@@ -41,7 +41,7 @@ test('any number of messages get the results of one request', async () => {
   });
   const limit = fc.constantFrom(2_000, undefined);
   await fc.assert(
-    fc.asyncProperty(contents, fc.boolean(), limit, async (all, inOrder, maxCharacters) => {
+    fc.property(contents, fc.boolean(), limit, async (all, inOrder, maxCharacters) => {
       const { server, client } = setUp(maxCharacters);
       const messages = all.map((content, i) => ({ ...content, idempotencyKey: `${i}` }));
       const expected = outcomesOf(messages, inOrder);

@@ -41,7 +41,7 @@ const liveKeys = (messages) => [...new Map(messages.map((one) => [one.key, one])
 test('a key counts unless it has ended, in whatever order its versions arrive', async () => {
   const version = fc.record({ key: fc.constantFrom('a', 'b'), endsKey: fc.boolean(), node: fc.nat(2) });
   await fc.assert(
-    fc.asyncProperty(fc.array(version, { maxLength: 8 }), async (versions) => {
+    fc.property(fc.array(version, { maxLength: 8 }), async (versions) => {
       const messages = versions.map(stored);
       const logAfterLog = messages.toSorted((a, b) => versions[a.id].node - versions[b.id].node);
       assert.equal(await countOf(logAfterLog), liveKeys(messages).length);

@@ -79,9 +79,9 @@ describe('segment bytes', () => {
     }
   });
 
-  test('make the decoder throw only DecodeError, even if random', () => {
+  test('make the decoder throw only DecodeError, even if random', async () => {
     const start = fc.constantFrom([], [1], [...encodeSegment(sample).subarray(0, 170)]);
-    fc.assert(
+    await fc.assert(
       fc.property(start, fc.uint8Array({ maxLength: 400 }), (prefix, rest) => {
         decodeOrNothing(new Uint8Array([...prefix, ...rest]));
       }),

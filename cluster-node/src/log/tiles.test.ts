@@ -23,9 +23,9 @@ class Tiles {
   }
 }
 
-test('every node of a tree can be read from its tiles, for any size and any batches', () => {
+test('every node of a tree can be read from its tiles, for any size and any batches', async () => {
   const leaves = Array.from({ length: 700 }, (_, i) => hash.leaf(Uint8Array.of(i >> 8, i)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 256 }), { maxLength: 6 }), (batches) => {
       const tiles = new Tiles();
       const frontier = new Frontier(hash);

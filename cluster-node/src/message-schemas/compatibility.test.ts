@@ -150,9 +150,9 @@ const pair = fc
   .tuple(schema, schema)
   .chain(([a, b]) => fc.constantFrom([a, b], [{ allOf: [a, b] }, a], [a, { anyOf: [a, b] }], [{ ...b, ...a }, a]));
 
-test('no value is accepted by the current schema and rejected by a compatible one', () => {
+test('no value is accepted by the current schema and rejected by a compatible one', async () => {
   let compatible = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(pair, fc.array(value, { minLength: 20, maxLength: 20 }), ([current, next], values) => {
       if (incompatibility(current, next) !== undefined) return;
       compatible++;

@@ -11,7 +11,7 @@ function matches(source, text) {
   return effort.within(100_000, () => pattern.test(text, effort), 'too many steps');
 }
 
-test("patterns match the same texts as in JavaScript's engine", () => {
+test("patterns match the same texts as in JavaScript's engine", async () => {
   const characters = String.raw`a b . \s \S \w \d [^a] [\s\d] [^\S\n] [\b(] [^] [] \. \ud83c\udf47 \u{e9} \p{Letter} \P{Script=Latin}`;
   const character = fc.constantFrom(...characters.split(' '));
   const quantifier = fc.constantFrom('', '', '*', '+?', '?', '{2}', '{0,2}');
@@ -33,7 +33,10 @@ test("patterns match the same texts as in JavaScript's engine", () => {
     const own = new RegExp(`^[^]*?(?:${source})`, 'u');
     for (const one of texts) assert.equal(matches(source, one), own.test(one));
   };
-  fc.assert(fc.property(pattern, fc.array(text, { minLength: 4, maxLength: 4 }), agrees), { seed: 1, numRuns: 1_000 });
+  await fc.assert(fc.property(pattern, fc.array(text, { minLength: 4, maxLength: 4 }), agrees), {
+    seed: 1,
+    numRuns: 1_000,
+  });
 });
 
 test("patterns can use RE2's syntax", () => {

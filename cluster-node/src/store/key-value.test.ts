@@ -49,7 +49,7 @@ for (const [name, open] of Object.entries(stores)) {
   describe(`KeyValueStore: ${name}`, () => {
     test('returns written values in byte order, in both directions', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(changes, { maxLength: 5 }), fc.array(range), async (writes, ranges) => {
+        fc.property(fc.array(changes, { maxLength: 5 }), fc.array(range), async (writes, ranges) => {
           const store = await open();
           const model = new Map<string, Uint8Array>();
           for (const write of writes) {
@@ -144,8 +144,8 @@ describe('reopening LMDB', () => {
   });
 });
 
-test('a batch returns the same data as the store after writing it', () => {
-  fc.assert(
+test('a batch returns the same data as the store after writing it', async () => {
+  await fc.assert(
     fc.property(changes, changes, changes, fc.array(range), (stored, inner, outer, ranges) => {
       const base = new MemoryKeyValue();
       void base.write(stored);

@@ -12,9 +12,9 @@ class Named extends ListEntry {
   }
 }
 
-test('it has the same entries as a Set, in the same order', () => {
+test('it has the same entries as a Set, in the same order', async () => {
   const operations = fc.array(fc.tuple(fc.boolean(), fc.nat(9)), { maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(operations, (steps) => {
       const entries = Array.from({ length: 10 }, (_, name) => new Named(name));
       const [list, model] = [new LinkedList<Named>(), new Set<number>()];

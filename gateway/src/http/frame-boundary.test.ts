@@ -16,8 +16,8 @@ function frame(payload: number, masked: boolean): Buffer {
 
 const anyFrame = fc.tuple(fc.constantFrom(0, 1, 125, 126, 127, 65_535, 65_536, 70_000), fc.boolean());
 
-test('it finds every boundary, however the bytes are split', () => {
-  fc.assert(
+test('it finds every boundary, however the bytes are split', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anyFrame, { minLength: 1, maxLength: 4 }),
       fc.integer({ min: 1, max: 9_000 }),

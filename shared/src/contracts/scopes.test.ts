@@ -26,7 +26,7 @@ function topicsNear({ pattern }) {
   return [start, start.slice(0, -1), `${start}a`, `${start}:a`].filter((topic) => topicName.test(topic));
 }
 
-test('the scopes of a credential allow exactly the topics that its patterns select', () => {
+test('the scopes of a credential allow exactly the topics that its patterns select', async () => {
   const property = fc.property(fc.array(grants, { minLength: 1, maxLength: 4 }), (granted) => {
     const identity = { scopes: distinctScopes(granted.map(textOf)) };
     assert.ok(identity.scopes.every(isGrantedScope));
@@ -37,17 +37,17 @@ test('the scopes of a credential allow exactly the topics that its patterns sele
       }
     }
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
-test('one scope includes another if it allows all of its topics', () => {
+test('one scope includes another if it allows all of its topics', async () => {
   const property = fc.property(grants, grants, (wide, narrow) => {
     const start = narrow.pattern.replace('*', '');
     const topics = narrow.pattern.endsWith('*') ? [start, `${start}x`, `${start}y`] : [start];
     const expected = wide.scope === narrow.scope && topics.every((topic) => selects(wide.pattern, topic));
     assert.equal(includesScope(distinctScopes([textOf(wide)]), distinctScopes([textOf(narrow)])[0]), expected);
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
   assert.ok(!includesScope(['messages:read:acme'], 'messages:read:acme:orders'));
 });
 

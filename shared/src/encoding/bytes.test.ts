@@ -6,7 +6,7 @@ import { DecodeError } from './decode-error.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 80 }).filter((value) => value.isWellFormed());
 
-test('fields survive writing and reading, at any initial capacity', () => {
+test('fields survive writing and reading, at any initial capacity', async () => {
   const fields = fc.record({
     u8: fc.integer({ min: 0, max: 0xff }),
     u16: fc.integer({ min: 0, max: 0xffff }),
@@ -17,7 +17,7 @@ test('fields survive writing and reading, at any initial capacity', () => {
     long: text,
     capacity: fc.integer({ min: 0, max: 300 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fields, (value) => {
       const short = value.long.slice(0, 20).toWellFormed();
       const writer = new ByteWriter(2_000, value.capacity);
@@ -108,20 +108,22 @@ test('finished bytes do not change when the writer is used again', () => {
   assert.deepEqual(writer.finish(), Uint8Array.of(2));
 });
 
-test('lengths in UTF-8 are correct', () => {
-  fc.assert(fc.property(text, (value) => assert.equal(utf8Length(value), new TextEncoder().encode(value).length)));
+test('lengths in UTF-8 are correct', async () => {
+  await fc.assert(
+    fc.property(text, (value) => assert.equal(utf8Length(value), new TextEncoder().encode(value).length)),
+  );
   assert.equal(utf8Length('aé€😀'), 1 + 2 + 3 + 4);
 });
 
-test('hexadecimal digits survive encoding and decoding, and anything else is rejected', () => {
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(fromHex(toHex(bytes)), bytes)));
+test('hexadecimal digits survive encoding and decoding, and anything else is rejected', async () => {
+  await fc.assert(fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(fromHex(toHex(bytes)), bytes)));
   const written = (text: string): Uint8Array => {
     const writer = new ByteWriter(1_000, 1);
     writer.u8(7);
     writer.hex(text);
     return writer.finish();
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(written(toHex(bytes)), Uint8Array.of(7, ...bytes))),
   );
   for (const wrong of ['a', 'AB', '0x', 'zz', ' 00', '0 ', '/0', '0:', '`0', '0g', '\u0130\u0130']) {
@@ -130,9 +132,9 @@ test('hexadecimal digits survive encoding and decoding, and anything else is rej
   }
 });
 
-test('bytes are ordered like their hexadecimal digits', () => {
+test('bytes are ordered like their hexadecimal digits', async () => {
   const bytes = fc.uint8Array({ maxLength: 4, max: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (a, b) => {
       assert.equal(compareBytes(a, b) < 0, toHex(a) < toHex(b));
       assert.equal(equalBytes(a, b), toHex(a) === toHex(b));

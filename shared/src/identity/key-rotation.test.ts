@@ -60,8 +60,8 @@ const versions = fc.array(
   { minLength: 1, maxLength: 8 },
 );
 
-test('processes that see every version within half of the rotation time can always open what the others seal', () => {
-  fc.assert(
+test('processes that see every version within half of the rotation time can always open what the others seal', async () => {
+  await fc.assert(
     fc.property(passphrases, versions, (first, changes) => {
       const processes = [0, 1, 2].map(() => new KeyRotation(first, rotateAfterMs));
       const readings: { atMs: number; index: number; writtenMs: number; list: readonly string[] }[] = [];

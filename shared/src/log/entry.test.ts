@@ -71,8 +71,8 @@ test('the encoding has not changed', () => {
   );
 });
 
-test('every entry survives encoding and decoding', () => {
-  fc.assert(
+test('every entry survives encoding and decoding', async () => {
+  await fc.assert(
     fc.property(entries, (entry) => {
       const back = decodeEntry(encodeEntry(entry));
       assert.deepEqual({ ...back, headers: sorted(back.headers) }, { ...entry, headers: sorted(entry.headers) });
@@ -155,9 +155,9 @@ test('any truncation is rejected', () => {
   }
 });
 
-test('changed bytes are rejected, or are the canonical encoding of another entry', () => {
+test('changed bytes are rejected, or are the canonical encoding of another entry', async () => {
   const change = fc.record({ at: fc.nat(), value: fc.integer({ min: 0, max: 255 }), extra: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(entries, fc.array(change, { minLength: 1, maxLength: 3 }), (entry, changes) => {
       let bytes = encodeEntry(entry);
       for (const { at, value, extra } of changes) {

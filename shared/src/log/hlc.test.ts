@@ -22,9 +22,9 @@ test('values contain milliseconds and a counter', () => {
   assert.equal(hlcToHex(packHlc(start, 1)), '018bcfe568000001');
 });
 
-test('hexadecimal text sorts like the values and can be decoded', () => {
+test('hexadecimal text sorts like the values and can be decoded', async () => {
   const value = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (a, b) => {
       assert.equal(hlcFromHex(hlcToHex(a)), a);
       assert.equal(hlcHexMs(hlcToHex(a)), hlcMs(a));
@@ -43,10 +43,10 @@ test('a clock follows the wall clock and counts within a millisecond', () => {
   assert.equal(clock.tick(start + 1), packHlc(start + 1, 0));
 });
 
-test('values are unique and ascending, whatever the wall clock and other nodes do', () => {
+test('values are unique and ascending, whatever the wall clock and other nodes do', async () => {
   const step = fc.record({ wall: fc.integer({ min: 0, max: 200 }), count: fc.integer({ min: 1, max: 100_000 }) });
   const event = fc.oneof(step, fc.record({ observed: fc.integer({ min: 0, max: 200 }) }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event), (events) => {
       const clock = new HybridClock();
       let last = -1n;

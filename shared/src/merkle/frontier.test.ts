@@ -32,10 +32,10 @@ test('roots equal those of other RFC 6962 implementations', () => {
   }
 });
 
-test('roots agree with the recursive definition, however the leaves are divided into batches', () => {
+test('roots agree with the recursive definition, however the leaves are divided into batches', async () => {
   const leaves = leavesUpTo(300);
   const batches = fc.array(fc.integer({ min: 0, max: 70 }), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, (counts) => {
       const frontier = new Frontier(hash);
       for (const count of counts) {

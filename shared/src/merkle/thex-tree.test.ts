@@ -41,9 +41,9 @@ test('a lone last child is promoted through inner nodes with a single child', ()
   assert.ok(serialized.endsWith(`0100000028${toHex(c)}${leaf(a)}${leaf(b)}${leaf(c)}`), serialized);
 });
 
-test('trees survive encoding and decoding', () => {
+test('trees survive encoding and decoding', async () => {
   const signature = fc.uint8Array({ minLength: 1, maxLength: 70 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(signature, { minLength: 2, maxLength: 70 }), (leaves) => {
       assert.deepEqual(deserializeTree(serializeTree(leaves)), leaves);
     }),

@@ -38,11 +38,11 @@ export async function fuzzGraphQL(web: WebUnderTest, { seed, runs }: FuzzOptions
   });
   const settings = { seed, numRuns: runs, endOnFailure: true };
   await fc.assert(
-    fc.asyncProperty(valid, (request) => checkValid(web, request)),
+    fc.property(valid, (request) => checkValid(web, request)),
     settings,
   );
   await fc.assert(
-    fc.asyncProperty(brokenRequest(valid), async (body) => {
+    fc.property(brokenRequest(valid), async (body) => {
       const { status, body: result } = await send(web, body);
       if (result.errors === undefined) assert.equal(status, 200);
       else checkErrors(result.errors);

@@ -50,7 +50,7 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
     const described = resolved(document, operation.method, operation.path);
     const forms = /~|\{(topic|group|pattern)\}/.test(operation.path) ? 2 : 1;
     await fc.assert(
-      fc.asyncProperty(arbitraryRequest(described, known), async ({ path, headers, body }) => {
+      fc.property(arbitraryRequest(described, known), async ({ path, headers, body }) => {
         const method = operation.method.toUpperCase();
         const response = await mobile.call(path, { method, headers, ...(body === undefined ? {} : { body }) });
         assert.ok(response.status < 500, `${operation.id}: ${response.status} ${await response.clone().text()}`);

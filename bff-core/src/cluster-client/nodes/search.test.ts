@@ -72,7 +72,7 @@ function assertEnded({ outcomes, requests, response, error, endMs }, { deadlineM
   if (outcomes.at(-1) === 'FORBIDDEN') assert.equal(error.code, 'FORBIDDEN');
 }
 
-const check = (arbitrary, property) => fc.assert(fc.asyncProperty(arbitrary, property), { numRuns: 100 });
+const check = (arbitrary, property) => fc.assert(fc.property(arbitrary, property), { numRuns: 100 });
 const publish = (message) => (client, caller) =>
   client.publish(caller, { messages: [{ topic: 'news', body: 'x', ...message }] });
 const lease = (client, caller) => client.call(caller, 'lease', { group: 'jobs', waitMs: 2_000 });

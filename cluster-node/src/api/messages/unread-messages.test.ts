@@ -12,7 +12,7 @@ import { countUnreadMessages } from './unread-messages.ts';
 test('a key counts unless it has ended, whichever nodes have accepted its versions', async () => {
   const version = fc.record({ node: fc.nat(1), key: fc.constantFrom('a', 'b'), body: fc.constantFrom('', 'text') });
   await fc.assert(
-    fc.asyncProperty(fc.array(version, { minLength: 2, maxLength: 6 }), async (versions) => {
+    fc.property(fc.array(version, { minLength: 2, maxLength: 6 }), async (versions) => {
       const { log } = await MemoryLogStore.open(nodeTreeHash);
       const nodes = [new OriginLog('a'), new OriginLog('b')];
       for (const [i, { node, key, body }] of versions.entries()) {

@@ -29,9 +29,9 @@ test('a segment is split into full fragments and a remainder', () => {
   );
 });
 
-test('fragments in any order and with duplicates return the segment exactly once', () => {
+test('fragments in any order and with duplicates return the segment exactly once', async () => {
   const orders = fc.shuffledSubarray([...fragments, ...fragments], { minLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(orders, (order) => {
       const reassembly = new Reassembly();
       const lastNew = order.findIndex((_, i) => new Set(order.slice(0, i + 1)).size === fragments.length);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { ReplayWindow, replayWindowSize } from './replay-window.ts';
 
-test('agrees with a list of all received counters, whatever their order and gaps', () => {
+test('agrees with a list of all received counters, whatever their order and gaps', async () => {
   const steps = fc.array(
     fc.oneof(
       fc.integer({ min: -40, max: 40 }),
@@ -12,7 +12,7 @@ test('agrees with a list of all received counters, whatever their order and gaps
     ),
     { maxLength: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.constantFrom(0, 2_000, 2 ** 32 - 700, 2 ** 48 - 1 - 2_000_000), (moves, start) => {
       const window = new ReplayWindow();
       const seen = new Set<number>();

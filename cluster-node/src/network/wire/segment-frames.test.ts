@@ -23,9 +23,9 @@ function lengthOf(length: number): Uint8Array {
   return bytes;
 }
 
-test('segments survive encoding and decoding, however the stream is divided', () => {
+test('segments survive encoding and decoding, however the stream is divided', async () => {
   const pieces = fc.array(fc.integer({ min: 1, max: 900 }), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(segment, { maxLength: 6 }), pieces, (segments, lengths) => {
       const decoder = new FrameDecoder();
       const found = [...cut(encodeFrames(segments), lengths)].flatMap((bytes) => decoder.push(bytes));
@@ -67,7 +67,7 @@ test('a stream that ends inside a frame is rejected', () => {
   new FrameDecoder().end();
 });
 
-test('arbitrary bytes return segments of valid lengths or throw a DecodeError, and nothing else', () => {
+test('arbitrary bytes return segments of valid lengths or throw a DecodeError, and nothing else', async () => {
   const hostile = fc.oneof(
     fc.uint8Array({ maxLength: 4_000 }),
     fc.tuple(fc.array(segment, { maxLength: 3 }), fc.nat(), fc.nat(0xff)).map(([segments, at, value]) => {
@@ -75,7 +75,7 @@ test('arbitrary bytes return segments of valid lengths or throw a DecodeError, a
       return bytes.length === 0 ? bytes : bytes.with(at % bytes.length, value);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(hostile, fc.integer({ min: 1, max: 500 }), (bytes, step) => {
       const decoder = new FrameDecoder();
       try {

@@ -8,8 +8,8 @@ const range: fc.Arbitrary<VersionRange> = fc
   .tuple(version, version)
   .map(([a, b]) => ({ lowest: Math.min(a, b), highest: Math.max(a, b) }));
 
-test('two nodes choose the same version: the highest that both support, or none', () => {
-  fc.assert(
+test('two nodes choose the same version: the highest that both support, or none', async () => {
+  await fc.assert(
     fc.property(range, range, fc.nat(), (a, b, turn) => {
       const chosen = versionFor(a, b, turn);
       assert.equal(chosen, versionFor(b, a, turn + 1));
@@ -20,8 +20,8 @@ test('two nodes choose the same version: the highest that both support, or none'
   );
 });
 
-test('a node with an unknown range gets each version for some turns, first the lowest', () => {
-  fc.assert(
+test('a node with an unknown range gets each version for some turns, first the lowest', async () => {
+  await fc.assert(
     fc.property(range, fc.nat(), (own, start) => {
       const count = own.highest - own.lowest + 1;
       const spoken = Array.from({ length: count }, (_, i) => versionFor(own, undefined, start + i * turnsPerVersion));

@@ -29,7 +29,7 @@ test('requests and the log count the length of a field in the same way, in bytes
   }
 });
 
-test('the log can store every draft that the schema accepts', () => {
+test('the log can store every draft that the schema accepts', async () => {
   const text = (...lengths) =>
     fc.oneof(
       fc.string({ unit: 'binary', maxLength: 3 }),
@@ -47,9 +47,8 @@ test('the log can store every draft that the schema accepts', () => {
   };
   assert.deepEqual(Object.keys(values).toSorted(), Object.keys(draftSchema.shape).toSorted(), 'every field is tested');
   const drafts = fc.record(values, { requiredKeys: ['topic', 'body'] });
-  const accepted = fc
-    .sample(drafts, { numRuns: 3_000, seed: 1 })
-    .flatMap((one) => draftSchema.safeParse(one).data ?? []);
+  const samples = await fc.sample(drafts, { numRuns: 3_000, seed: 1 });
+  const accepted = samples.flatMap((one) => draftSchema.safeParse(one).data ?? []);
   assert.ok(accepted.length > 100);
   for (const draft of accepted) {
     const entry = { ...draft, origin: '0'.repeat(32), seq: 0, hlc: 0n, author: 'ada', body: new Uint8Array() };

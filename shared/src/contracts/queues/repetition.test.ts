@@ -68,7 +68,7 @@ test('the search for a run takes few steps, even if the time is far away or neve
   }
 });
 
-test('the search finds the same run as the library by itself', () => {
+test('the search finds the same run as the library by itself', async () => {
   const crons = fc.oneof(
     { arbitrary: fc.constantFrom('@yearly', '@daily', '30 2 * * *', '* * * * *', '0 0 29 2 +mon'), weight: 1 },
     {
@@ -89,7 +89,7 @@ test('the search finds the same run as the library by itself', () => {
   const zones = fc.constantFrom('UTC', 'Europe/Berlin', 'Pacific/Kiritimati', 'Pacific/Pago_Pago', '+05:30');
   const moments = ['2030-03-31T01:00Z', '2030-10-27T01:00Z', '2031-01-01T00:00Z'].map(Date.parse);
   const offsets = fc.oneof(...[70_000, 7_200_000, 86_400_000].map((max) => fc.integer({ min: -max, max })));
-  fc.assert(
+  await fc.assert(
     fc.property(crons, zones, fc.constantFrom(...moments), offsets, (cron, timezone, atMs, offsetMs) => {
       const library = new Cron(cron, { timezone, fixedTimeRule: 'no-wildcard', sloppyRanges: true });
       const expected = library.nextRun(new Date(atMs + offsetMs))?.getTime() ?? Number.POSITIVE_INFINITY;

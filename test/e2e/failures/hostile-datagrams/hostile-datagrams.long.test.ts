@@ -37,7 +37,7 @@ before(async () => {
   const found = nodes.find(({ name }) => name === target);
   assert.ok(found !== undefined);
   node = found;
-  hostile = new HostileDatagrams(await readKeyRing(join(dataDir, 'secrets/cluster.key')), 11);
+  hostile = await HostileDatagrams.create(await readKeyRing(join(dataDir, 'secrets/cluster.key')), 11);
   const { udp = '' } = await cluster.process(target);
   socket = createSocket('udp4');
   resources.defer(() => void socket.close());

@@ -1,6 +1,6 @@
 import { encodeMessage } from '@grapevine/cluster-node/network/wire/codec.ts';
 import type { KeyRing } from '@grapevine/cluster-node/network/wire/key-ring.ts';
-import type { Nudge } from '@grapevine/cluster-node/network/wire/messages.ts';
+import type { NodeMessage, Nudge } from '@grapevine/cluster-node/network/wire/messages.ts';
 import { Sealer } from '@grapevine/cluster-node/network/wire/seal.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../../../fixtures/fast-check.ts';
@@ -21,11 +21,15 @@ export class HostileDatagrams {
   readonly #real: readonly Uint8Array[];
   readonly #repeater: Sealer;
 
-  constructor(ring: KeyRing, seed: number) {
+  static async create(ring: KeyRing, seed: number): Promise<HostileDatagrams> {
+    return new HostileDatagrams(ring, seed, await fc.sample(messages, { seed, numRuns: 300 }));
+  }
+
+  private constructor(ring: KeyRing, seed: number, samples: readonly NodeMessage[]) {
     this.#random = new SeededRandom(seed);
     const bootEpoch = Date.now();
     const sealer = new Sealer({ key: ring.sealing, sender: strangerOrigin, bootEpoch });
-    this.#real = fc.sample(messages, { seed, numRuns: 300 }).map((message) => sealer.seal(encodeMessage(message)));
+    this.#real = samples.map((message) => sealer.seal(encodeMessage(message)));
     this.#repeater = new Sealer({ key: ring.sealing, sender: repeaterOrigin, bootEpoch });
   }
 

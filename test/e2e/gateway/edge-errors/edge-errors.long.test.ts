@@ -238,7 +238,7 @@ test('a request that stops in the middle gets 408 and not a hang', async () => {
 
 test('garbage is refused with a code of the catalogue and never breaks anything', async () => {
   const statuses = new Set<number>();
-  for (const [i, { path, request: options }] of garbageRequests(400, 23).entries()) {
+  for (const [i, { path, request: options }] of (await garbageRequests(400, 23)).entries()) {
     const token = forge.tokenFor(`garbage-${i % 10}`);
     const answer = await send({ path, request: { token, ...options } });
     statuses.add(answer.status);

@@ -91,7 +91,7 @@ const body: fc.Arbitrary<RequestOptions> = fc.oneof(
     .constantFrom(...documents)
     .chain(mangled)
     .map((document) => ({ json: { query: document, variables: { id: 'x' } } })),
-  fc.json({ noUnicodeString: false, maxDepth: 4 }).map((raw) => ({ raw })),
+  fc.json({ stringUnit: 'binary', maxDepth: 4 }).map((raw) => ({ raw })),
   fc.jsonValue({ maxDepth: 2 }).map((value) => ({ json: { body: 'x', headers: value } })),
   fc
     .jsonValue({ maxDepth: 2 })
@@ -110,6 +110,6 @@ const requests: fc.Arbitrary<GarbageRequest> = fc.oneof(
 );
 
 /** Random invalid requests; the same for the same seed. */
-export function garbageRequests(count: number, seed: number): GarbageRequest[] {
+export function garbageRequests(count: number, seed: number): Promise<GarbageRequest[]> {
   return fc.sample(requests, { numRuns: count, seed });
 }

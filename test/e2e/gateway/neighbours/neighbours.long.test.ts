@@ -9,7 +9,7 @@ import { states } from './site.ts';
 const casesOfState = 6;
 
 const all = await allCases();
-const [shuffled] = fc.sample(fc.shuffledSubarray(all, { minLength: all.length }), 1);
+const [shuffled] = await fc.sample(fc.shuffledSubarray(all, { minLength: all.length }), { numRuns: 1 });
 
 for (const state of states) {
   const cases = shuffled.filter((one) => one.state === state);

@@ -16,12 +16,12 @@ test('the recipe shows the code of the example', () => {
   for (const block of blocks) assert.ok(example.includes(unindented(block)), block);
 });
 
-test('whichever chunks have arrived, in any order, the text is the start of the latest run', () => {
+test('whichever chunks have arrived, in any order, the text is the start of the latest run', async () => {
   const runs = { 9: 'abc', 10: 'ABCDEFGHIJKL' };
   const chunks = Object.entries(runs).flatMap(([run, all]) =>
     Array.from(all, (text, number) => [`${run}/${number}`, { body: { text } }]),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(chunks), (arrived) => {
       const letters = arrived.map(([, { body }]) => body.text).join('');
       const [start] = runs[/[A-Z]/.test(letters) ? 10 : 9].match(`^[${letters}]*`);

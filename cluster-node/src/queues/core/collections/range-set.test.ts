@@ -6,8 +6,8 @@ import { type Range, RangeSet } from './range-set.ts';
 const range = fc.tuple(fc.nat(40), fc.nat(8)).map(([from, length]): Range => [from, from + length]);
 
 describe('a set of ranges', () => {
-  it('contains what was added, in the fewest ranges, whatever the order', () => {
-    fc.assert(
+  it('contains what was added, in the fewest ranges, whatever the order', async () => {
+    await fc.assert(
       fc.property(fc.array(range, { maxLength: 12 }), (ranges) => {
         const set = new RangeSet(ranges);
         const isIn = (seq: number): boolean => ranges.some(([from, end]) => seq >= from && seq < end);

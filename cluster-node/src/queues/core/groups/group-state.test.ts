@@ -69,7 +69,7 @@ function contentOf(state: GroupState): unknown {
 }
 
 describe('the state of a group', () => {
-  it('does not depend on the order of the records, nor on repetitions', () => {
+  it('does not depend on the order of the records, nor on repetitions', async () => {
     const shuffled = fc
       .array(record, { maxLength: 25 })
       .chain((records) =>
@@ -78,15 +78,15 @@ describe('the state of a group', () => {
           fc.shuffledSubarray([...records, ...records], { minLength: 2 * records.length }),
         ),
       );
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, ([records, others]) => {
         assert.deepEqual(contentOf(stateAfter(others)), contentOf(stateAfter(records)));
       }),
     );
   });
 
-  it('is complete in a summary alone', () => {
-    fc.assert(
+  it('is complete in a summary alone', async () => {
+    await fc.assert(
       fc.property(fc.array(record, { maxLength: 25 }), (records) => {
         const state = stateAfter(records);
         assert.deepEqual(contentOf(stateAfter(state.summary())), contentOf(state));
@@ -105,13 +105,13 @@ describe('the state of a group', () => {
   });
 });
 
-it('after any replays and checkpoints, a message is settled if that was the last thing to happen to it', () => {
+it('after any replays and checkpoints, a message is settled if that was the last thing to happen to it', async () => {
   const step = fc.record({
     kind: fc.constantFrom('settle', 'replay', 'checkpoint'),
     from: fc.nat(11),
     length: fc.nat(5),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let state = new GroupState(group);
       const expected = Array.from({ length: 16 }, () => false);

@@ -5,8 +5,8 @@ import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { draft, TestOrigin, tipsOver } from './origin.fixture.ts';
 
 describe('the writer', () => {
-  it('writes every message once and in order, in segments that any replica accepts', () => {
-    fc.assert(
+  it('writes every message once and in order, in segments that any replica accepts', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.array(fc.nat(40_000), { minLength: 1, maxLength: 8 }), { maxLength: 6 }), (publishes) => {
         const origin = new TestOrigin(1);
         publishes.forEach((bodies, ticket) => {

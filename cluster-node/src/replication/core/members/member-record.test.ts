@@ -32,8 +32,8 @@ function merged(...parts: readonly MemberDigest[][]): MemberDigest | undefined {
 }
 
 describe('two records of one member', () => {
-  it('one wins regardless of the order, unless they are equal', () => {
-    fc.assert(
+  it('one wins regardless of the order, unless they are equal', async () => {
+    await fc.assert(
       fc.property(claim, claim, (a, b) => {
         const equal = JSON.stringify(a) === JSON.stringify(b);
         assert.equal(supersedes(a, b) || supersedes(b, a), !equal);
@@ -42,8 +42,8 @@ describe('two records of one member', () => {
     );
   });
 
-  it('the order is transitive', () => {
-    fc.assert(
+  it('the order is transitive', async () => {
+    await fc.assert(
       fc.property(claim, claim, claim, (a, b, c) => {
         if (supersedes(a, b) && supersedes(b, c)) assert.ok(supersedes(a, c));
       }),
@@ -51,8 +51,8 @@ describe('two records of one member', () => {
     );
   });
 
-  it('merging is commutative, associative and idempotent, so all nodes keep the same record', () => {
-    fc.assert(
+  it('merging is commutative, associative and idempotent, so all nodes keep the same record', async () => {
+    await fc.assert(
       fc.property(
         claims.chain((list) => fc.tuple(fc.constant(list), fc.shuffledSubarray(list, { minLength: list.length }))),
         small(12),
