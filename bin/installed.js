@@ -18,7 +18,7 @@ const commandLine = new URL(`../dist/cli/src/${isSingle ? 'single-main' : 'main'
 
 /**
  * The oldest Node on which the server works. Up to 26.6, a client of TLS 1.2 can get the certificate of another domain
- * (nodejs/node#54235). The libraries need less, so `engines` in package.json does not name this version.
+ * (nodejs/node#54235). The libraries need less, so `engines` in package.json names only the major version.
  */
 const oldestNode = { major: 26, minor: 7 };
 

@@ -14,7 +14,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       # Kubernetes needs a cgroup beside the container's own.
       options: --privileged --init --cgroupns=host
     steps:
@@ -33,7 +33,7 @@ jobs:
       matrix:
         part: [1, 2, 3]
     container:
-      image: node:22-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

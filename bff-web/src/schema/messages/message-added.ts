@@ -46,6 +46,6 @@ builder.subscriptionField('messageAdded', (t) =>
         newestPerKey: newestPerKey ?? false,
         sent: isEndUser(caller.identity) ? sentParts(info) : undefined,
       }),
-    resolve: (event) => event,
+    resolve: (event: MessageEvent) => event,
   }),
 );

@@ -34,6 +34,6 @@ builder.subscriptionField('messageErased', (t) =>
         since: await startToken(cluster, since),
         failIfExpired: failIfExpired ?? false,
       }),
-    resolve: (event) => event,
+    resolve: (event: ErasureEvent) => event,
   }),
 );

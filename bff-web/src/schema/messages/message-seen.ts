@@ -35,6 +35,6 @@ builder.subscriptionField('messageSeen', (t) =>
       requireScope(caller.identity, operations.stream.scope);
       return cluster.sightings(caller, requireTopicName(topic));
     },
-    resolve: (sighting) => sighting,
+    resolve: (sighting: Sighting) => sighting,
   }),
 );

@@ -47,7 +47,7 @@ builder.subscriptionField('join', (t) =>
     extensions: { ...joining },
     subscribe: (_root, { topic, session, state }, { presence, caller }) =>
       presence.join(caller, { topic, session, state }),
-    resolve: (member) => member,
+    resolve: (member: Member) => member,
   }),
 );
 
@@ -58,6 +58,6 @@ builder.subscriptionField('presenceChanged', (t) =>
     args: { topic: t.arg.string({ required: true }) },
     extensions: { ...reading },
     subscribe: (_root, { topic }, { presence, caller }) => presence.changes(caller, topic),
-    resolve: (change) => change,
+    resolve: (change: PresenceChange) => change,
   }),
 );

@@ -35,6 +35,6 @@ builder.subscriptionField('signals', (t) =>
     args: { topic: t.arg.string({ required: true }) },
     extensions: { ...reading },
     subscribe: (_root, { topic }, { presence, caller }) => presence.signals(caller, topic),
-    resolve: (signals) => signals,
+    resolve: (signals: readonly Signal[]) => signals,
   }),
 );

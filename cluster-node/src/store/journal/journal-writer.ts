@@ -139,7 +139,7 @@ export class JournalWriter {
       this.#confirmed = sequence;
     } finally {
       this.#memory.push(memory);
-      this.#underWay.shift();
+      void this.#underWay.shift();
     }
   }
 

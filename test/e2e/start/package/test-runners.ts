@@ -6,8 +6,8 @@ import { codeBlocks } from '../../../fixtures/code-blocks.ts';
 
 const page = 'docs/how-to/testing.md';
 
-/** The latest versions that run on Node 20. Only the long test of the package installs them. */
-export const testRunners = ['vitest@4.1.12', 'jest@30.5.2'];
+/** Only the long test of the package installs these runners. */
+export const testRunners = ['vitest@5.1.2', 'jest@30.5.2'];
 
 export function testingExamples(): { file: string; command: string; code: string }[] {
   const instructions = readFileSync(join(root, page), 'utf8').matchAll(/ave this as `(.*?)`, and run `(.*?)`/g);
