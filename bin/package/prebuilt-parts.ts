@@ -8,9 +8,13 @@ import { storedNotices } from './stored-notices.ts';
 /**
  * The version of `@graphql-yoga/render-graphiql` that `notices/graphiql*.txt` describe. Its page is minified, so they
  * list the packages for browsers that `@graphql-yoga/graphiql` and Monaco depend on. Their versions are those that npm
- * installs with `--before=2026-05-20T12:00Z`, when GraphQL Yoga renewed its lock file. The fonts name their own.
+ * installs with `--before=2026-05-20T12:00Z`, when GraphQL Yoga renewed its lock file. It renewed a part later: use
+ * `--before=2026-10-23T04:00Z` for `markdown-it`, `linkify-it` and what `@graphql-tools/url-loader` depends on. The
+ * page has the code of `@graphql-tools/executor` 4.1.5, although npm chooses 2. The version of `executor-legacy-ws` is
+ * an estimate. To find what an upgrade changes, compare the property names in both pages. The fonts name their own
+ * versions.
  */
-const describedGraphiql = '5.24.1';
+const describedGraphiql = '6.2.0';
 
 /** Returns what is inside `owner`. Throws for a version of GraphiQL whose parts are not recorded. */
 export function prebuiltPartsOf(owner: InstalledPackage): Component[] {
