@@ -16,8 +16,8 @@ export const policy =
   "img-src data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 /**
- * The API explorer. It contains its script, so that a gateway needs only one public route for it. `match-paths` hides
- * the second form of each operation, which has a `~` in its path.
+ * The API explorer. It contains its script, so that a gateway needs only one public route for it. `filter-operations`
+ * hides the second form of each operation, which has a `~` in its path.
  */
 export const page = `<!doctype html>
 <html lang="en">
@@ -27,7 +27,7 @@ export const page = `<!doctype html>
 <link rel="icon" href="data:,">
 <body style="margin: 0; height: 100dvh">
 <style>rapi-doc::part(section-overview) { margin-top: 1.5rem }</style>
-<rapi-doc spec-url="openapi.json" match-type="regex" match-paths="^[^~]*$" render-style="view" sort-endpoints-by="none"
+<rapi-doc spec-url="openapi.json" filter-operations="!/**/*~*/**" render-style="view"
   theme="indigo" color-scheme="system" show-header="false" allow-server-selection="false"></rapi-doc>
 <script type="module">${script}</script>
 </html>
