@@ -90,7 +90,23 @@ export function translatePattern(source: string): TranslatedPattern {
   // Only RE2 has flags such as `(?i)`, so such a pattern has RE2's meaning.
   if (!/\(\?[imsU-]+[:)]/.test(outline)) return translated(tokens);
   if (tokens.some(startsLookaround)) throw new PatternError('flags such as (?i) cannot be combined with lookarounds');
-  return { source: RE2JS.translateRegExp(source), lookarounds: new Map() };
+  return { source: translateEscapes(source), lookarounds: new Map() };
+}
+
+/**
+ * Escapes that re2js must not translate, because stored schemas have to keep their meaning. re2js would give `\s` and
+ * `\S` their meaning in JavaScript, also in a pattern for RE2 and inside `\Q…\E`. So these two pass the translation as
+ * properties that do not exist. And re2js would reject `\k` beside a named group.
+ */
+const maskedEscapes = new Map([
+  ['\\s', '\\p{masked_s}'],
+  ['\\S', '\\p{masked_S}'],
+  ['\\k', 'k'],
+]);
+
+function translateEscapes(source: string): string {
+  const masked = source.replace(/\\./gs, (token) => maskedEscapes.get(token) ?? token);
+  return RE2JS.translateRegExp(masked).replace(/\\p\{masked_([sS])\}/g, '\\$1');
 }
 
 function translated(tokens: readonly string[]): TranslatedPattern {
@@ -111,7 +127,7 @@ function translated(tokens: readonly string[]): TranslatedPattern {
     else if (sets.has(token)) source += `[${sets.get(token)}]`;
     else source += token === '.' ? dot : escapeAnywhere(token);
   }
-  return { source: RE2JS.translateRegExp(source), lookarounds };
+  return { source: translateEscapes(source), lookarounds };
 }
 
 function startsLookaround(token: string): boolean {

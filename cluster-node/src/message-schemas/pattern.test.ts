@@ -44,6 +44,7 @@ test("patterns can use RE2's syntax", () => {
     ['(?i)^[[:alpha:]]+\\-\\d\\z', 'aB-1', 'a1-1'],
     ['(?s)^(?P<all>.)$', '\n', 'ab'],
     ['(?m)^b$', 'a\nb\nc', 'ab'],
+    ['(?i)^\\s[\\S]$', ' \u00a0', '\u00a0a'],
     ['^\\Q.\\s(?=\\E\\pL[\\w-.]$', '.\\s(?=é-', 'a (?=é-'],
   ];
   for (const [source, good, bad] of examples)
