@@ -265,7 +265,7 @@ test('accepts GET for queries but not for mutations, and rejects other methods',
   const write = await web.request({ headers: json(), query: `?query=${document}` });
   assert.equal(write.status, 405);
   assert.equal(write.headers.get('allow'), 'POST');
-  for (const method of ['PUT', 'DELETE', 'PATCH']) {
+  for (const method of ['PUT', 'DELETE', 'PATCH', 'QUERY']) {
     assert.equal((await web.request({ method, headers: json(), body: '{}' })).status, 405, method);
   }
 });

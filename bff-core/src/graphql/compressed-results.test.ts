@@ -5,15 +5,17 @@ import { brotliDecompressSync, gunzipSync } from 'node:zlib';
 import { createSchema, createYoga } from 'graphql-yoga';
 import { CompressedCopies } from '../page-cache/compressed-copies.ts';
 import { useCompressedResults } from './compressed-results.ts';
+import { yogaOptions } from './yoga-options.ts';
 
 /** Returns the body that a request gets for a cached result. */
 async function sent(result, encoding: string): Promise<Buffer> {
   const yoga = createYoga({
+    ...yogaOptions,
     schema: createSchema({ typeDefs: 'type Query { text: String }' }),
     plugins: [{ onParams: ({ setResult }) => setResult(result) }, useCompressedResults()],
   });
   const context = { req: { headers: { 'accept-encoding': encoding } }, transport: { resultType: 'application/json' } };
-  const response = await yoga.handleRequest(new Request('http://yoga/graphql?query={text}'), context);
+  const response = await yoga.handleRequest(new yoga.fetchAPI.Request('http://yoga/graphql?query={text}'), context);
   return Buffer.from(await response.arrayBuffer());
 }
 

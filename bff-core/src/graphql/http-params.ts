@@ -3,6 +3,7 @@ import { requireToken } from '@grapevine/shared/contracts/positions/client-posit
 import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { GraphQLError } from 'graphql';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
 import { chargeJson, readChargedJson } from '../http/charged-json.ts';
 import type { Quotas } from '../quotas/quotas.ts';
@@ -20,6 +21,7 @@ export function useHttpParams(maxRequestBytes: number, quotas: Quotas): Plugin<T
   const terms = { maxRequestBytes, quotas, mediaTypes };
   return {
     onRequestParse({ requestParser, setRequestParser, serverContext: { req, transport }, fetchAPI }) {
+      requireMethod(req.method);
       setRequestParser(async (request) => {
         let body: object | undefined;
         try {
@@ -32,10 +34,17 @@ export function useHttpParams(maxRequestBytes: number, quotas: Quotas): Plugin<T
           const problem = JSON.stringify(problemOf(error, transport.caller.requestId));
           return new fetchAPI.Response(problem, { status: error.status, headers: problemHeaders(error) });
         }
-        return body === undefined ? (requestParser?.(request) ?? {}) : paramsIn(body);
+        return paramsIn(body ?? (await requestParser?.(request)) ?? {});
       });
     },
   };
+}
+
+/** Yoga also accepts QUERY, and would read its body without a limit or a charge. */
+function requireMethod(method: string | undefined): void {
+  if (method === 'GET' || method === 'POST') return;
+  const http = { status: 405, headers: { Allow: 'GET, POST' } };
+  throw new GraphQLError('GraphQL only supports GET and POST requests.', { extensions: { http } });
 }
 
 /** Yoga parses these two parameters of a GET as JSON. */

@@ -1,12 +1,13 @@
 /** Turns off the parts of Yoga that a BFF does not use. */
 export const yogaOptions = {
-  // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves
-  // pages.
+  // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS and names requests,
+  // and the router serves pages.
   parserAndValidationCache: false,
   multipart: false,
   maxRequestBodySize: false,
   maskedErrors: false,
   logging: false,
+  requestId: false,
   cors: false,
   landingPage: false,
   graphiql: false,

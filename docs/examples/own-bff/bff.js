@@ -1,7 +1,8 @@
 import { createServer } from 'node:http';
 import DataLoader from 'dataloader';
 import { callerClients } from 'grapevine/server';
-import { createGraphQLError, createSchema, createYoga, maskError } from 'graphql-yoga';
+import { GraphQLError } from 'graphql';
+import { createSchema, createYoga, maskError } from 'graphql-yoga';
 
 const { GATEWAY = 'http://127.0.0.1:8080', USERS = 'http://127.0.0.1:3001', PORT = 3000 } = process.env;
 const clientFor = callerClients({ gateway: GATEWAY, upstream: 'shop' });
@@ -35,7 +36,7 @@ async function namesOf(ids) {
 function withCode(error, ...rest) {
   const { name, message, code } = error.originalError ?? error;
   if (name !== 'GrapevineError' && name !== 'IdentityError') return maskError(error, ...rest);
-  return createGraphQLError(message, { path: error.path, extensions: { code } });
+  return new GraphQLError(message, { path: error.path, extensions: { code } });
 }
 
 const yoga = createYoga({
