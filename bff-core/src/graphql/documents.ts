@@ -102,8 +102,10 @@ export class Documents {
   #validate(document: DocumentNode, spend: Spend): readonly GraphQLError[] {
     // A document without locations is long, and each error can quote most of it.
     const maxErrors = document.loc === undefined ? 1 : maxRequestErrors;
+    // The limits of Grapevine bound the reuse of fragments, and have their own error code.
+    const validationOptions = { maxErrors, maxFragmentReuseWork: Number.POSITIVE_INFINITY };
     const errorsBy = (rules: readonly ValidationRule[]) =>
-      validate(this.#schema, document, rules, { maxErrors }).slice(0, maxErrors);
+      validate(this.#schema, document, rules, validationOptions).slice(0, maxErrors);
     const exceeded = errorsBy(this.#firstRules);
     if (exceeded.length > 0) return exceeded;
     const maxPairs = pairsPerToken * this.#maxTokens;

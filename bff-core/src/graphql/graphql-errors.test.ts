@@ -91,3 +91,11 @@ test('a refusal outside a resolver keeps the seconds to wait', () => {
   assert.equal(errors?.[0]?.extensions['retryAfter'], 7);
   assert.deepEqual(errors?.[0]?.extensions.http, { status: 429, headers: { 'retry-after': '7' } });
 });
+
+test('only a refused method names the allowed methods', () => {
+  const allowedBy = (status: number) => {
+    const error = new GraphQLError('no', { extensions: { http: { status, headers: { Allow: 'POST' } } } });
+    return presentResult({ errors: [error] }, 'application/json', report).errors[0].extensions.http.headers.Allow;
+  };
+  assert.deepEqual([allowedBy(405), allowedBy(400)], ['POST', undefined]);
+});

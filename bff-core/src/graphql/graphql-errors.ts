@@ -58,7 +58,8 @@ export function presentResult(result: ExecutionResult, type: ResultType, report:
   if (first === undefined) return presented;
   const { code, retryAfter } = first.extensions as { code: ErrorCode; retryAfter?: number };
   const status = statusOf(code, result, type);
-  const { headers } = result.errors?.[0]?.extensions.http ?? {};
+  // Yoga also adds `Allow` to other errors, and then names QUERY, which is refused here.
+  const headers = status === 405 ? result.errors?.[0]?.extensions.http?.headers : undefined;
   const retry = status === 200 || retryAfter === undefined ? {} : { 'retry-after': String(retryAfter) };
   const failure = isServersFault(result) ? { [failureHeader]: '1' } : {};
   first.extensions['http'] = { status, headers: { ...headers, ...retry, ...failure } } satisfies GraphQLHTTPExtensions;

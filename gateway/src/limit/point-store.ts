@@ -40,8 +40,7 @@ export interface PointSource {
 /** The burst recovers at `perSecond` divided by this number, which keeps the sustained rate near `perSecond`. */
 const burstRecovery = 10;
 /**
- * The longest window in which a burst recovers: 23 days. rate-limiter-flexible ends a window with a timer, and a timer
- * of more than 2^31 ms would fire at once.
+ * The longest window in which a burst recovers: 23 days, which is about the longest time of one timer in Node.
  */
 const maxWindowSeconds = 2_000_000;
 

@@ -36,6 +36,13 @@ export const hostPattern = z
   );
 export const hostPort = z.string().regex(/^(\[[0-9a-fA-F:]+\]|[^:\s]+):\d{1,5}$/, 'expected host:port');
 export const baseUrl = z.url({ protocol: /^https?$/, error: 'expected a URL that begins with http:// or https://' });
+/** Unlike `z.url`, this accepts a backslash in the user name, as accounts of Windows domains have one. */
+export const serverUrl = (protocol: RegExp, error: string) =>
+  z
+    .string()
+    .trim()
+    .refine((text) => protocol.test(URL.parse(text)?.protocol ?? ''), { error, abort: true })
+    .meta({ format: 'uri' });
 export const file = z.string().min(1);
 export const passwordOptions = {
   password: z

@@ -1,8 +1,7 @@
 /** Schemas for the sections that name a Redis server. */
-import { z } from 'zod';
+import { serverUrl } from './fields.ts';
 
-export const redisUrl = z
-  .url({ protocol: /^rediss?$/, error: 'expected redis://host:port, or rediss://host:port for TLS' })
+export const redisUrl = serverUrl(/^rediss?:$/, 'expected redis://host:port, or rediss://host:port for TLS')
   .refine((url) => (URL.parse(url)?.password ?? '') === '', {
     error: 'expected no password in the URL, because URLs are logged; use passwordFile',
   })

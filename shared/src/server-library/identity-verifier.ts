@@ -86,7 +86,7 @@ export function identityVerifier({
       const { sub: subject, scope, cell } = payload;
       return { subject, scopes: scope.split(' ').filter((one) => one !== ''), ...(cell && { cell }) };
     } catch (error) {
-      throw error instanceof errors.JOSEError ? rejected(reasonOf(error, upstream)) : error;
+      throw error instanceof IdentityError ? error : rejected(reasonOf(error, upstream));
     }
   };
 }
@@ -108,7 +108,7 @@ function hasGet(headers: RequestWithHeaders['headers']): headers is Pick<Headers
   return typeof headers.get === 'function';
 }
 
-function reasonOf(error: errors.JOSEError, upstream: string): string {
+function reasonOf(error: unknown, upstream: string): string {
   if (error instanceof errors.JWTExpired) return 'it has expired, or the clocks of gateway and service differ';
   if (error instanceof errors.JWTClaimValidationFailed && error.claim === 'aud') {
     return `it is for the upstream ${error.payload.aud}, expected ${upstream}`;

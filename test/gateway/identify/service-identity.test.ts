@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test';
 import { publicIdentityKeys, ServiceIdentitySigner } from '@grapevine/gateway/identify/service-identity.ts';
 import { allUpstreams } from '@grapevine/shared/config/gateway/all-upstreams.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
+import { serviceIdentity } from '@grapevine/shared/contracts/edge/service-identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { identityVerifier } from '@grapevine/shared/server-library/identity-verifier.ts';
@@ -72,9 +73,11 @@ test('missing, altered, foreign and expired identities are rejected with the rea
   const signed = (keys = edgeKeys, upstream = 'shop', ageMs = 0): string =>
     new ServiceIdentitySigner(keys, upstream, new ManualClock(Date.now() - ageMs)).sign(ada);
   const forBilling = signed(edgeKeys, 'billing').split('.');
+  const deepHeader = `{"alg":"${serviceIdentity.algorithm}","a":${'['.repeat(5_000)}${']'.repeat(5_000)}}`;
   const rejections: [header: string | undefined, message: RegExp][] = [
     [undefined, /bypassed the gateway/],
     ['nonsense', /has not signed it/],
+    [forBilling.with(0, Buffer.from(deepHeader).toString('base64url')).join('.'), /has not signed it/],
     [await gateway.token(), /has not signed it/],
     [forBilling.with(1, signed().split('.')[1]).join('.'), /has not signed it/],
     [signed(fixedKey(new Uint8Array(32))), /has not signed it/],

@@ -4,7 +4,7 @@ import { messageFilterSchema } from '../../contracts/messages/message-filter.ts'
 import { readableTopicSchema, topicNameSchema } from '../../contracts/messages/topic-name.ts';
 import { topicPatternSchema } from '../../contracts/messages/topic-pattern.ts';
 import { isInternalTopic } from '../../log/internal-topics.ts';
-import { baseUrl, clientTls, file, host, intBetween, passwordOptions, port } from '../fields.ts';
+import { baseUrl, clientTls, file, host, intBetween, passwordOptions, port, serverUrl } from '../fields.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from '../redis-fields.ts';
 import { expressions } from './expressions-schema.ts';
 import { deletesRowsOfOthers, outbox } from './outbox-schema.ts';
@@ -15,12 +15,10 @@ const maxRoutes = 256;
 const natsServer = {
   servers: z
     .array(
-      z
-        .url({ protocol: /^(nats|tls)$/ })
-        .refine(
-          (url) => (URL.parse(url)?.password ?? '') === '',
-          'expected no password in the URL; use password or passwordFile',
-        ),
+      serverUrl(/^(nats|tls):$/, 'expected nats://host:port, or tls://host:port for TLS').refine(
+        (url) => (URL.parse(url)?.password ?? '') === '',
+        'expected no password in the URL; use password or passwordFile',
+      ),
     )
     .min(1)
     .max(16)

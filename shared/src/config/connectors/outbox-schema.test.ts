@@ -13,6 +13,7 @@ function problemsOf(...routes) {
 test('a route from an outbox that cannot work is rejected with the reason', () => {
   assert.equal(problemsOf(route({ url: `${url}?sslmode=verify-full`, tls: {} }, { start: 'all' })), '');
   assert.equal(problemsOf(route({ url: `${url}?sslmode=require`, tls: {} })), '');
+  assert.equal(problemsOf(route({ url: 'postgres://DOMAIN\\bridge@db.example.org/shop' })), '');
   const cases = [
     [route({ url: 'db.example.org' }), /expected postgres:\/\/user@host/],
     [route({ url: 'postgres://db.example.org/shop' }), /expected postgres:\/\/user@host/],

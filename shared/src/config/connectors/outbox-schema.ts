@@ -1,6 +1,6 @@
 /** The option `postgres` of an incoming route of the bridge. */
 import { z } from 'zod';
-import { clientTls, intBetween, passwordOptions } from '../fields.ts';
+import { clientTls, intBetween, passwordOptions, serverUrl } from '../fields.ts';
 
 /** PostgreSQL would cut longer names off. */
 const maxNameBytes = 63;
@@ -16,8 +16,7 @@ const name = z
 
 const urlForm = 'expected postgres://user@host:port/database';
 
-const url = z
-  .url({ protocol: /^postgres(ql)?$/, error: urlForm, abort: true })
+const url = serverUrl(/^postgres(ql)?:$/, urlForm)
   .refine((text) => new URL(text).password === '', {
     error: 'expected no password in the URL, because URLs are logged; use passwordFile',
   })

@@ -74,6 +74,7 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
     const { context } = request;
     const copied = new Map<string, string | string[] | undefined>();
     context.copiedHeaders = copied;
+    const firstCookies = currentCookies(request);
     const methods = [request.method].concat(context.verdict?.override?.method ?? []);
     const questions: Question[] = services.flatMap((service) => methods.map((method) => ({ service, method })));
     for (let question = questions.shift(); question !== undefined; question = questions.shift()) {
@@ -87,8 +88,8 @@ export function forwardAuth({ routes, callerHeaders }: RouteTable, forwarder: Fo
       for (const name of question.service.copyHeaders) {
         const value = received.headers[name];
         if (copied.has(name) && !isDeepStrictEqual(copied.get(name), value)) {
-          // If this response has renewed the session, the earlier responses describe the old session.
-          if (mayRepeat && received.headers['set-cookie'] !== undefined) return firstRefusal(request, services, false);
+          // If the session was renewed meanwhile, the earlier responses describe the old session.
+          if (mayRepeat && currentCookies(request) !== firstCookies) return firstRefusal(request, services, false);
           throw disputed(name);
         }
         copied.set(name, value);
