@@ -27,10 +27,9 @@ before(async () => {
   await mkdir(installed, { recursive: true });
   await writeFile(join(installed, 'package.json'), JSON.stringify(manifest));
   writeDeclarations(join(installed, 'dist'));
-  for (const name of ['@types', '@urql', 'graphql', 'graphql-ws']) {
+  for (const name of ['@apollo', '@types', '@urql', 'graphql', 'graphql-ws']) {
     await symlink(join(root, 'node_modules', name), join(project.path, 'node_modules', name));
   }
-  await symlink(join(root, 'test/node_modules/@apollo'), join(project.path, 'node_modules/@apollo'));
   await writeFile(join(project.path, 'package.json'), '{"type": "module"}');
 });
 after(() => project[Symbol.asyncDispose]());
