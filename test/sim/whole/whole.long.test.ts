@@ -25,6 +25,7 @@ for (const [name, seed] of [
   ['a restored node may return an erased message that has expired, until retention reaches it', 502],
   ['a copy may stay that only a frozen node has until the erasure of its message is pruned', 688],
   ['a second repair ends a fork that the first repair has shown to its node', 908],
+  ['a message whose hash a start could not read is erased once its tree is repaired', 1349],
   ['a schedule that a wrong clock has dated ahead outlasts those that are published before that date', 1685],
   ['revocations that a start could not read apply once their tree is repaired', 1858],
   ['a node whose clock was just corrected may date a message by a late report of the time', 1955],

@@ -23,16 +23,15 @@ import type { KeyValueReader } from '../../store/key-value.ts';
 import { seqKey } from '../../store/keys.ts';
 import { type EntryRange, putQuarantined, type Quarantined, readQuarantined } from '../../store/quarantine.ts';
 import { replaceSegments } from '../../store/replace-segments.ts';
-import { mayHavePrunedRanges } from '../../store/schema.ts';
 import { type LogChecks, segmentAt, treeOf } from '../../store/stored-log.ts';
 import { writeNodes } from '../../store/tree-changes.ts';
 import { isHidden } from '../../views/duplicates.ts';
 import { forgetErased } from '../../views/erasure/erasure.ts';
 import { projectReturned } from '../../views/projection.ts';
-import { checkSegmentViews, repairSegmentViews } from '../../views/segment-views.ts';
 import { provenPrunedRange, settlePrunedRange } from '../../views/stored-pruned-ranges.ts';
 import { isPosted, postingPositionOf } from '../../views/topic-postings.ts';
 import { type FoundSegment, readSegment } from './read-segment.ts';
+import { restoreIds } from './restore-ids.ts';
 
 /**
  * Puts `bytes`, a peer's copy of the first segment of a quarantined range, back into the log. The copy must be signed
@@ -72,7 +71,7 @@ export function repairSegment(
   if (!isInOwnLog(batch, found, grown.frontier, checks)) throw refused(record, 'it is of another branch of the log');
   writeNodes(batch, origin, grown.nodes);
   markRepaired(batch, record, head.size, nowMs);
-  if (mayHavePrunedRanges(batch)) restoreIds(batch, indexes, found, own.ordinal);
+  restoreIds(batch, indexes, origin, grown.nodes);
   projectReturned(batch, indexes, found, own.ordinal);
   noteRepaired(batch);
   postpone(batch, { origin, firstSeq, untilMs: 0 });
@@ -103,15 +102,6 @@ function markRepaired(batch: Batch, record: Quarantined, endSeq: number, nowMs: 
   putQuarantined(batch, { ...record, endSeq: Math.min(endSeq, record.endSeq), repairedMs: nowMs });
   if (endSeq < record.endSeq) putQuarantined(batch, { ...record, firstSeq: endSeq, bytes: new Uint8Array(0) });
   noteErasure(batch, record.origin, record.firstSeq);
-}
-
-/**
- * Adds the ids of a segment to the index. The ids are missing there if the segment replaces a corrupted pruned range.
- */
-function restoreIds(batch: Batch, indexes: Indexes, found: FoundSegment, ordinal: number): void {
-  const { findings } = checkSegmentViews(batch, indexes, found, ordinal);
-  const missing = findings.filter((finding) => finding.kind === 'index' && finding.index === 'ids');
-  repairSegmentViews(batch, indexes, found.segment.origin, missing);
 }
 
 function prunedRangeIn(bytes: Uint8Array): PrunedRange | undefined {

@@ -19,6 +19,7 @@ import { readCorruptionHistory, writeCorruptionHistory } from './corruption-hist
 import type { Finding } from './origin-scrub.ts';
 import type { FoundSegment } from './read-segment.ts';
 import { repairSegment } from './repair-segment.ts';
+import { restoreIds } from './restore-ids.ts';
 
 export interface RepairerParts {
   readonly store: LogStore;
@@ -72,8 +73,12 @@ export class Repairer {
   async apply(finding: Finding): Promise<boolean> {
     const { store, clock, logger } = this.#parts;
     if (finding.kind === 'segment' && finding.bytes === undefined) this.#suspectCorruptedKey();
-    const applied = await store.maintain((batch) => applyFinding(batch, finding, clock.wallMs()));
-    if (!applied) return false;
+    const restoredIds = await store.maintain((batch, indexes) => {
+      if (!applyFinding(batch, finding, clock.wallMs())) return undefined;
+      return finding.kind === 'tree' ? restoreIds(batch, indexes, finding.origin, finding.nodes) : [];
+    });
+    if (restoredIds === undefined) return false;
+    for (const id of restoredIds) store.reindexed(id);
     if (finding.kind === 'tree') {
       const nodes = nodesIn(finding);
       this.counts.treeNodes += nodes;

@@ -44,6 +44,25 @@ test('the scrub learns at once of a record that a start could not read', async (
   assert.deepEqual(suspected, [1]);
 });
 
+test('a message whose hash a start could not read is found by its id once its tree is repaired', async (t) => {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const alice = new OriginLog('alice');
+  await store.log.commit([alice.segment([{ topic: 'news' }, { topic: 'news' }])]);
+  const ids = [0, 1].map((seq) => store.log.tree(alice.id).node(0, seq).toHex());
+  await corruptTree(store, alice);
+  const repaired = await store.crash();
+  const reindexed = t.mock.method(repaired.log, 'reindexed');
+  await createRepairs(repaired.log).repair({ dryRun: false });
+  const seqsIn = ({ log }) => ids.map((id) => log.views.locate(id)?.seq);
+  assert.deepEqual(seqsIn(repaired), [0, 1]);
+  assert.deepEqual(
+    reindexed.mock.calls.map((call) => call.arguments[0]),
+    ids,
+    'missed erasures are retried',
+  );
+  assert.deepEqual(seqsIn(await repaired.crash()), [0, 1]);
+});
+
 test('the repair of 100 segments loads the records only a few times', async (t) => {
   const store = await MemoryLogStore.open(nodeTreeHash);
   const alice = new OriginLog('alice');
