@@ -8,7 +8,7 @@ import { repairSegmentViews } from '../../views/segment-views.ts';
 
 /**
  * Adds the leaves among repaired tree nodes to the index of ids, and returns the ids that were missing there. A start
- * reads the newest ids from the tree, so a corrupted tree leaves them out, and erasures then miss their messages.
+ * may have left them out because of the corruption, and erasures then miss their messages.
  */
 export function restoreIds(batch: Batch, indexes: Indexes, origin: string, nodes: readonly NodeRun[]): string[] {
   const ordinal = readHead(batch, origin)?.ordinal;

@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
+import { DataCorruption } from '../../store/corruption.ts';
+import { recentMessages } from '../../store/indexes/indexes.ts';
 import { everything } from '../../store/keys.ts';
 import { spentKeyOf } from '../../views/erasure/erased-publishes.ts';
 import { keyRecord } from '../../views/erasure/key-record.ts';
@@ -44,23 +46,35 @@ test('the scrub learns at once of a record that a start could not read', async (
   assert.deepEqual(suspected, [1]);
 });
 
-test('a message whose hash a start could not read is found by its id once its tree is repaired', async (t) => {
+for (const isLost of [false, true]) {
+  test(`after a start with a ${isLost ? 'lost' : 'corrupted'} tree, a message does not pass for unknown`, async () => {
+    const store = await MemoryLogStore.open(nodeTreeHash);
+    const alice = new OriginLog('alice');
+    await store.log.commit([alice.segment([{ topic: 'news' }, { topic: 'news' }])]);
+    const id = store.log.tree(alice.id).node(0, 0).toHex();
+    const tiles = [...store.disk.range('tiles', everything)];
+    if (isLost) await store.disk.write(tiles.map(([key]) => ({ table: 'tiles', key, value: undefined })));
+    else await corruptTree(store, alice);
+    const { log } = await store.crash();
+    assert.throws(() => log.views.locate(id), DataCorruption);
+    await createRepairs(log).repair({ dryRun: false });
+    assert.equal(log.views.locate(id)?.seq, 0);
+  });
+}
+
+test('an id that a start had no space for is found once its tree is repaired', async (t) => {
   const store = await MemoryLogStore.open(nodeTreeHash);
   const alice = new OriginLog('alice');
-  await store.log.commit([alice.segment([{ topic: 'news' }, { topic: 'news' }])]);
-  const ids = [0, 1].map((seq) => store.log.tree(alice.id).node(0, seq).toHex());
+  const drafts = Array.from({ length: 256 }, () => ({ topic: 'news' }));
+  for (let size = 0; size < recentMessages; size += drafts.length) await store.log.commit([alice.segment(drafts)]);
+  const id = store.log.tree(alice.id).node(0, 0).toHex();
   await corruptTree(store, alice);
   const repaired = await store.crash();
   const reindexed = t.mock.method(repaired.log, 'reindexed');
   await createRepairs(repaired.log).repair({ dryRun: false });
-  const seqsIn = ({ log }) => ids.map((id) => log.views.locate(id)?.seq);
-  assert.deepEqual(seqsIn(repaired), [0, 1]);
-  assert.deepEqual(
-    reindexed.mock.calls.map((call) => call.arguments[0]),
-    ids,
-    'missed erasures are retried',
-  );
-  assert.deepEqual(seqsIn(await repaired.crash()), [0, 1]);
+  assert.equal(repaired.log.views.locate(id)?.seq, 0);
+  assert.equal(reindexed.mock.calls[0]?.arguments[0], id, 'a missed erasure is retried');
+  assert.equal((await repaired.crash()).log.views.locate(id)?.seq, 0);
 });
 
 test('the repair of 100 segments loads the records only a few times', async (t) => {

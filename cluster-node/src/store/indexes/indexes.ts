@@ -1,15 +1,18 @@
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { ByteReader, ByteWriter, equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
-import { sha256 } from '../../network/crypto/node-tree-hash.ts';
+import { leafOf } from '../../log/segment.ts';
+import { nodeTreeHash, sha256 } from '../../network/crypto/node-tree-hash.ts';
 import type { Batch } from '../batch.ts';
 import { readStored, unlessCorrupted } from '../corruption.ts';
 import { encodedSize, readHeads } from '../head-record.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
+import type { EntryRange } from '../quarantine.ts';
 import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
 import { maxOrigins, Ordinals } from './ordinals.ts';
 import { PositionIndex } from './position-index.ts';
+import type { IndexedPosition } from './position-record.ts';
 import { isManifestKey } from './run-manifest.ts';
 import { spentKeysFrom } from './spent-keys.ts';
 
@@ -89,42 +92,53 @@ export class Indexes {
     this.ids.clear();
     this.keys.clear();
     this.ordinals.load(reader);
+    const doubted: [id: Uint8Array, position: IndexedPosition][] = [];
     let ids = 0;
     let keys = 0;
     for (const { ordinal, head } of heads) {
-      const indexed = checkpoint.get(head.origin) ?? 0;
-      for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {
+      const range = { origin: head.origin, firstSeq: checkpoint.get(head.origin) ?? 0, endSeq: head.size };
+      const { leaves, keyHashes } = hashesInSegments(reader, range);
+      for (const [seq, id] of new Map([...leaves, ...storedLeaves(reader, range)])) {
         this.ids.add(id, { ordinal, seq });
         ids += 1;
+        const ofSegment = leaves.get(seq) ?? id;
+        if (!equalBytes(ofSegment, id)) doubted.push([ofSegment, { ordinal, seq }]);
       }
-      for (const [seq, hash] of keyHashesFrom(reader, head.origin, indexed)) {
-        if (seq >= head.size) continue;
+      for (const [seq, hash] of keyHashes) {
         this.keys.add(hash, { ordinal, seq });
         keys += 1;
       }
     }
-    // A corrupted tree can be missing the ids of entries with keys.
+    // Either the tree or the segment is corrupted. With both ids in the index, a search for the message finds the
+    // corruption. Otherwise an erasure would conclude that the message is gone. Repairs add the ids that do not fit.
+    for (const [id, position] of doubted.slice(0, recentMessages - ids)) {
+      this.ids.add(id, position);
+      ids += 1;
+    }
+    // A spent key can outlast the id of its entry.
     this.#recent = Math.max(ids, keys);
   }
 }
 
-/** The hashes of the idempotency keys in a log from entry `fromSeq` on, by seq. Spent keys are included. */
-function keyHashesFrom(reader: KeyValueReader, origin: string, fromSeq: number): Map<number, Uint8Array> {
-  const hashes = new Map(spentKeysFrom(reader, origin, fromSeq).map(({ seq, keyHash }) => [seq, keyHash]));
-  for (const [key, bytes] of reader.range('segments', seqsFrom(origin, fromSeq))) {
-    for (const { seq, author, idempotencyKey } of readableEntries(origin, seqOfKey(key), bytes)) {
-      if (idempotencyKey !== undefined) hashes.set(seq, hashOfKey(author, idempotencyKey));
-    }
-  }
-  return hashes;
-}
-
 /**
- * The entries of a stored segment. Returns none for a corrupted segment, so that the node can start. A repair adds them
- * later.
+ * The ids and the hashes of idempotency keys in a range of a log, by seq. Spent keys are included. A segment that
+ * cannot be decoded is left out, so that the node can start. A repair adds its entries later.
  */
-function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): LocalEntry[] {
-  return unlessCorrupted(() => entriesLeftIn(decodeStoredSegment(origin, firstSeq, bytes))) ?? [];
+function hashesInSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: EntryRange) {
+  const leaves = new Map<number, Uint8Array>();
+  const keyHashes = new Map(spentKeysFrom(reader, origin, firstSeq).map(({ seq, keyHash }) => [seq, keyHash]));
+  for (const [key, bytes] of reader.range('segments', seqsFrom(origin, firstSeq))) {
+    unlessCorrupted(() => {
+      const segment = decodeStoredSegment(origin, seqOfKey(key), bytes);
+      for (const [i, record] of segment.records.entries())
+        leaves.set(segment.firstSeq + i, leafOf(nodeTreeHash, record));
+      for (const { seq, author, idempotencyKey } of entriesLeftIn(segment)) {
+        if (idempotencyKey !== undefined) keyHashes.set(seq, hashOfKey(author, idempotencyKey));
+      }
+    });
+  }
+  const inRange = (hashes: Map<number, Uint8Array>) => new Map(hashes.entries().filter(([seq]) => seq < endSeq));
+  return { leaves: inRange(leaves), keyHashes: inRange(keyHashes) };
 }
 
 /** The hash under which an author's idempotency key is indexed. */
