@@ -98,12 +98,12 @@ export class Indexes {
     for (const { ordinal, head } of heads) {
       const range = { origin: head.origin, firstSeq: checkpoint.get(head.origin) ?? 0, endSeq: head.size };
       const { leaves, keyHashes } = hashesInSegments(reader, range);
-      for (const [seq, id] of new Map([...leaves, ...storedLeaves(reader, range)])) {
+      for (const [seq, id] of storedLeaves(reader, range)) {
         this.ids.add(id, { ordinal, seq });
         ids += 1;
-        const ofSegment = leaves.get(seq) ?? id;
-        if (!equalBytes(ofSegment, id)) doubted.push([ofSegment, { ordinal, seq }]);
+        if (equalBytes(leaves.get(seq) ?? id, id)) leaves.delete(seq);
       }
+      for (const [seq, id] of leaves) doubted.push([id, { ordinal, seq }]);
       for (const [seq, hash] of keyHashes) {
         this.keys.add(hash, { ordinal, seq });
         keys += 1;
@@ -115,7 +115,7 @@ export class Indexes {
       this.ids.add(id, position);
       ids += 1;
     }
-    // A spent key can outlast the id of its entry.
+    // A corrupted log can be missing the ids of entries with keys.
     this.#recent = Math.max(ids, keys);
   }
 }
@@ -130,8 +130,9 @@ function hashesInSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: 
   for (const [key, bytes] of reader.range('segments', seqsFrom(origin, firstSeq))) {
     unlessCorrupted(() => {
       const segment = decodeStoredSegment(origin, seqOfKey(key), bytes);
-      for (const [i, record] of segment.records.entries())
-        leaves.set(segment.firstSeq + i, leafOf(nodeTreeHash, record));
+      // After corruption of the checkpoint, the range is the whole log.
+      const records = leaves.size < recentMessages ? segment.records : [];
+      for (const [i, record] of records.entries()) leaves.set(segment.firstSeq + i, leafOf(nodeTreeHash, record));
       for (const { seq, author, idempotencyKey } of entriesLeftIn(segment)) {
         if (idempotencyKey !== undefined) keyHashes.set(seq, hashOfKey(author, idempotencyKey));
       }
