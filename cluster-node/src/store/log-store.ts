@@ -67,7 +67,7 @@ export interface LogStore {
    * bytes are not available now.
    */
   restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void;
-  /** Call it when a repair has added a missing id to the index, because an erasure may have missed that message. */
+  /** Call it when a repair has restored an id, because an erasure may have missed that message. */
   reindexed(id: string): void;
   /**
    * Sets the listener for segments that `segmentsFrom` could not read, and for records such as revocations that the

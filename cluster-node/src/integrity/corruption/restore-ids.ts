@@ -7,8 +7,8 @@ import type { Indexes } from '../../store/indexes/indexes.ts';
 import { repairSegmentViews } from '../../views/segment-views.ts';
 
 /**
- * Adds the leaves among repaired tree nodes to the index of ids, and returns the ids that were missing there. A start
- * may have left them out because of the corruption, and erasures then miss their messages.
+ * Makes sure that the index of ids has the leaves among repaired tree nodes, and returns the ids of these leaves. A
+ * start may have left the ids out because of the corruption, and erasures then miss their messages.
  */
 export function restoreIds(batch: Batch, indexes: Indexes, origin: string, nodes: readonly NodeRun[]): string[] {
   const ordinal = readHead(batch, origin)?.ordinal;
@@ -27,5 +27,5 @@ export function restoreIds(batch: Batch, indexes: Indexes, origin: string, nodes
     ({ seq, hash }) => ({ kind: 'index', index: 'ids', hash, position: { ordinal, seq } }) as const,
   );
   repairSegmentViews(batch, indexes, origin, findings);
-  return missing.map(({ hash }) => hash.toHex());
+  return leaves.map(({ hash }) => hash.toHex());
 }
