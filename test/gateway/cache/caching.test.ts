@@ -51,10 +51,11 @@ const waitForHeld = (count: number): Promise<boolean> =>
   until(`${count} are held`, () => held.length === count, patientMs);
 const requests = async (): Promise<Record<string, number>> =>
   ((await (await fetch(`${gateway.adminUrl}/cache`)).json()) as { requests: Record<string, number> }).requests;
-const inFlight = async (): Promise<number> => {
-  const text = await (await fetch(`${gateway.adminUrl}/metrics`)).text();
-  return Number(/grapevine_gateway_in_flight (\d+)/.exec(text)?.[1]);
-};
+/**
+ * The requests that the gateway has admitted. The metric of open requests also counts requests that wait for CPU time,
+ * and have not reached the cache.
+ */
+const inFlight = async (): Promise<number> => (await (await fetch(`${gateway.adminUrl}/limits`)).json()).load.inFlight;
 const waitInFlight = (count: number): Promise<boolean> =>
   until(`${count} are in flight`, async () => (await inFlight()) === count, patientMs);
 /**
