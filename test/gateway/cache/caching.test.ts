@@ -55,9 +55,10 @@ const requests = async (): Promise<Record<string, number>> =>
  * The requests that the gateway has admitted. The metric of open requests also counts requests that wait for CPU time,
  * and have not reached the cache.
  */
-const inFlight = async (): Promise<number> => (await (await fetch(`${gateway.adminUrl}/limits`)).json()).load.inFlight;
-const waitInFlight = (count: number): Promise<boolean> =>
-  until(`${count} are in flight`, async () => (await inFlight()) === count, patientMs);
+const inFlight = async ({ adminUrl }): Promise<number> =>
+  (await (await fetch(`${adminUrl}/limits`)).json()).load.inFlight;
+const waitInFlight = (count: number, at = gateway): Promise<boolean> =>
+  until(`${count} are in flight`, async () => (await inFlight(at)) === count, patientMs);
 /**
  * A request whose client can disconnect. A reset is noticed immediately; a client that closes its side may still wait
  * for the response.
@@ -493,7 +494,7 @@ test('a client that disconnects while its cost is charged does not hold up the w
   leader.end();
   await waitForHeld(1);
   const other = ask(url, { headers });
-  await until('it waits', async () => /in_flight 2/.test(await (await fetch(`${gateway.adminUrl}/metrics`)).text()));
+  await waitInFlight(2, gateway);
   charging = [];
   held[0].writeHead(200, { 'cache-control': 'public, max-age=60', 'grapevine-cost': '999999' }).flushHeaders();
   await until('the cost is charged', () => charging.length > 0, patientMs);
