@@ -3,27 +3,15 @@ import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/nodes/origin-log.ts';
 import { nodeTreeHash } from '../../network/crypto/node-tree-hash.ts';
-import { DataCorruption } from '../../store/corruption.ts';
-import { recentMessages } from '../../store/indexes/indexes.ts';
-import { isManifestKey } from '../../store/indexes/run-manifest.ts';
-import { everything, metaKey } from '../../store/keys.ts';
 import { spentKeyOf } from '../../views/erasure/erased-publishes.ts';
 import { keyRecord } from '../../views/erasure/key-record.ts';
 import { erasureRecord } from '../../views/erasure/requested-erasures.ts';
 import { MemoryLogStore } from '../../views/memory-log-store.fixture.ts';
 import { revocationRecord } from '../../views/records/revocation-record.ts';
+import { corruptTree } from './corrupt-tree.fixture.ts';
 import { createRepairs } from './scrubber.fixture.ts';
 
 const erasedId = 'ab'.repeat(32);
-
-async function corruptTree({ disk }, log) {
-  const tiles = [...disk.range('tiles', everything)].filter(([key]) => key.toHex().startsWith(log.id));
-  await disk.write(tiles.map(([key, tile]) => ({ table: 'tiles', key, value: tile.map((byte) => byte ^ 1) })));
-}
-
-function removalsOf({ disk }, table) {
-  return [...disk.range(table, everything)].map(([key]) => ({ table, key, value: undefined }));
-}
 
 /** Returns a store that has started with corrupted hashes of a revocation and an erasure. */
 async function startWithCorruptedTree() {
@@ -49,54 +37,6 @@ test('the scrub learns at once of a record that a start could not read', async (
   const suspected = [];
   log.onCorruption(({ position }) => suspected.push(position.seq));
   assert.deepEqual(suspected, [1]);
-});
-
-for (const isLost of [false, true]) {
-  test(`after a start with a ${isLost ? 'lost' : 'corrupted'} tree, a message does not pass for unknown`, async () => {
-    const store = await MemoryLogStore.open(nodeTreeHash);
-    const alice = new OriginLog('alice');
-    await store.log.commit([alice.segment([{ topic: 'news' }, { topic: 'news' }])]);
-    const id = store.log.tree(alice.id).node(0, 0).toHex();
-    if (isLost) await store.disk.write(removalsOf(store, 'tiles'));
-    else await corruptTree(store, alice);
-    const { log } = await store.crash();
-    assert.throws(() => log.views.locate(id), DataCorruption);
-    await createRepairs(log).repair({ dryRun: false });
-    assert.equal(log.views.locate(id)?.seq, 0);
-  });
-}
-
-test('an id that a start had no space for is found once its tree is repaired', async (t) => {
-  const store = await MemoryLogStore.open(nodeTreeHash);
-  const alice = new OriginLog('alice');
-  const drafts = Array.from({ length: 256 }, () => ({ topic: 'news' }));
-  for (let size = 0; size < recentMessages; size += drafts.length) await store.log.commit([alice.segment(drafts)]);
-  const id = store.log.tree(alice.id).node(0, 0).toHex();
-  await corruptTree(store, alice);
-  const repaired = await store.crash();
-  const reindexed = t.mock.method(repaired.log, 'reindexed');
-  await createRepairs(repaired.log).repair({ dryRun: false });
-  assert.equal(repaired.log.views.locate(id)?.seq, 0);
-  assert.equal(reindexed.mock.calls[0]?.arguments[0], id, 'a missed erasure is retried');
-  assert.equal((await repaired.crash()).log.views.locate(id)?.seq, 0);
-});
-
-test('a store starts although lost tiles have hidden more recent ids than the index holds', async () => {
-  const store = await MemoryLogStore.open(nodeTreeHash);
-  const alice = new OriginLog('alice');
-  const drafts = Array.from({ length: 256 }, () => ({ topic: 'news' }));
-  for (let size = 0; size <= recentMessages; size += drafts.length) await store.log.commit([alice.segment(drafts)]);
-  const id = store.log.tree(alice.id).node(0, 0).toHex();
-  // A node that did not count the ids of the lost tiles has not flushed its indexes yet.
-  const manifests = [...store.disk.range('meta', everything)].map(([key]) => key).filter(isManifestKey);
-  await store.disk.write([
-    ...removalsOf(store, 'tiles'),
-    ...removalsOf(store, 'runs'),
-    ...[...manifests, metaKey('checkpoint')].map((key) => ({ table: 'meta', key, value: undefined })),
-  ]);
-  const repaired = await store.crash();
-  await createRepairs(repaired.log).repair({ dryRun: false });
-  assert.equal((await repaired.crash()).log.views.locate(id)?.seq, 0);
 });
 
 test('the repair of 100 segments loads the records only a few times', async (t) => {

@@ -4,12 +4,13 @@ import type { LocalEntry } from '../../log/archived-record.ts';
 import { leafOf } from '../../log/segment.ts';
 import { nodeTreeHash, sha256 } from '../../network/crypto/node-tree-hash.ts';
 import type { Batch } from '../batch.ts';
-import { readStored, unlessCorrupted } from '../corruption.ts';
+import { corrupted, readStored, unlessCorrupted } from '../corruption.ts';
 import { encodedSize, readHeads } from '../head-record.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { everything, metaKey, seqOfKey, seqsFrom } from '../keys.ts';
 import type { EntryRange } from '../quarantine.ts';
 import { decodeStoredSegment, entriesLeftIn, storedLeaves } from '../stored-log.ts';
+import { maxMemtableRecords } from './memtable.ts';
 import { maxOrigins, Ordinals } from './ordinals.ts';
 import { PositionIndex } from './position-index.ts';
 import type { IndexedPosition } from './position-record.ts';
@@ -84,7 +85,10 @@ export class Indexes {
     this.keys.settle(flushes, flushed);
   }
 
-  /** Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. */
+  /**
+   * Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. Leaves out no id: throws
+   * `DataCorruption` if the ids do not fit.
+   */
   load(reader: KeyValueReader): void {
     // Read first: if the database is closed, the records in memory have to stay for later reads.
     const checkpoint = readCheckpoint(reader);
@@ -92,32 +96,30 @@ export class Indexes {
     this.ids.clear();
     this.keys.clear();
     this.ordinals.load(reader);
-    const doubted: [id: Uint8Array, position: IndexedPosition][] = [];
-    let ids = 0;
-    let keys = 0;
     for (const { ordinal, head } of heads) {
       const range = { origin: head.origin, firstSeq: checkpoint.get(head.origin) ?? 0, endSeq: head.size };
       const { leaves, keyHashes } = hashesInSegments(reader, range);
       for (const [seq, id] of storedLeaves(reader, range)) {
-        this.ids.add(id, { ordinal, seq });
-        ids += 1;
+        addLoaded(this.ids, id, { ordinal, seq });
         if (equalBytes(leaves.get(seq) ?? id, id)) leaves.delete(seq);
       }
-      for (const [seq, id] of leaves) doubted.push([id, { ordinal, seq }]);
-      for (const [seq, hash] of keyHashes) {
-        this.keys.add(hash, { ordinal, seq });
-        keys += 1;
-      }
+      // For the remaining leaves, either the tree or the segment is corrupted. With both ids in the index, a search for
+      // the message finds the corruption. Otherwise an erasure would conclude that the message is gone.
+      for (const [seq, id] of leaves) addLoaded(this.ids, id, { ordinal, seq });
+      for (const [seq, hash] of keyHashes) addLoaded(this.keys, hash, { ordinal, seq });
     }
-    // Either the tree or the segment is corrupted. With both ids in the index, a search for the message finds the
-    // corruption. Otherwise an erasure would conclude that the message is gone. Repairs add the ids that do not fit.
-    for (const [id, position] of doubted.slice(0, recentMessages - ids)) {
-      this.ids.add(id, position);
-      ids += 1;
-    }
-    // A corrupted log can be missing the ids of entries with keys.
-    this.#recent = Math.max(ids, keys);
+    // After corruption, this number can exceed `recentMessages`. The next commit then flushes first.
+    this.#recent = Math.max(this.ids.recentRecords, this.keys.recentRecords);
   }
+}
+
+function addLoaded(index: PositionIndex, hash: Uint8Array, position: IndexedPosition): void {
+  if (index.recentRecords === maxMemtableRecords) {
+    throw corrupted(
+      `Checkpoint of the indexes: expected at most ${maxMemtableRecords} later ids, found more. Stop this node, and run \`grapevine fsck --rebuild\`.`,
+    );
+  }
+  index.add(hash, position);
 }
 
 /**
@@ -128,11 +130,13 @@ function hashesInSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: 
   const leaves = new Map<number, Uint8Array>();
   const keyHashes = new Map(spentKeysFrom(reader, origin, firstSeq).map(({ seq, keyHash }) => [seq, keyHash]));
   for (const [key, bytes] of reader.range('segments', seqsFrom(origin, firstSeq))) {
+    // Without a checkpoint, the range is the whole log. No index could load that many ids.
+    if (leaves.size > maxMemtableRecords) break;
     unlessCorrupted(() => {
       const segment = decodeStoredSegment(origin, seqOfKey(key), bytes);
-      // After corruption of the checkpoint, the range is the whole log.
-      const records = leaves.size < recentMessages ? segment.records : [];
-      for (const [i, record] of records.entries()) leaves.set(segment.firstSeq + i, leafOf(nodeTreeHash, record));
+      for (const [i, record] of segment.records.entries()) {
+        leaves.set(segment.firstSeq + i, leafOf(nodeTreeHash, record));
+      }
       for (const { seq, author, idempotencyKey } of entriesLeftIn(segment)) {
         if (idempotencyKey !== undefined) keyHashes.set(seq, hashOfKey(author, idempotencyKey));
       }

@@ -9,6 +9,8 @@ import {
 
 /** Keeps at least half of the slots free, so that searches for a free slot stay short. */
 const slotsPerRecord = 2;
+/** The largest capacity of a `Memtable`, because its slots have 16 bits. */
+export const maxMemtableRecords = 32_768;
 
 /** The newest records of an index, in a hash table of fixed size. Typed arrays cost the garbage collector nothing. */
 export class Memtable {
@@ -17,7 +19,7 @@ export class Memtable {
   readonly #slots: Uint16Array;
   #size = 0;
 
-  /** `capacity` is the maximum number of records: a power of two up to 32,768, because slots have 16 bits. */
+  /** `capacity` is the maximum number of records: a power of two up to `maxMemtableRecords`. */
   constructor(capacity: number) {
     this.#records = new Uint8Array(capacity * recordBytes);
     this.#slots = new Uint16Array(capacity * slotsPerRecord);

@@ -1,7 +1,7 @@
 import type { Batch } from '../batch.ts';
 import type { KeyValueReader } from '../key-value.ts';
 import { InverseIndex } from './inverse-index.ts';
-import { Memtable } from './memtable.ts';
+import { Memtable, maxMemtableRecords } from './memtable.ts';
 import { type IndexedPosition, positionInRecord, prefixBytes } from './position-record.ts';
 import { isManifestReadable, isManifestSound, rebuildManifest } from './repair-manifest.ts';
 import { RunFilters } from './run-filters.ts';
@@ -32,6 +32,11 @@ export class PositionIndex {
     this.#capacity = capacity;
     this.#filters = mostlyNew ? new RunFilters(index) : undefined;
     this.#recent = new Memtable(capacity);
+  }
+
+  /** The number of records that no flush has taken yet. */
+  get recentRecords(): number {
+    return this.#recent.size;
   }
 
   add(hash: Uint8Array, position: IndexedPosition): void {
@@ -82,9 +87,9 @@ export class PositionIndex {
     this.#filters?.extend(flushed);
   }
 
-  /** Drops all records in memory. */
+  /** Drops all records in memory. Until the next flush, `maxMemtableRecords` fit, whatever the capacity is. */
   clear(): void {
-    this.#recent = new Memtable(this.#capacity);
+    this.#recent = new Memtable(maxMemtableRecords);
     this.#flushing = [];
     this.#filters?.clear();
   }
