@@ -48,10 +48,7 @@ export function firstOf<Found extends Pick<FoundEntry, 'entry'>>(carriers: Itera
   return first;
 }
 
-/**
- * The messages with an author's idempotency key. The same message may be returned twice. Calls `onCorruption` for each
- * message that cannot be read.
- */
+/** The messages with an author's idempotency key. Calls `onCorruption` for each message that cannot be read. */
 export function* carriersOf(
   reader: KeyValueReader,
   indexes: Indexes,

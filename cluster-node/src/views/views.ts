@@ -191,9 +191,7 @@ export class Views {
       .filter(({ entry }) => entry.topic === topic)
       .map(({ entry, segment }) => this.#entries.readable(entry.origin, entry.seq, segment.firstSeq))
       .filter((copy) => copy !== undefined);
-    // The index can lead to one message twice.
-    const distinct = new Map(copies.map((copy) => [copy.id, copy]));
-    return [...distinct.values()].sort((a, b) => compareMessages(a.entry, b.entry));
+    return [...copies].sort((a, b) => compareMessages(a.entry, b.entry));
   }
 
   /**

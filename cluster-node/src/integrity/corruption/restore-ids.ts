@@ -8,7 +8,8 @@ import { repairSegmentViews } from '../../views/segment-views.ts';
 
 /**
  * Makes sure that the index of ids has the leaves among repaired tree nodes, and returns the ids of these leaves. A
- * start may have left the ids out because of the corruption, and erasures then miss their messages.
+ * start leaves an id out if its tile and its segment are both corrupted, and release 0.7.0 did so for the tile alone.
+ * Erasures then miss the message.
  */
 export function restoreIds(batch: Batch, indexes: Indexes, origin: string, nodes: readonly NodeRun[]): string[] {
   const ordinal = readHead(batch, origin)?.ordinal;

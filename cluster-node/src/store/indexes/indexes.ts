@@ -1,3 +1,4 @@
+import { rebuildAdvice } from '@grapevine/shared/contracts/cluster/rebuild-advice.ts';
 import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { ByteReader, ByteWriter, equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../../log/archived-record.ts';
@@ -86,8 +87,8 @@ export class Indexes {
   }
 
   /**
-   * Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. Leaves out no id: throws
-   * `DataCorruption` if the ids do not fit.
+   * Rebuilds the records in memory from the flushed logs, starting at the last checkpoint. Loads every id that the tree
+   * or a segment still has, and throws `DataCorruption` if the ids do not fit.
    */
   load(reader: KeyValueReader): void {
     // Read first: if the database is closed, the records in memory have to stay for later reads.
@@ -115,9 +116,8 @@ export class Indexes {
 
 function addLoaded(index: PositionIndex, hash: Uint8Array, position: IndexedPosition): void {
   if (index.recentRecords === maxMemtableRecords) {
-    throw corrupted(
-      `Checkpoint of the indexes: expected at most ${maxMemtableRecords} later ids, found more. Stop this node, and run \`grapevine fsck --rebuild\`.`,
-    );
+    const finding = `Checkpoint of the indexes: expected at most ${maxMemtableRecords} later ids, found more.`;
+    throw corrupted(`${finding} ${rebuildAdvice()}`);
   }
   index.add(hash, position);
 }

@@ -48,8 +48,17 @@ export class PositionIndex {
     this.#inverse = InverseIndex.read(reader, this.#index);
   }
 
-  /** `expected` affects only the speed: after `invert`, it usually saves the search of the runs. */
+  /**
+   * Returns each position once, although memory and several runs can have the same record. `expected` affects only the
+   * speed: after `invert`, it usually saves the search of the runs.
+   */
   find(reader: KeyValueReader, hash: Uint8Array, expected?: IndexedPosition): IndexedPosition[] {
+    const positions = this.#search(reader, hash, expected);
+    if (positions.length < 2) return positions;
+    return [...new Map(positions.map((position) => [`${position.ordinal}/${position.seq}`, position])).values()];
+  }
+
+  #search(reader: KeyValueReader, hash: Uint8Array, expected: IndexedPosition | undefined): IndexedPosition[] {
     const prefix = hash.subarray(0, prefixBytes);
     const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
     const recent = memtables.flatMap((memtable) => memtable.find(prefix));
