@@ -164,6 +164,8 @@ export const paths: readonly Path[] = [
     roles: ['gateway', 'bff-mobile', 'node'],
     prepare: (cluster) => (number) => publishBatch(cluster, Array(batchSize).fill('orders'), number),
   },
+  // This path is slow, so it comes before the voters have work. Their timers would add requests to most operations.
+  scatteredPublish,
   {
     name: 'conditional publish',
     roles: ['gateway', 'bff-mobile', 'node'],
@@ -204,7 +206,6 @@ export const paths: readonly Path[] = [
       return () => Promise.all([once(jobs, 'run'), queue.add(text)]);
     },
   },
-  scatteredPublish,
   // Pages come last: for some seconds after one, its BFF follows the changes of topics, which adds to each publish.
   ...pagesOf('mobile', rooms.slice(0, 10)),
   ...pagesOf('web', rooms.slice(10)),
