@@ -7,7 +7,7 @@
  * input chunks that it has consumed. So each record is in one of the manifest's runs at any moment. Merges preserve two
  * invariants:
  *
- * - S1: the records of a run are ascending, also across its chunks. A record can repeat after a lost checkpoint.
+ * - S1: the records of a run are ascending, also across its chunks. A record can repeat, as after a repair.
  * - S2: all input records up to the output's last record are in the output too, unless a full merge left them out.
  */
 
