@@ -6,6 +6,7 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
 import {
   bottleneckOf,
+  isRead,
   type OperationName,
   type Operations,
   operations,
@@ -25,6 +26,7 @@ import { verifyCaller } from './authorize.ts';
 import { awaitReadable, type Consistency } from './consistency.ts';
 import type { Forwarder } from './forwarder.ts';
 import { rejectOtherCells } from './other-cells.ts';
+import { ReadPacer } from './read-pacer.ts';
 import { reportWaiting } from './report-waiting.ts';
 import { resource, sendJson } from './routing.ts';
 
@@ -86,6 +88,7 @@ export function routeOperations(
   forwarder: Forwarder,
 ): void {
   const bodies = new Quota('bytes of requests in progress', Number.POSITIVE_INFINITY, maxBodiesBytes);
+  const readPacer = new ReadPacer(clock);
   const readBody = ({ maxBytes }: Command, { subject }: Identity, response: ServerResponse): Promise<unknown> => {
     const { req: request } = response;
     if (maxBytes !== 'ofMessages') return readJson(request, maxBytes);
@@ -100,6 +103,7 @@ export function routeOperations(
     // waits for this node's earlier decisions as an owner, so it still counts as work of this node.
     const isReported = bottleneckOf(name) !== 'majority';
     const writer = bottleneckOf(name) === 'disk' ? service : undefined;
+    const pacer = isRead(name) ? readPacer : undefined;
     return async (request, response) => {
       const identity = verifyCaller(verifier, request);
       if (scopes.length > 0) requireScope(identity, ...scopes);
@@ -113,6 +117,8 @@ export function routeOperations(
       using _report = isReported ? reportWaiting(response, clock, writer) : undefined;
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
+      const turn = pacer?.turnOf(identity.subject);
+      if (turn !== undefined) await turn;
       const requireCaller = (): void => {
         if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       };
@@ -123,7 +129,8 @@ export function routeOperations(
         const result = await handle(decoded, { identity, request, response, clock, random, requireCaller });
         if (result === responded) return;
         if (cpu.isBusy) response.setHeader(busyHeader, 'true');
-        sendJson(response, response.statusCode, result ?? {});
+        const bytes = sendJson(response, response.statusCode, result ?? {});
+        pacer?.sent(identity.subject, response, bytes);
       } catch (error) {
         if (operation.node !== 'owner') throw error;
         await forwarder.forward(error, { operation, request, json, response });

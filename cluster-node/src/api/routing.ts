@@ -24,11 +24,11 @@ export function resource(
   });
 }
 
-export function sendJson(response: ServerResponse, status: number, value: unknown): void {
+/** Returns the size of the body in bytes. */
+export function sendJson(response: ServerResponse, status: number, value: unknown): number {
   const text = JSON.stringify(value);
-  response.writeHead(status, {
-    'content-type': 'application/json; charset=utf-8',
-    'content-length': Buffer.byteLength(text),
-  });
+  const bytes = Buffer.byteLength(text);
+  response.writeHead(status, { 'content-type': 'application/json; charset=utf-8', 'content-length': bytes });
   response.end(text);
+  return bytes;
 }

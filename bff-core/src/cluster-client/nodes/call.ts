@@ -118,7 +118,7 @@ export function hasAllKeys({ messages = [] }: CallTerms): boolean {
 
 function waitOf(waits: Command['waits'], { acks = 1, timeoutMs = defaultTimeoutMs, waitMs = 0 }: CallTerms): number {
   if (waits === 'forJobs' || waits === 'forNews') return waitMs;
-  // A write with one ack does not wait for other nodes.
+  // A write with one ack does not wait for other nodes, except for the short pauses of an import.
   if (waits === 'forAcks') return acks > 1 ? timeoutMs : 0;
   return waits ?? 0;
 }

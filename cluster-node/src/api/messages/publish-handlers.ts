@@ -21,6 +21,7 @@ import { awaitConsistency } from '../consistency.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
 import { reportWaiting } from '../report-waiting.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from '../request-batch.ts';
+import { ImportPacer } from './import-pacer.ts';
 
 const { path, scope } = operations.publish;
 
@@ -34,6 +35,7 @@ export function publishHandlers(
   parts: PublishParts,
   batches: RequestBatchOptions,
 ): Handlers<'publish' | 'publishBatch'> {
+  const imports = new ImportPacer(parts.service, batches.clock);
   /**
    * Each publish of a batch has its own outcome, but the publishes reach the writer together, and share its segments.
    */
@@ -43,11 +45,11 @@ export function publishHandlers(
       requireScope(identity, ...scope);
       return decodeBody(operations.publish, request);
     },
-    serve: async (identity, [request]) => [await publish(parts, identity, request)],
+    serve: async (identity, [request]) => [await publish(parts, imports, identity, request)],
   };
   return {
     async publish(request, { identity, response }) {
-      const { status, body } = await publish(parts, identity, request);
+      const { status, body } = await publish(parts, imports, identity, request);
       response.statusCode = status;
       return body;
     },
@@ -81,6 +83,7 @@ export function publishIfHandler(
 
 async function publish(
   { service, newQueues }: PublishParts,
+  imports: ImportPacer,
   identity: Identity,
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
@@ -94,6 +97,8 @@ async function publish(
     () => service.publish(identity.subject, { ...request, messages, mayRepeat }),
   );
   await newQueues?.note(identity, messages);
+  const pause = request.acks === 1 ? imports.pace(identity.subject, messages, results) : undefined;
+  if (pause !== undefined) await pause;
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
 }
 

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
+import { ImportPacer } from './import-pacer.ts';
+
+const kibibyte = 1024;
+
+/** `waits` publishes a message that counts `kibibytes`, and returns whether its response has to wait. */
+function pacedImports(peerState = 'alive') {
+  const clock = new ManualClock();
+  const replica = { members: () => [{ state: 'alive' }, { state: peerState }] };
+  const pacer = new ImportPacer({ replica, driver: { publisher: { awaitReplicas: async () => {} } } }, clock);
+  const waits = (principal, kibibytes) =>
+    pacer.pace(principal, [{ body: 'x'.repeat(kibibytes * kibibyte - 256) }], []) !== undefined;
+  return { clock, waits };
+}
+
+test('an import waits once per MiB, however large its publishes are, and other principals do not wait', () => {
+  for (const kibibytes of [1, 16, 256, 1_024]) {
+    const { waits } = pacedImports();
+    const publishes = Array.from({ length: 4_096 / kibibytes }, (_, i) => [
+      waits('import', kibibytes),
+      waits(`${i}`, 1),
+    ]);
+    assert.equal(publishes.filter(([ofImport]) => ofImport).length, 4, `${kibibytes} KiB`);
+    assert.ok(publishes.every(([, ofOther]) => !ofOther));
+  }
+});
+
+test('a principal that publishes less than a MiB per second never waits', () => {
+  const { clock, waits } = pacedImports();
+  for (let i = 0; i < 100; i++) {
+    assert.equal(waits('shop', 100), false);
+    clock.advance(100);
+  }
+});
+
+test('an import does not wait for peers that are away', () => {
+  for (const state of ['suspect', 'dead', 'left']) assert.equal(pacedImports(state).waits('import', 2_048), false);
+});
+
+test('a large publish with one ack waits for a peer that is behind, and succeeds without that peer', async () => {
+  await using node = await TestNode.start();
+  await using peer = await TestNode.start({ joins: node });
+  peer.connected = false;
+  const messages = Array.from({ length: 6 }, () => ({ topic: 'a', body: 'x'.repeat(200_000) }));
+  const startedMs = performance.now();
+  const { status, body } = await node.post('/v1/messages', { messages });
+  assert.ok(performance.now() - startedMs >= 2_000);
+  assert.deepEqual([status, body.results.map(({ heldBy }) => heldBy)], [201, Array(6).fill(1)]);
+});

@@ -1,0 +1,57 @@
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
+import type { PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { ClusterNode } from '../../node/cluster-node.ts';
+
+/** Characters that a principal may publish within a period without a wait. Nodes replicate many times as much. */
+const freeLength = 1024 * 1024;
+const periodMs = 1_000;
+/** What a message counts in addition to its body and headers: its topic, author, keys and hashes. */
+const overheadLength = 256;
+/**
+ * Longest wait for a second replica, in milliseconds. A BFF expects no wait from a publish with `acks: 1`, so the wait
+ * must end well before the BFF's timeout.
+ */
+const maxWaitMs = 2_000;
+
+/**
+ * Keeps imports from outrunning replication. A node stores messages faster than its peers can fetch them, and peers
+ * fetch a log in order. So every write that needs a second replica would wait behind the backlog of an import.
+ *
+ * The pacer only delays responses, and changes no outcome. A principal with little to publish never waits.
+ */
+export class ImportPacer {
+  readonly #node: Pick<ClusterNode, 'replica' | 'driver'>;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** What each principal has published in this period, since its last wait. */
+  readonly #lengths = new Map<string, number>();
+  #periodEndMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: Pick<ClusterNode, 'replica' | 'driver'>, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#node = node;
+    this.#clock = clock;
+  }
+
+  /** Counts a publish that only this node has stored. Returns a promise if the response has to wait. */
+  pace(principal: string, messages: readonly Draft[], results: readonly PublishResult[]): Promise<unknown> | undefined {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs >= this.#periodEndMs) {
+      this.#lengths.clear();
+      this.#periodEndMs = nowMs + periodMs;
+    }
+    const length = messages.reduce((sum, message) => sum + lengthOf(message), this.#lengths.get(principal) ?? 0);
+    this.#lengths.set(principal, length < freeLength ? length : 0);
+    if (length < freeLength || !this.#hasLivePeer()) return undefined;
+    return this.#node.driver.publisher.awaitReplicas(results, { acks: 2, timeoutMs: maxWaitMs });
+  }
+
+  #hasLivePeer(): boolean {
+    return this.#node.replica.members().filter(({ state }) => state === 'alive').length > 1;
+  }
+}
+
+function lengthOf({ body, headers }: Draft): number {
+  let length = overheadLength + body.length;
+  for (const name in headers) length += name.length + (headers[name]?.length ?? 0);
+  return length;
+}
