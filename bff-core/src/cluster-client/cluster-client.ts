@@ -188,7 +188,11 @@ export class ClusterClient implements Stoppable {
     const topics = request.messages.map(({ topic }) => topic);
     let response: CallResponse<PublishResponse | GrapevineError> | undefined;
     try {
-      response = await this.#calls.call(caller, 'publish', request, { affinity, isLoose, group });
+      response = await this.#calls.call(caller, 'publish', this.#withPauseLimit(caller, request), {
+        affinity,
+        isLoose,
+        group,
+      });
     } finally {
       this.#wrote(response?.node, topics);
     }
@@ -437,6 +441,18 @@ export class ClusterClient implements Stoppable {
   async stop(): Promise<void> {
     this.feeds.stop();
     await this.#calls.nodes.stop();
+  }
+
+  /**
+   * A node can let an import with `acks: 1` pause for up to its `timeoutMs`. If the call has little time, this method
+   * limits the pause to a quarter of that time, so that a stored publish does not end in a timeout.
+   */
+  #withPauseLimit({ deadlineMs = Infinity }: Caller, request: PublishRequestInput): PublishRequestInput {
+    const { clock, requestTimeoutMs } = this.#calls;
+    const pauseMs = Math.floor(Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs()) / 4);
+    const { acks = 1, timeoutMs = limits.importPauseMs } = request;
+    const isTooLong = acks === 1 && pauseMs < Math.min(timeoutMs, limits.importPauseMs);
+    return isTooLong ? { ...request, timeoutMs: Math.max(0, pauseMs) } : request;
   }
 
   /** Remembers a write, whether or not it succeeded. Without `topics`, it is treated as a write to every topic. */

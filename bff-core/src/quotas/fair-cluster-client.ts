@@ -1,4 +1,4 @@
-import { isRead, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
+import { operations, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import { isEndUser } from '@grapevine/shared/end-users/end-user.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Caller } from '../cluster-client/caller.ts';
@@ -52,7 +52,9 @@ export class FairClusterClient extends ClusterClient {
   override readonly call: ClusterClient['call'] = (caller, name, request) => {
     const call = (sender: Caller) => super.call(sender, name, request);
     if (name === 'countUnread' || name === 'readOverview') return this.#count(caller, call);
-    return isRead(name) ? this.#read(caller, call) : call(caller);
+    return operations[name].method === 'GET' || 'onlyReads' in operations[name]
+      ? this.#read(caller, call)
+      : call(caller);
   };
 
   override messages(...args: Parameters<ClusterClient['messages']>): ReturnType<ClusterClient['messages']> {

@@ -6,7 +6,6 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
 import {
   bottleneckOf,
-  isRead,
   type OperationName,
   type Operations,
   operations,
@@ -103,7 +102,7 @@ export function routeOperations(
     // waits for this node's earlier decisions as an owner, so it still counts as work of this node.
     const isReported = bottleneckOf(name) !== 'majority';
     const writer = bottleneckOf(name) === 'disk' ? service : undefined;
-    const pacer = isRead(name) ? readPacer : undefined;
+    const pacer = scopes.includes('messages:read') ? readPacer : undefined;
     return async (request, response) => {
       const identity = verifyCaller(verifier, request);
       if (scopes.length > 0) requireScope(identity, ...scopes);

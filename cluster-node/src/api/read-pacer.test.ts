@@ -51,14 +51,23 @@ test('large responses are sent one at a time, with a rest after each, and other 
   }
 });
 
-test('a response that is never taken holds up reads for seconds only', async () => {
-  const { pacer, responses, refusals, read, begin, wait } = pacedReads();
+test('a response that is never taken ends its pause after seconds, and overdue reads wait for no further pause', async () => {
+  const { responses, refusals, read, begin, wait } = pacedReads();
   await read('export', mebibyte);
-  for (let i = 0; i < 3; i++) begin('export', 100);
+  for (const bytes of [100, mebibyte, 100]) begin('export', bytes);
   await wait(2_000);
   await wait(10);
-  assert.deepEqual([responses.length, refusals], [2, ['OVERLOADED', 'OVERLOADED']]);
-  assert.equal(pacer.turnOf('export'), undefined);
+  assert.deepEqual([responses.length, refusals], [3, ['OVERLOADED']]);
+});
+
+test('after a pause, any number of small reads continue at once', async () => {
+  const { pacer, responses, read, begin, wait } = pacedReads();
+  await read('shop', mebibyte);
+  for (let i = 0; i < 100; i++) begin('shop', 100);
+  responses[0].emit('close');
+  await wait(10);
+  assert.equal(responses.length, 101);
+  assert.equal(pacer.turnOf('shop'), undefined);
 });
 
 test('a node does not begin the next read of a principal while a large page is on its way', async (t) => {

@@ -181,7 +181,7 @@ export class Publisher {
 
   /**
    * Waits until `acks` nodes have entries that are on this node's disk, or until `timeoutMs` has passed. The caller
-   * must hold the result of `reserveWait`.
+   * must limit how many calls wait, usually with `reserveWait`.
    */
   async awaitReplicas(entries: readonly KnownEntry[], concern: WriteConcern): Promise<PublishOutcome> {
     const { heldBy, acknowledged } = await this.#awaitHolders(entries, concern);

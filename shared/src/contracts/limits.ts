@@ -10,6 +10,8 @@ export const limits = {
   messageBodyBytes: 256 * 1024,
   /** Messages in one publish request: as many as one segment can hold. */
   publishBatch: 256,
+  /** Longest pause of an import with `acks: 1` for a second replica, in milliseconds. */
+  importPauseMs: 2_000,
   /** Items in one page; a page of full-size bodies stays below 26 MiB. */
   pageSize: 100,
   defaultPageSize: 20,

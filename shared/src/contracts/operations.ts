@@ -706,18 +706,13 @@ export function scopesOf(name: OperationName): readonly Scope[] {
   return scope === 'perItem' ? [] : [scope];
 }
 
-/** Whether the operation changes nothing. */
-export function isRead(name: OperationName): boolean {
-  const operation: Operation = operations[name];
-  return operation.method === 'GET' || operation.onlyReads === true;
-}
-
 /**
  * Returns what the speed of an operation at a node depends on: only its `cpu`, also its `disk`, or also a `majority` of
  * the voters. BFFs keep the three kinds apart, so that trouble with one kind does not hold up the other kinds.
  */
 export function bottleneckOf(name: OperationName): 'cpu' | 'disk' | 'majority' {
+  const operation: Operation = operations[name];
   // Nodes keep signals and presence only in memory.
-  if (isRead(name) || name === 'relay') return 'cpu';
-  return operations[name].node === 'owner' || name === 'workBatch' ? 'majority' : 'disk';
+  if (operation.method === 'GET' || operation.onlyReads === true || name === 'relay') return 'cpu';
+  return operation.node === 'owner' || name === 'workBatch' ? 'majority' : 'disk';
 }

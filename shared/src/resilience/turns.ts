@@ -7,11 +7,6 @@ export class Turns {
     this.#maxRunning = maxRunning;
   }
 
-  /** Whether any task with this key is running. */
-  isRunning(key: string): boolean {
-    return this.#lines.has(key);
-  }
-
   async run<Result>(key: string, task: () => Promise<Result>): Promise<Result> {
     const line = this.#lines.getOrInsertComputed(key, () => ({ running: 0, waiting: [] }));
     if (line.running < this.#maxRunning) line.running++;

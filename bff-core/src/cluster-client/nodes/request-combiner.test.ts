@@ -354,3 +354,18 @@ test('nor does it when few batches are in progress, but the next one would wait 
     ],
   );
 });
+
+test('a principal that sends much at once shares no batch with the others, even at an idle node', async () => {
+  const { queue, sent } = openQueue();
+  void queue.request(publishOf('ann', { principal: 'ann' }));
+  void queue.request(publishOf('eve', { principal: 'eve', body: JSON.stringify({ text: 'x'.repeat(70_000) }) }));
+  void queue.request(publishOf('bob', { principal: 'bob' }));
+  await nth(sent, 0);
+  assert.deepEqual(
+    sent.map(({ request }) => [request.principal, request.isMixed]),
+    [
+      ['eve', false],
+      ['ann', true],
+    ],
+  );
+});

@@ -23,6 +23,11 @@ const backlogBatches = 16;
  * only that principal.
  */
 const busiestShare = 0.25;
+/**
+ * A principal that has sent this much of the waiting text always gets separate batches. A node can then let an import
+ * pause without delaying other principals.
+ */
+const importLength = 64 * 1024;
 
 /** How requests of one kind are combined. */
 export interface Combination {
@@ -144,7 +149,9 @@ export class RequestCombiner {
     const all = this.#waiting;
     this.#waiting = [];
     const mayBeRefused = this.#batchesInProgress >= backlogBatches || this.#target.isFull();
-    for (const part of mayBeRefused ? apartFromBusiest(all) : [all]) {
+    const length = lengthOf(all);
+    const leastLength = mayBeRefused ? Math.min(busiestShare * length, importLength) : importLength;
+    for (const part of length >= leastLength ? apartFromBusiest(all, leastLength) : [all]) {
       while (part.length > 0) void this.#sendBatch(this.#take(part));
     }
   }
@@ -194,15 +201,17 @@ export class RequestCombiner {
   }
 }
 
-/** Returns the requests of each of the busiest principals, and then the requests of all other principals together. */
-function apartFromBusiest(all: readonly Waiting[]): Waiting[][] {
-  const lengthOf = (some: readonly Waiting[]): number => some.reduce((sum, one) => sum + lengthInBatch(one.request), 0);
-  const leastLength = busiestShare * lengthOf(all);
+/** Returns the requests of each principal that has sent `leastLength`, and then all other requests together. */
+function apartFromBusiest(all: readonly Waiting[], leastLength: number): Waiting[][] {
   const byPrincipal = [...Map.groupBy(all, ({ request }) => request.principal).values()];
   const { busiest = [], others = [] } = Object.groupBy(byPrincipal, (own) =>
     lengthOf(own) >= leastLength ? 'busiest' : 'others',
   );
   return [...busiest, others.flat()];
+}
+
+function lengthOf(waiting: readonly Waiting[]): number {
+  return waiting.reduce((sum, { request }) => sum + lengthInBatch(request), 0);
 }
 
 function isTraced({ headers }: ChannelRequest): boolean {

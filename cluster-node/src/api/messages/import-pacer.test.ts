@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { ImportPacer } from './import-pacer.ts';
 
@@ -12,7 +14,7 @@ function pacedImports(peerState = 'alive') {
   const replica = { members: () => [{ state: 'alive' }, { state: peerState }] };
   const pacer = new ImportPacer({ replica, driver: { publisher: { awaitReplicas: async () => {} } } }, clock);
   const waits = (principal, kibibytes) =>
-    pacer.pace(principal, [{ body: 'x'.repeat(kibibytes * kibibyte - 256) }], []) !== undefined;
+    pacer.pace(principal, { messages: [{ body: 'x'.repeat(kibibytes * kibibyte - 256) }], acks: 1 }, []) !== undefined;
   return { clock, waits };
 }
 
@@ -49,4 +51,17 @@ test('a large publish with one ack waits for a peer that is behind, and succeeds
   const { status, body } = await node.post('/v1/messages', { messages });
   assert.ok(performance.now() - startedMs >= 2_000);
   assert.deepEqual([status, body.results.map(({ heldBy }) => heldBy)], [201, Array(6).fill(1)]);
+});
+
+test('an import pauses only in a batch that it shares with no other principal', async (t) => {
+  await using node = await TestNode.start();
+  await using _peer = await TestNode.start({ joins: node });
+  const { mock: pauses } = t.mock.method(node.service.driver.publisher, 'awaitReplicas', async () => {});
+  const importer = vouched(['messages:write'], 'import');
+  const messages = Array.from({ length: 6 }, () => ({ topic: 'a', body: 'x'.repeat(200_000) }));
+  const batch = { publishes: [{ identity: importer[identityHeader], request: { messages } }] };
+  assert.equal((await node.post('/v1/publishes', batch, vouched([], 'bff-web'))).body.responses[0].status, 201);
+  assert.equal(pauses.callCount(), 0);
+  await node.post('/v1/publishes', batch, importer);
+  assert.equal(pauses.callCount(), 1);
 });

@@ -1,5 +1,6 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
-import type { PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
+import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../../node/cluster-node.ts';
 
@@ -8,17 +9,12 @@ const freeLength = 1024 * 1024;
 const periodMs = 1_000;
 /** What a message counts in addition to its body and headers: its topic, author, keys and hashes. */
 const overheadLength = 256;
-/**
- * Longest wait for a second replica, in milliseconds. A BFF expects no wait from a publish with `acks: 1`, so the wait
- * must end well before the BFF's timeout.
- */
-const maxWaitMs = 2_000;
 
 /**
  * Keeps imports from outrunning replication. A node stores messages faster than its peers can fetch them, and peers
  * fetch a log in order. So every write that needs a second replica would wait behind the backlog of an import.
  *
- * The pacer only delays responses, and changes no outcome. A principal with little to publish never waits.
+ * The pacer only delays responses, and refuses nothing. A principal with little to publish never waits.
  */
 export class ImportPacer {
   readonly #node: Pick<ClusterNode, 'replica' | 'driver'>;
@@ -32,8 +28,10 @@ export class ImportPacer {
     this.#clock = clock;
   }
 
-  /** Counts a publish that only this node has stored. Returns a promise if the response has to wait. */
-  pace(principal: string, messages: readonly Draft[], results: readonly PublishResult[]): Promise<unknown> | undefined {
+  /** Counts a publish that this node has stored. Returns a promise if the response has to wait. */
+  pace(principal: string, request: PublishRequest, results: readonly PublishResult[]): Promise<unknown> | undefined {
+    const { messages, acks, timeoutMs } = request;
+    if (acks > 1) return undefined;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#periodEndMs) {
       this.#lengths.clear();
@@ -42,7 +40,8 @@ export class ImportPacer {
     const length = messages.reduce((sum, message) => sum + lengthOf(message), this.#lengths.get(principal) ?? 0);
     this.#lengths.set(principal, length < freeLength ? length : 0);
     if (length < freeLength || !this.#hasLivePeer()) return undefined;
-    return this.#node.driver.publisher.awaitReplicas(results, { acks: 2, timeoutMs: maxWaitMs });
+    const concern = { acks: 2, timeoutMs: Math.min(timeoutMs, limits.importPauseMs) };
+    return this.#node.driver.publisher.awaitReplicas(results, concern);
   }
 
   #hasLivePeer(): boolean {

@@ -38,22 +38,27 @@ export function publishHandlers(
   const imports = new ImportPacer(parts.service, batches.clock);
   /**
    * Each publish of a batch has its own outcome, but the publishes reach the writer together, and share its segments.
+   * They also get their responses together. So imports pause only in a batch of one principal, which is its `sender`.
    */
-  const inBatch: BatchRoute<PublishInBatch, PublishRequest> = {
+  const inBatchOf = (sender: Identity): BatchRoute<PublishInBatch, PublishRequest> => ({
     path,
     decode(identity, { request }) {
       requireScope(identity, ...scope);
       return decodeBody(operations.publish, request);
     },
-    serve: async (identity, [request]) => [await publish(parts, imports, identity, request)],
-  };
+    async serve(identity, [request]) {
+      return [await publish(parts, identity, request, identity.subject === sender.subject ? imports : undefined)];
+    },
+  });
   return {
     async publish(request, { identity, response }) {
-      const { status, body } = await publish(parts, imports, identity, request);
+      const { status, body } = await publish(parts, identity, request, imports);
       response.statusCode = status;
       return body;
     },
-    publishBatch: async ({ publishes }) => ({ responses: await respondToEach(batches, inBatch, publishes) }),
+    async publishBatch({ publishes }, { identity }) {
+      return { responses: await respondToEach(batches, inBatchOf(identity), publishes) };
+    },
   };
 }
 
@@ -83,9 +88,9 @@ export function publishIfHandler(
 
 async function publish(
   { service, newQueues }: PublishParts,
-  imports: ImportPacer,
   identity: Identity,
   request: PublishRequest,
+  imports: ImportPacer | undefined,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
   const { messages, mayRepeat } = publicationAs(identity, request.messages);
   requireNoCronKey(service.views, identity, messages);
@@ -97,7 +102,7 @@ async function publish(
     () => service.publish(identity.subject, { ...request, messages, mayRepeat }),
   );
   await newQueues?.note(identity, messages);
-  const pause = request.acks === 1 ? imports.pace(identity.subject, messages, results) : undefined;
+  const pause = imports?.pace(identity.subject, request, results);
   if (pause !== undefined) await pause;
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
 }
