@@ -46,9 +46,10 @@ ${rows.join('\n')}
 export function resultsDocument(reports: readonly Report[], machine: Machine, at: string): string {
   return `# Results of the benchmarks
 
-Measured by \`npm run bench -- --docs\` on ${at.slice(0, 10)}: ${describeMachine(machine)}. Medians of interleaved rounds, with the lowest and highest in
-brackets; the other products ran in the same minutes. Most benchmarks measure one part of Grapevine;
-[Performance](../../docs/reference/performance.md) has the figures for whole requests. Only the ratios carry over to other machines. With a ratio above 1, Grapevine is better by this factor.
+Measured on ${at.slice(0, 10)}: ${describeMachine(machine)}.
+The figures are medians of interleaved rounds, with the lowest and highest in brackets; the other products ran in the same minutes.
+[Performance](../../docs/reference/performance.md) explains the figures. Only the ratios carry over to other machines.
+With a ratio above 1, Grapevine is better by this factor. With \`--docs\`, a row's command writes the row again.
 
 | what | Grapevine | compared with | ratio | command |
 | --- | ---: | ---: | ---: | --- |
