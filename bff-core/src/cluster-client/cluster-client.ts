@@ -65,6 +65,9 @@ export interface PublishOutcome extends PublishResponse {
   readonly acknowledged: boolean;
 }
 
+/** Limits for the pause of an import. They are few, because publishes with different limits share no batch. */
+const pauseStepsMs = [limits.importPauseMs, 1_000, 250];
+
 /** Metrics of one node: about 20 KiB in practice. */
 const maxMetricsBytes = 1024 * 1024;
 
@@ -180,15 +183,19 @@ export class ClusterClient implements Stoppable {
       throw new GrapevineError('INVALID_ARGUMENT', message);
     }
     const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
-    const { acks = 1, timeoutMs } = request;
+    const { acks = 1 } = request;
+    const pauseMs = this.#longestPauseMs(caller);
+    if (acks === 1 && pauseMs < limits.importPauseMs) {
+      request.timeoutMs = Math.min(request.timeoutMs ?? pauseMs, pauseMs);
+    }
     // A batch takes as long as its slowest publish, so only similar publishes share a batch. Publishes with idempotency
     // keys are batched separately, because a publish that repeats a key may have to wait for the original publish.
-    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;
+    const group = `${acks} ${acks > 1 ? request.timeoutMs : pauseMs} ${hasKeys}`;
     const isLoose = !hasKeys && affinity === publishAffinity;
     const topics = request.messages.map(({ topic }) => topic);
     let response: CallResponse<PublishResponse | GrapevineError> | undefined;
     try {
-      response = await this.#calls.call(caller, 'publish', this.#withPauseLimit(caller, request), {
+      response = await this.#calls.call(caller, 'publish', request, {
         affinity,
         isLoose,
         group,
@@ -444,15 +451,13 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * A node can let an import with `acks: 1` pause for up to its `timeoutMs`. If the call has little time, this method
-   * limits the pause to a quarter of that time, so that a stored publish does not end in a timeout.
+   * Returns for how long a node may let an import with `acks: 1` pause: at most a quarter of the call's time, so that a
+   * stored publish does not end in a timeout.
    */
-  #withPauseLimit({ deadlineMs = Infinity }: Caller, request: PublishRequestInput): PublishRequestInput {
+  #longestPauseMs({ deadlineMs = Infinity }: Caller): number {
     const { clock, requestTimeoutMs } = this.#calls;
-    const pauseMs = Math.floor(Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs()) / 4);
-    const { acks = 1, timeoutMs = limits.importPauseMs } = request;
-    const isTooLong = acks === 1 && pauseMs < Math.min(timeoutMs, limits.importPauseMs);
-    return isTooLong ? { ...request, timeoutMs: Math.max(0, pauseMs) } : request;
+    const leftMs = Math.min(requestTimeoutMs, deadlineMs - clock.monotonicMs());
+    return pauseStepsMs.find((ms) => ms <= leftMs / 4) ?? 0;
   }
 
   /** Remembers a write, whether or not it succeeded. Without `topics`, it is treated as a write to every topic. */
