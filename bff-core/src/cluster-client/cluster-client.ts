@@ -195,11 +195,7 @@ export class ClusterClient implements Stoppable {
     const topics = request.messages.map(({ topic }) => topic);
     let response: CallResponse<PublishResponse | GrapevineError> | undefined;
     try {
-      response = await this.#calls.call(caller, 'publish', request, {
-        affinity,
-        isLoose,
-        group,
-      });
+      response = await this.#calls.call(caller, 'publish', request, { affinity, isLoose, group });
     } finally {
       this.#wrote(response?.node, topics);
     }

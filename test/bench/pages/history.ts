@@ -27,7 +27,7 @@ export const retention = [{ topics: erased, maxAgeSeconds: 1 }];
 
 export const layouts: readonly Layout[] = [
   { name: 'published in batches', batch: Array(100).fill('orders') },
-  { name: 'among those of 20 rooms', batch: rooms },
+  { name: 'interleaved with messages of 20 rooms', batch: rooms },
   { name: 'among erased ones', batch: Array(50).fill(['kept', erased]).flat() },
 ];
 
