@@ -8,7 +8,7 @@ export interface ConnectionHandler extends Dispatcher.DispatchHandler {
 
 /**
  * One connection of undici's pool, which carries one request at a time. For third-party servers, this class adds two
- * things to undici: it reports the socket's error, and hides `100 Continue`.
+ * things to undici: it reports the socket's error, and hides valid parts of a response that undici would fail on.
  */
 export class Connection extends Client {
   #socket: Socket | undefined;
@@ -37,10 +37,7 @@ export class Connection extends Client {
     return super.dispatch(options, handler);
   }
 
-  /**
-   * Hides `100 Continue` from undici, which would fail the request. Servers may send it without being asked (RFC 9110
-   * section 15.2).
-   */
+  /** Lets undici read the first bytes of each response through two filters. */
   #adopt(socket: Socket): void {
     this.#socket = socket;
     const read = socket.read.bind(socket);
@@ -49,12 +46,15 @@ export class Connection extends Client {
       if (bytes === null || !this.#awaitsResponse) return bytes;
       const rest = withoutContinue(bytes);
       this.#awaitsResponse = rest.length === 0;
-      return rest;
+      return withoutPadding(rest);
     };
   }
 }
 
-/** Removes complete `100 Continue` responses from the start of `bytes`. */
+/**
+ * Removes complete `100 Continue` responses from the start of `bytes`. Servers may send them without being asked (RFC
+ * 9110 section 15.2).
+ */
 function withoutContinue(bytes: Buffer): Buffer {
   let rest = bytes;
   while (rest.toString('latin1', 0, 'HTTP/1.1 100'.length) === 'HTTP/1.1 100') {
@@ -63,4 +63,18 @@ function withoutContinue(bytes: Buffer): Buffer {
     rest = rest.subarray(end + '\r\n\r\n'.length);
   }
   return rest;
+}
+
+/**
+ * Removes the spaces after header values (RFC 9110 section 5.5) from the head at the start of `bytes`. Some servers
+ * reserve room for `Content-Length` that way, and undici would take the spaces for digits.
+ */
+function withoutPadding(bytes: Buffer): Buffer {
+  const emptyLine = bytes.indexOf('\r\n\r\n');
+  const headEnd = emptyLine === -1 ? bytes.length : emptyLine + '\r\n'.length;
+  const head = bytes.toString('latin1', 0, headEnd);
+  if (!head.includes(' \r\n')) return bytes;
+  // A line of only spaces stays, because an empty line would end the head.
+  const trimmed = head.replace(/(?<=[^ \n]) +(?=\r\n)/g, '');
+  return Buffer.concat([Buffer.from(trimmed, 'latin1'), bytes.subarray(headEnd)]);
 }

@@ -159,6 +159,29 @@ for (const engine of engines) {
         }
       });
 
+      test('white space after the value of a header is ignored, and stays in a body', async () => {
+        const body = 'a: b \r\n\r\n';
+        for (const padding of [' ', '          ']) {
+          for (const framed of [
+            `Content-Length: 9${padding}\r\n\r\n${body}`,
+            `Transfer-Encoding: chunked${padding}\r\n\r\n9\r\n${body}\r\n0\r\n\r\n`,
+          ]) {
+            answerRaw(`HTTP/1.1 200 \r\nConnection: close\r\n${framed}`);
+            const response = await gateway.fetch('/web/x');
+            assert.deepEqual([response.status, await response.text()], [200, body], framed);
+          }
+        }
+      });
+
+      test('the error for a malformed head names that cause', async () => {
+        for (const lines of ['A: b\n\n', 'A: b\r\n \r\nC: d\r\n\r\n', 'Content-Length: 1 1\r\n\r\n']) {
+          answerRaw(`HTTP/1.1 200 OK\r\n${lines}`);
+          assert.match(await ask(get('/web/x', last)), /^HTTP\/1.1 502 .*is not valid HTTP/s, lines);
+        }
+        answerRaw('');
+        assert.match(await ask(get('/web/x', last)), /closed the connection/);
+      });
+
       test('trailers are removed', async () => {
         const head = 'HTTP/1.1 200 OK\r\nTrailer: Set-Cookie\r\nTransfer-Encoding: chunked\r\n\r\n';
         answerRaw(`${head}3\r\nabc\r\n0\r\nSet-Cookie: evil=1\r\n\r\n`);

@@ -31,6 +31,12 @@ const certificateCodes = /^(CERT_|UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|ERR_TLS_CE
 /** The codes of Node and undici for a response whose head is too long. */
 const overflowCodes = new Set(['HPE_HEADER_OVERFLOW', 'UND_ERR_HEADERS_OVERFLOW']);
 
+/**
+ * The codes of Node and undici for a response that cannot be parsed. Before undici has read a `Content-Length`, its
+ * error has only a name.
+ */
+const parserCodes = /^HPE_|^UND_ERR_RES_CONTENT_LENGTH_MISMATCH$/;
+
 /** The error when no connection could be opened. */
 export function unreachable(cause?: Error): RequestNotSent {
   const { code } = (cause ?? {}) as NodeJS.ErrnoException;
@@ -50,8 +56,13 @@ export function explainFailure(error: Error, sent: boolean): GrapevineError | Cl
   if (error instanceof GrapevineError || error instanceof ClientDisconnected) return error;
   const cause = connectionError(error);
   if (!sent) return unreachable(cause);
-  const message = overflowCodes.has((cause as NodeJS.ErrnoException).code ?? '')
-    ? 'The response of the service behind the gateway has headers that are too long.'
-    : 'The service behind the gateway closed the connection before it responded.';
-  return new GrapevineError('UPSTREAM_FAILED', message, { cause });
+  return new GrapevineError('UPSTREAM_FAILED', describeFailure(error), { cause });
+}
+
+function describeFailure({ name, code = '' }: NodeJS.ErrnoException): string {
+  if (overflowCodes.has(code)) return 'The response of the service behind the gateway has headers that are too long.';
+  if (parserCodes.test(code) || name === 'HTTPParserError') {
+    return 'The response of the service behind the gateway broke off, or is not valid HTTP.';
+  }
+  return 'The service behind the gateway closed the connection before it responded.';
 }
