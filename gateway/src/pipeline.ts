@@ -22,7 +22,7 @@ import { chargeRefusals, limitAddress, limitPrincipal, limitRoute } from './limi
 import { shedLoad } from './limit/steps/shed-load.ts';
 import { createEdgeApp, type EdgeApp } from './listen/edge-app.ts';
 import { dropAbandonedWrites } from './listen/steps/abandoned-writes.ts';
-import { cors } from './listen/steps/cors.ts';
+import { cors, narrowComposedCors } from './listen/steps/cors.ts';
 import { matchRoute } from './listen/steps/match-route.ts';
 import { requestId } from './listen/steps/request-id.ts';
 import { securityHeaders } from './listen/steps/security-headers.ts';
@@ -94,7 +94,8 @@ export function pipeline(
   ];
   const forwarding = [cacheResponses(cache, currentCache, forwarder, clock), forward(forwarder, clock)];
   // The parts of a composed route pass the same steps as a client's request, except the steps for its connection.
-  const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], onError);
+  const partSteps = [trace, log, match, confinePart(), narrowComposedCors(routes), ...admission, ...forwarding];
+  const partApp = createEdgeApp(partSteps, onError);
   // A WebSocket that has waited for its `connectionParams` continues here.
   const acceptedApp = createEdgeApp([confineAccepted(routes), match, ...admission, ...forwarding], onError);
   const steps = [

@@ -48,6 +48,7 @@ const composed = (path, compose, more = {}) => ({ name: path.split('/')[1], path
 const forwarded = (name, path, more = {}) => ({ name, path, upstream: 'web', scopes: 'authenticated', ...more });
 const unusable = ['html', 'injection', 'latin1', 'oversized', 'inflating', 'redirect', 'events', 'cut'];
 const never = 3_600_000;
+const [office, partner] = ['https://office.example', 'https://partner.example'];
 
 const extraRoutes = [
   forwarded('admin', '/app/admin', { scopes: 'app:admin' }),
@@ -69,6 +70,15 @@ const extraRoutes = [
   composed('/breaking', { one: { path: '/broken/failing', optional: true } }),
   composed('/busy', optionals('busy')),
   composed('/caching', { cached: required('cached') }),
+  forwarded('office', '/sites/office', { cors: { origins: [office], credentials: true } }),
+  forwarded('anonymous', '/sites/anonymous', { cors: { origins: [office, partner] } }),
+  forwarded('plain', '/sites/plain'),
+  forwarded('alias', '/alias/**', { rewrite: '/sites' }),
+  composed(
+    '/shared/{name}',
+    { one: { path: '/alias/{name}' } },
+    { cors: { origins: [office, partner], credentials: true } },
+  ),
 ];
 
 let gateway: Awaited<ReturnType<typeof startRunningGateway>>;
@@ -208,4 +218,16 @@ test('a repeated parameter is repeated in a query, and refused in a path', async
 test('says when a part may be tried again', async () => {
   assert.equal((await gateway.fetch('/any?name=busy')).headers.get('retry-after'), '7');
   assert.equal((await (await gateway.fetch('/busy')).json()).missing.busy.retryAfterSeconds, 7);
+});
+
+test('a page may read no more of a composed response than the CORS rules of its parts allow', async () => {
+  const allowed = async (name, origin) => {
+    const { status, headers } = await gateway.fetch(`/shared/${name}`, { headers: { origin } });
+    assert.equal(status, 200);
+    return [headers.get('access-control-allow-origin'), headers.has('access-control-allow-credentials')];
+  };
+  assert.deepEqual(await allowed('office', office), [office, true]);
+  assert.deepEqual(await allowed('office', partner), [null, true]);
+  assert.deepEqual(await allowed('anonymous', partner), [partner, false]);
+  assert.deepEqual(await allowed('plain', partner), [partner, true]);
 });

@@ -36,6 +36,22 @@ export function cors(
 }
 
 /**
+ * For the parts of composed routes: takes back from the composed response what a part's routes do not allow by their
+ * own lists of origins. Returns undefined if no route has such a list.
+ */
+export function narrowComposedCors({ routes }: RouteTable): Step | undefined {
+  const ownRules = new Map(routes.map((route) => [route, rulesOfRoute(route, undefined)]));
+  if (ownRules.values().every((rules) => rules === undefined)) return undefined;
+  return ({ context: { composed, verdict }, headers: { origin = '' } }, _response, next) => {
+    for (const rules of verdict?.cors.flatMap((route) => ownRules.get(route) ?? []) ?? []) {
+      if (!rules.allows(origin)) composed?.removeResponseHeader('access-control-allow-origin');
+      if (!rules.config.credentials) composed?.removeResponseHeader('access-control-allow-credentials');
+    }
+    next();
+  };
+}
+
+/**
  * If the request's method override is refused, returns the match without the override, so that the route's pages can
  * read the error. The step `matchRoute` refuses the request.
  */
