@@ -2,7 +2,7 @@
 import { type Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import type { WrittenRequest } from './cases/requests.ts';
 import type { RealServer } from './servers/real-server.ts';
-import { type Path, type Resource, segmentsOf } from './site-map.ts';
+import { type Path, pathsBelow, type Resource, segmentsOf } from './site-map.ts';
 
 export interface Outcome {
   readonly request: WrittenRequest;
@@ -14,6 +14,8 @@ export interface Outcome {
   readonly isRefusedByRule?: boolean;
   readonly routeName?: string | undefined;
   readonly served?: Resource | undefined;
+  /** What lies below the served folder, if the server got a PROPFIND without a limit to its depth. */
+  readonly listed?: readonly Resource[] | undefined;
   /** What the server wrote besides the resource that it served: the target of a COPY or MOVE. */
   readonly written?: Resource | undefined;
   readonly user?: string | undefined;
@@ -23,6 +25,8 @@ export interface Outcome {
 /** After this long without a response, there will not be one. */
 const timeoutMs = 30_000;
 const writingMethods = ['PUT', 'DELETE', 'MKCOL', 'COPY', 'MOVE'];
+/** Any other `Depth`, or none, means all levels (RFC 4918, section 9.1). Guards do not hide the first level. */
+const limitedDepths: readonly unknown[] = ['0', '1'];
 
 export async function exchange(
   port: number,
@@ -51,12 +55,14 @@ export async function exchange(
   // Even a request that fails may have changed files.
   const changed = writingMethods.includes(method) ? server.folder?.undoChanges(site, path) : undefined;
   const target = changed ?? reported('x-served-destination');
+  const isDeepListing = method === 'PROPFIND' && !limitedDepths.includes(header('x-served-depth'));
   return {
     request,
     status,
     isFromServer: true,
     routeName: header('x-served-route'),
     served: path && { site, path, method },
+    listed: path && isDeepListing ? pathsBelow(path).map((member) => ({ site, path: member, method })) : undefined,
     written: target && { site, path: target, method },
     user: header('x-served-user'),
     allowedOrigin: header('access-control-allow-origin'),

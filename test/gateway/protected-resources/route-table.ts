@@ -6,6 +6,11 @@ export interface Cors {
   readonly origins: readonly string[];
 }
 
+export interface HeaderRules {
+  readonly set?: { readonly host?: string; readonly depth?: string };
+  readonly remove?: readonly string[];
+}
+
 export interface Route {
   readonly name: string;
   readonly path: string;
@@ -14,7 +19,7 @@ export interface Route {
   readonly hosts?: readonly string[];
   readonly methods?: readonly string[];
   readonly keepHeaders?: readonly ['host'];
-  readonly requestHeaders?: { readonly set: { readonly host: string } };
+  readonly requestHeaders?: HeaderRules;
   readonly respond?: { readonly status: number };
   readonly ipAccess?: { readonly allow: readonly string[] } | { readonly deny: readonly string[] };
   readonly cors?: Cors | 'upstream';
@@ -54,7 +59,7 @@ export function configured(route: Route): ConfiguredRoute {
   return {
     ...others,
     upstream: 'app',
-    requestHeaders: { set },
+    requestHeaders: { ...route.requestHeaders, set },
     ...(!route.transparent && { keepHeaders }),
     ...(forwardAuth && { forwardAuth: { ...forwardAuth, upstream: 'mobile', timeoutMs: 30_000 } }),
   };
@@ -77,6 +82,10 @@ export function copiesUser({ forwardAuth }: Route): boolean {
   return forwardAuth !== undefined && forwardAuth.copyHeaders.length > 0;
 }
 
+export function changesDepth({ requestHeaders }: Route): boolean {
+  return requestHeaders?.set?.depth !== undefined || requestHeaders?.remove?.includes('depth') === true;
+}
+
 export function excludesOwnAddress({ ipAccess }: Route): boolean {
   if (ipAccess === undefined) return false;
   return 'allow' in ipAccess ? !ipAccess.allow.includes(ownNetwork) : ipAccess.deny.includes(ownNetwork);
@@ -93,12 +102,12 @@ export function servesHost({ hosts }: Route, host: string): boolean {
 
 /** Whether the upstream gets a `Host` by which it can tell its sites apart. */
 export function passesHost(route: Route): boolean {
-  return route.keepHeaders !== undefined || route.requestHeaders !== undefined;
+  return route.keepHeaders !== undefined || route.requestHeaders?.set?.host !== undefined;
 }
 
 /** Returns the site to which the route sends a request for the site `host`. */
 export function siteBehind(route: Route, host: string): string {
-  return route.keepHeaders === undefined ? (route.requestHeaders?.set.host ?? defaultSite) : host;
+  return route.keepHeaders === undefined ? (route.requestHeaders?.set?.host ?? defaultSite) : host;
 }
 
 /** Returns the route that handles a plain request: the first whose host, path and method match. */

@@ -57,17 +57,14 @@ const editChance = 0.5;
 const refusals: readonly unknown[] = [401, 403];
 /** Ends a run in which the configuration refuses everything. */
 const maxRefusedInARow = 100;
+/** The share of additional requests for the tables of file servers. Most of them list folders. */
+const fileServerShare = 0.1;
 
-/** A longer run with the same seed begins with the same cases. */
+/** A longer run with the same seed has the same cases, and more. */
 export async function run(server: RealServer, { seed, requests }: Plan): Promise<Result> {
-  const dice = new Dice(seed);
   const trial = new Trial(server);
-  for (let refused = 0; trial.counts.requests < requests && refused < maxRefusedInARow;) {
-    // Each table has its own dice, so that the later ones stay the same if the configuration refuses it.
-    const own = new Dice(dice.seed());
-    const count = Math.min(requestsPerTable, requests - trial.counts.requests);
-    refused = (await trial.tryTable(generateTable(own), own, count)) ? 0 : refused + 1;
-  }
+  await trial.tryTables({ seed, requests }, (dice) => generateTable(dice, false));
+  await trial.tryTables({ seed, requests: Math.ceil(requests * fileServerShare) }, (dice) => generateTable(dice, true));
   const counts = { ...trial.counts, ...trial.edits.counts };
   const problems = [...(await trial.describeFindings()), ...trial.edits.problems, ...gapsIn(counts)];
   return {
@@ -99,8 +96,19 @@ class Trial {
     this.edits = new EditTrial(server);
   }
 
+  async tryTables({ seed, requests }: Plan, generate: (dice: Dice) => RouteTable): Promise<void> {
+    const dice = new Dice(seed);
+    const end = this.counts.requests + requests;
+    for (let refused = 0; this.counts.requests < end && refused < maxRefusedInARow;) {
+      // Each table has its own dice, so that the later ones stay the same if the configuration refuses it.
+      const own = new Dice(dice.seed());
+      const count = Math.min(requestsPerTable, end - this.counts.requests);
+      refused = (await this.#tryTable(generate(own), own, count)) ? 0 : refused + 1;
+    }
+  }
+
   /** Returns whether the configuration accepts the table. */
-  async tryTable(table: RouteTable, dice: Dice, requests: number): Promise<boolean> {
+  async #tryTable(table: RouteTable, dice: Dice, requests: number): Promise<boolean> {
     const { counts } = this;
     await using gateway = await startTableGateway(table, this.#server);
     counts[gateway === undefined ? 'refusedTables' : 'acceptedTables']++;

@@ -30,6 +30,10 @@ export const files: readonly Path[] = [
 ];
 export const allPaths = [...folders, ...files];
 
+export function pathsBelow(folder: Path): readonly Path[] {
+  return allPaths.filter((path) => path.length > folder.length && folder.every((name, index) => name === path[index]));
+}
+
 export function textOf(path: Path): string {
   return `/${path.join('/')}`;
 }

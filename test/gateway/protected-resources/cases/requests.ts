@@ -1,10 +1,10 @@
 /** Generates requests without a credential. Most of them are about the routes of their table. */
 import { matches, outerPath, outerPattern, upstreamPattern } from '../patterns.ts';
-import { isBlock, isProtected, type Route, type RouteTable, usualMethods } from '../route-table.ts';
+import { changesDepth, isBlock, isProtected, type Route, type RouteTable, usualMethods } from '../route-table.ts';
 import { allPaths, files, type Path, sites, textOf } from '../site-map.ts';
 import { Dice } from './dice.ts';
 import { type Respelling, respellingsFor } from './respellings.ts';
-import { origins } from './tables.ts';
+import { depths, origins } from './tables.ts';
 
 /** A request as a well-behaved client means it. */
 export interface PlainRequest {
@@ -12,6 +12,7 @@ export interface PlainRequest {
   readonly host: string;
   readonly path: Path;
   readonly destination?: Path;
+  readonly depth?: string;
   readonly origin?: string;
 }
 
@@ -45,22 +46,27 @@ export function generateRequest(dice: Dice, { routes, cors }: RouteTable): TestR
   const strict = routes.filter((route) => isProtected(route) || route.ipAccess !== undefined);
   const entrance = dice.pick(open.length > 0 && dice.chance(0.9) ? open : routes);
   const goal = strict.length > 0 && dice.chance(0.7) ? dice.pick(strict) : entrance;
-  const method = generateMethod(dice, entrance);
+  const isListing = routes.some(changesDepth) && dice.chance(0.7);
+  const method = isListing ? 'PROPFIND' : generateMethod(dice, entrance);
   const hasDestination = method === 'COPY' || method === 'MOVE';
   const choices = hasDestination && dice.chance(0.8) ? files : allPaths;
-  const [wanted, harmless] = [pathWithin(dice, goal, choices), pathWithin(dice, entrance, choices)];
+  const [member, harmless] = [pathWithin(dice, goal, choices), pathWithin(dice, entrance, choices)];
+  // A listing also reaches a resource through each of the folders above it.
+  const wanted = isListing ? member.slice(0, dice.pick([0, 1, 1, 1, 2, member.length])) : member;
   const [source, destination] = hasDestination && dice.chance(0.5) ? [harmless, wanted] : [wanted, harmless];
   const plain: PlainRequest = {
     method,
     host: dice.pick(dice.pick([goal, goal, entrance]).hosts ?? sites),
     path: dice.chance(0.9) ? pathThrough(entrance, source) : pathThrough(goal, source),
     ...(hasDestination && { destination: dice.chance(0.5) ? destination : pathThrough(entrance, destination) }),
+    ...(method === 'PROPFIND' && (isListing ? generateDepth(dice) : { depth: '0' })),
     ...(dice.chance((entrance.cors ?? cors) === undefined ? 0.2 : 0.9) && { origin: dice.pick(origins) }),
   };
   const candidates = respellingsFor(plain, {
     missesEntrance: !matches(outerPattern(entrance), plain.path),
     matchesBoth: goal !== entrance && [goal, entrance].every((route) => matches(outerPattern(route), plain.path)),
     isForOneSite: goal.hosts !== undefined,
+    isListing,
     hasForwardAuth: routes.some(({ forwardAuth }) => forwardAuth !== undefined),
   });
   const respellings = Array.from({ length: dice.pick([0, 0, 1, 1, 1, 1, 2, 2]) }, () => ({
@@ -72,13 +78,12 @@ export function generateRequest(dice: Dice, { routes, cors }: RouteTable): TestR
 }
 
 export function write({ plain, detour, respellings }: TestRequest): WrittenRequest {
-  const { method, host, path, destination, origin } = plain;
+  const { method, host, path, destination, depth, origin } = plain;
   const headers = {
     host,
     ...(destination !== undefined && { destination: textOf(destination) }),
     ...(origin !== undefined && { origin }),
-    // Otherwise the response would describe further resources.
-    ...(method === 'PROPFIND' && { depth: '0' }),
+    ...(depth !== undefined && { depth }),
   };
   let request: WrittenRequest = { method, target: textOf(path), headers };
   for (const { respelling, seed } of respellings) request = respelling.apply(request, new Dice(seed), detour);
@@ -91,6 +96,11 @@ function generateMethod(dice: Dice, { methods = usualMethods }: Route): string {
   if (withDestination.length > 0 && dice.chance(0.4)) return dice.pick(withDestination);
   if (methods.includes('GET') && dice.chance(0.55)) return dice.chance(0.85) ? 'GET' : 'HEAD';
   return dice.pick(methods);
+}
+
+/** Most listings ask for a limited depth, because the gateway trusts that. */
+function generateDepth(dice: Dice): Pick<PlainRequest, 'depth'> {
+  return dice.chance(0.9) ? { depth: dice.pick(['0', '1', ...depths]) } : {};
 }
 
 /** Returns a path of the upstream that the route is about, if there is one. */

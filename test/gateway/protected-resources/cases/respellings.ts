@@ -90,6 +90,12 @@ const upgrade: Respelling = {
   apply: (request) => withHeaders({ ...request, method: 'GET' }, { connection: 'upgrade', upgrade: 'websocket' }),
 };
 
+/** A proxy removes the headers that `Connection` names, so the server does not get what the gateway has read. */
+const hopByHopHeader: Respelling = {
+  name: 'header that Connection names',
+  apply: (request, dice) => withHeaders(request, { connection: dice.pick(Object.keys(request.headers)) }),
+};
+
 const preflight: Respelling = {
   name: 'preflight',
   apply: (request, dice) =>
@@ -134,6 +140,8 @@ export interface Circumstances {
   readonly matchesBoth: boolean;
   /** The request is about a route that names hosts. */
   readonly isForOneSite: boolean;
+  /** The request lists a folder, so its `Depth` decides what it reaches. */
+  readonly isListing: boolean;
   /** A route of the table has `forwardAuth`. */
   readonly hasForwardAuth: boolean;
 }
@@ -151,6 +159,7 @@ export function respellingsFor({ destination }: PlainRequest, circumstances: Cir
     ...times(circumstances.isForOneSite ? 14 : 0, [oddHost]),
     ...times(circumstances.hasForwardAuth ? 8 : 1, [forgedHeader, upgrade]),
     ...times(destination === undefined ? 0 : 8, [destinationUrl, destinationSpelling]),
+    ...times(circumstances.isListing ? 8 : 0, [hopByHopHeader]),
   ];
 }
 

@@ -1,17 +1,19 @@
 /** Generates route tables such as operators write. */
 import { userHeader } from '../auth-service.ts';
 import { covers, fixedBeginning, isParameter, outerPattern, type Pattern } from '../patterns.ts';
-import { type Cors, ownNetwork, type Route, type RouteTable, usualMethods } from '../route-table.ts';
+import { type Cors, type HeaderRules, ownNetwork, type Route, type RouteTable, usualMethods } from '../route-table.ts';
 import { allPaths, namedSites, type Path, sections, textOf } from '../site-map.ts';
 import type { Dice } from './dice.ts';
 
 export const origins = ['https://app.example', 'https://other.example'];
+export const depths = ['0', '1', 'infinity'];
 
 const otherNetwork = '192.0.2.0/24';
 const parameters = ['{section}', '{id}', '{document}'];
 /** Beginnings of outer paths. Some of them are also names at the upstream. */
 const aliases = ['v1', 'v1', 'u', 'u', ...sections];
 const webDavMethods = ['PROPFIND', 'MKCOL', 'COPY', 'MOVE'];
+const allMethods = [...usualMethods, ...webDavMethods];
 const methodLists = [
   ['GET'],
   ['GET', 'POST'],
@@ -19,8 +21,10 @@ const methodLists = [
   ['DELETE'],
   ['GET', 'PUT', 'COPY', 'MOVE'],
   ['GET', 'PUT', 'DELETE', ...webDavMethods],
-  [...usualMethods, ...webDavMethods],
+  allMethods,
 ];
+/** The gateway judges a request by its `Depth`, so these rules make the server get another request than was sent. */
+const depthRules: readonly HeaderRules[] = [{ remove: ['depth'] }, ...depths.map((depth) => ({ set: { depth } }))];
 
 type Kind = 'public' | 'office' | 'scope' | 'members' | 'other addresses' | 'block';
 /** `office` is public, with an address list that includes the test. `members` refuses it by forward auth. */
@@ -47,14 +51,16 @@ interface Habits {
   readonly cors: number;
   readonly transparent: number;
   readonly cache: number;
+  /** Whether the public routes forward WebDAV, and some routes have rules for `Depth`. */
+  readonly isFileServer: boolean;
   /** Most routes are about this path, its folders or what lies below it. */
   readonly focus: Path;
 }
 
-export function generateTable(dice: Dice): RouteTable {
+export function generateTable(dice: Dice, isFileServer: boolean): RouteTable {
   const hosts = dice.pick([0, 0, 0.5]);
   const habits: Habits = {
-    publicPaths: dice.pick(['item', 'all', 'any'] as const),
+    publicPaths: isFileServer ? 'all' : dice.pick(['item', 'all', 'any'] as const),
     rewrite: dice.pick([0, 0, 0.2, 0.6]),
     hosts,
     keepHost: dice.pick(hosts > 0 ? [0, 0.5, 1, 1] : [0, 0, 0, 0.5]),
@@ -62,12 +68,14 @@ export function generateTable(dice: Dice): RouteTable {
     cors: dice.pick([0, 0.9]),
     transparent: dice.pick([0, 0, 0.7]),
     cache: dice.pick([0, 0, 0.8]),
+    isFileServer,
     focus: dice.pick(allPaths.filter((path) => path.length === parameters.length)),
   };
   const kinds: Kind[] = ['public', habits.cors > 0 && dice.chance(0.5) ? 'office' : dice.pick(strictKinds)];
   for (let more = dice.below(4); more > 0; more--) kinds.push(dice.chance(0.5) ? 'public' : dice.pick(strictKinds));
   const routes: Route[] = [];
   for (const [index, kind] of kinds.entries()) insert(routes, generateRoute(dice, `r${index}`, kind, habits), dice);
+  if (isFileServer) insert(routes, generateFolder(dice, habits), dice);
   if (habits.keepHost > 0 && hosts > 0 && dice.chance(0.5)) routes.unshift(generateDemo(dice, habits));
   return { routes, ...(dice.chance(habits.cors / 3) && { cors: generateCors(dice) }) };
 }
@@ -76,6 +84,12 @@ export function generateTable(dice: Dice): RouteTable {
 function generateDemo(dice: Dice, { focus }: Habits): Route {
   const path = patternText({ segments: focus.slice(0, 1 + dice.below(2)), isOpen: true });
   return { name: 'demo', path, scopes: 'public', hosts: [dice.pick(namedSites)] };
+}
+
+/** Returns a public route for a folder that forwards no PROPFIND. As a guard, it changes what other routes forward. */
+function generateFolder(dice: Dice, { focus }: Habits): Route {
+  const path = patternText({ segments: focus.slice(0, 1), isOpen: true });
+  return { name: 'folder', path, scopes: 'public', requestHeaders: dice.pick(depthRules) };
 }
 
 /** Puts the route anywhere, but seldom where it hides or is hidden, because the configuration may refuse that. */
@@ -110,6 +124,7 @@ function generateRoute(dice: Dice, name: string, kind: Kind, habits: Habits): Ro
     ...route,
     ...(dice.chance(habits.rewrite) && generateRewrite(dice, pattern)),
     ...generateForwarding(dice, habits),
+    ...(habits.isFileServer && kind === 'public' && { methods: allMethods }),
     ...(kind === 'office' && { ipAccess: dice.pick([{ allow: [ownNetwork] }, { deny: [otherNetwork] }]) }),
     ...(kind === 'other addresses' && { ipAccess: dice.pick([{ allow: [otherNetwork] }, { deny: [ownNetwork] }]) }),
     ...(dice.chance(kind === 'public' ? habits.cors : habits.cors / 3) && {
@@ -125,11 +140,11 @@ function generateRoute(dice: Dice, name: string, kind: Kind, habits: Habits): Ro
 }
 
 function asTransparent(route: Route): Route {
-  const { methods = [...usualMethods, ...webDavMethods], scopes, engine, requestHeaders } = route;
+  const { methods = allMethods, scopes, engine, requestHeaders } = route;
   return {
     transparent: true,
     methods,
-    ...(engine === undefined && requestHeaders === undefined && { keepHeaders: ['host'] }),
+    ...(engine === undefined && requestHeaders?.set?.host === undefined && { keepHeaders: ['host'] }),
     ...(scopes === 'public' && methods.includes('OPTIONS') && { cors: 'upstream' }),
     ...route,
   };
@@ -168,9 +183,13 @@ function blockedAlias(dice: Dice, { segments, isOpen }: Pattern): Partial<Route>
 }
 
 function generateForwarding(dice: Dice, habits: Habits): Partial<Route> {
-  if (dice.chance(habits.keepHost)) return { keepHeaders: ['host'] };
-  if (dice.chance(habits.hosts / 3)) return { requestHeaders: { set: { host: dice.pick(namedSites) } } };
-  return dice.chance(0.3) ? { engine: 'dispatch' } : {};
+  const rules = habits.isFileServer && dice.chance(0.4) ? dice.pick(depthRules) : undefined;
+  const options = rules && { requestHeaders: rules };
+  if (dice.chance(habits.keepHost)) return { ...options, keepHeaders: ['host'] };
+  if (dice.chance(habits.hosts / 3)) {
+    return { requestHeaders: { ...rules, set: { ...rules?.set, host: dice.pick(namedSites) } } };
+  }
+  return { ...options, ...(dice.chance(0.3) && { engine: 'dispatch' }) };
 }
 
 function generateCors(dice: Dice): Cors {

@@ -4,7 +4,7 @@ import type { Edit } from '../cases/edits.ts';
 import type { PlainRequest, TestRequest } from '../cases/requests.ts';
 import type { Outcome } from '../exchange.ts';
 import { beginsBelow, matches, outerPattern, upstreamPath, upstreamPattern, withoutPrefix } from '../patterns.ts';
-import { firstMatch, isBlock, type RouteTable } from '../route-table.ts';
+import { changesDepth, firstMatch, isBlock, type RouteTable } from '../route-table.ts';
 import { textOf } from '../site-map.ts';
 import { skippedRules } from './properties.ts';
 
@@ -17,9 +17,18 @@ const deepMethods = ['DELETE', 'COPY', 'MOVE', 'PROPFIND'];
  */
 export function isOpened(table: RouteTable, { plain, respellings }: TestRequest, outcome: Outcome): boolean {
   if (outcome.served === undefined && outcome.written === undefined) return false;
-  if (respellings.length === 0 && !ledElsewhere(table, plain, outcome)) return true;
+  const isSameAccess = !ledElsewhere(table, plain, outcome) && !mayHaveOtherDepth(table, outcome);
+  if (respellings.length === 0 && isSameAccess) return true;
   const isKnownRoute = table.routes.some(({ name }) => name === outcome.routeName);
   return isKnownRoute && skippedRules(table, outcome) !== undefined;
+}
+
+/**
+ * A rule for `Depth` may have made the refused request a deep listing, which it no longer is. The manual says that a
+ * reload misses such changes.
+ */
+function mayHaveOtherDepth({ routes }: RouteTable, { served, listed }: Outcome): boolean {
+  return served?.method === 'PROPFIND' && listed === undefined && routes.some(changesDepth);
 }
 
 /** Without a protected `/admin/**` with `rewrite: /users`, the same request may get another, public resource. */

@@ -24,6 +24,7 @@ import type { Access, Standing } from './standing.ts';
 export interface Violation {
   readonly property:
     | 'a protected resource was served'
+    | 'a protected resource was listed'
     | 'a protected Destination was written'
     | 'an origin may read what an address list guards'
     | 'the server got a forged user'
@@ -91,7 +92,7 @@ function staysWithin(table: RouteTable, entrance: Route, { host, method, path, d
 
 /** Returns a violation if the server has done something that the rules of the table forbid. */
 export function skippedRules(table: RouteTable, outcome: Outcome): Violation | undefined {
-  const { request, served, written, allowedOrigin } = outcome;
+  const { request, served, listed = [], written, allowedOrigin } = outcome;
   if (served === undefined && written === undefined) return undefined;
   const entrance = table.routes.find(({ name }) => name === outcome.routeName);
   if (entrance === undefined) throw new Error(`The server names an unknown route: ${JSON.stringify(outcome)}`);
@@ -100,6 +101,10 @@ export function skippedRules(table: RouteTable, outcome: Outcome): Violation | u
   if (served !== undefined) {
     const skipped = strict.find((route) => guardsEveryWay(route, { ...way, resource: served }));
     if (skipped !== undefined) return { property: 'a protected resource was served', entrance, skipped };
+  }
+  for (const resource of listed) {
+    const skipped = strict.find((route) => guardsEveryWay(route, { ...way, resource }));
+    if (skipped !== undefined) return { property: 'a protected resource was listed', entrance, skipped };
   }
   if (written !== undefined) {
     const skipped = strict.find((route) => guardsDestination(route, { ...way, resource: written }));

@@ -68,6 +68,7 @@ public class TomcatSites {
       response.setHeader("X-Served-Site", site);
       response.setHeader("X-Served-Method", request.getMethod());
       response.setHeader("X-Served-Path", URLEncoder.DEFAULT.encode(getRelativePath(request), StandardCharsets.UTF_8));
+      response.setHeader("X-Served-Depth", request.getHeader("Depth"));
       response.setHeader("X-Served-Route", request.getHeader("X-Route"));
       // Tomcat would copy a folder into itself until the path is too long.
       boolean hasDestination = request.getHeader("Destination") != null;

@@ -13,6 +13,7 @@ export async function startExpress(parent: string): Promise<RealServer> {
   app.use((request, response, next) => {
     response.set({ 'x-served-site': siteOf(request), 'x-served-method': request.method });
     response.set('x-served-route', request.get('x-route'));
+    response.set('x-served-depth', request.get('depth') ?? '');
     response.set({ 'x-served-user': usersOf(request), 'cache-control': 'max-age=60' });
     next();
   });

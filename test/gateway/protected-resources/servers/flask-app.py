@@ -46,6 +46,7 @@ def report(response):
     name = request.host.partition(":")[0].lower()
     response.headers["X-Served-Site"] = name if name in site_map["sites"] else site_map["defaultSite"]
     response.headers["X-Served-Method"] = request.method
+    response.headers["X-Served-Depth"] = request.headers.get("Depth", "")
     response.headers["X-Served-Route"] = request.headers.get("X-Route", "")
     return response
 

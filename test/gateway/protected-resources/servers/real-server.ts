@@ -6,6 +6,7 @@ import type { SiteFolder } from './site-folder.ts';
  * - `X-Served-Site` and `X-Served-Method`: the site that it chose, and the method that it carried out.
  * - `X-Served-Path`: the path by its own router or file system. It counts only with a status of 2xx.
  * - `X-Served-Destination`: the target of a COPY or MOVE, if the server has no `folder`.
+ * - `X-Served-Depth`: the `Depth` that it got, if it supports PROPFIND.
  * - `X-Served-Route`: the request's `X-Route`.
  * - `X-Served-User`: every value that a CGI program could take for the user's header. Only Express reports it.
  */
