@@ -87,3 +87,11 @@ test('a subscription that fails at its start takes nothing from the quota of its
     assert.match(await (await small.request({ method: 'POST', headers, body })).text(), /GRAPHQL_VALIDATION_FAILED/);
   }
 });
+
+test('checks of a body count as reads, so that aliases cannot multiply their work at the nodes', async (t) => {
+  const small = await startWeb(1, {}, { maxWaitingReads: 5 });
+  t.after(() => small.stop());
+  const checks = Array.from({ length: 6 }, (_, i) => `c${i}: checkMessage(pattern: "a", body: $body) { version }`);
+  const { errors } = await small.graph(`query ($body: String!) { ${checks.join(' ')} }`, { body }, userOf('eve'));
+  assert.match(errors[0].message, /endUsers.maxWaitingReads/);
+});

@@ -285,6 +285,7 @@ const schemaOperations = {
     maxBytes: 'ofMessages',
     response: schemas.schemaInfoSchema,
     repeatable: true,
+    onlyReads: true,
   },
 } as const satisfies Record<string, Operation>;
 
