@@ -357,7 +357,11 @@ describe('erased messages', () => {
 });
 
 describe("an end user's erasure", () => {
-  const ada = { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {} };
+  const ada = {
+    identity: { subject: 'ada', scopes: ['messages:post'] },
+    response: {},
+    clock: { monotonicMs: () => 0 },
+  };
   const version = (body: string, key = '~ada~k') => ({ messages: [{ topic: 'a', key, body }] });
   /** Keeps a node from erasing versions in the background, which leaves them to the other node. */
   const spare = ({ node }) => Object.assign(node.log.erasedVersions, { onDue() {} });
@@ -402,7 +406,11 @@ describe("an end user's erasure", () => {
     const sinceMs = Date.now();
     await until('the clock moves on', () => Date.now() > sinceMs);
     const { results } = await near.publish(version('erased'));
-    const moderator = { identity: { subject: 'mod', scopes: ['messages:erase'] }, response: {} };
+    const moderator = {
+      identity: { subject: 'mod', scopes: ['messages:erase'] },
+      response: {},
+      clock: { monotonicMs: () => 0 },
+    };
     await eraseHandler(near.node).erase({ ids: [results[0].id], allVersions: true, acks: 1, timeoutMs: 0 }, moderator);
 
     introduce(near, far);

@@ -1,5 +1,6 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import { unlessCorrupted } from '../store/corruption.ts';
 import type { WriteKind } from '../store/disk/reserve-shares.ts';
@@ -23,6 +24,12 @@ export class ErasureWriter {
   readonly #agreedClock: Clock;
   /** The writes in progress, by the ids that they erase. Limited by the replica's queue. */
   readonly #writing = new Map<string, Promise<unknown>>();
+  /**
+   * A requester's erasures of several messages are written one at a time. Otherwise they would share a transaction,
+   * which takes about a millisecond per message at every node, and which all publishes wait for. What waits here is
+   * limited by the open requests.
+   */
+  readonly #turns = new Turns(1);
 
   constructor(views: Views, publisher: Publisher, agreedClock: Clock) {
     this.#views = views;
@@ -44,7 +51,8 @@ export class ErasureWriter {
     while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)));
     const known = ids.flatMap((id) => unlessCorrupted(() => this.#views.erasureOf(id)) ?? []);
     if (known.length === ids.length) return await this.#publisher.awaitReplicas(known.map(knownEntry), concern);
-    const written = this.#write(requester, ids, versions).finally(() => {
+    const write = () => this.#write(requester, ids, versions);
+    const written = (ids.length > 1 ? this.#turns.run(requester, write) : write()).finally(() => {
       for (const id of ids) this.#writing.delete(id);
     });
     for (const id of ids) this.#writing.set(id, written);

@@ -10,6 +10,8 @@ import { schemaRecord } from '../../views/records/schema-record.ts';
 import { keyOfTopic } from '../../views/state-records.ts';
 import { eraseHandler } from './erase-handler.ts';
 
+const clock = { monotonicMs: () => 0 };
+
 test('messages:erase erases messages, also expired ones, but no records of the nodes', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const segment = new OriginLog('a').segment([
@@ -21,7 +23,7 @@ test('messages:erase erases messages, also expired ones, but no records of the n
   ]);
   await log.commit([segment]);
   const { erase } = eraseHandler({ name: 'node-1', views: log.views, erase: async () => ({ results: [] }) });
-  const exchange = { identity: { subject: 'moderator', scopes: ['messages:erase'] }, response: {} };
+  const exchange = { identity: { subject: 'moderator', scopes: ['messages:erase'] }, response: {}, clock };
   const outcomes = await Promise.allSettled(
     segment.entries.map((_, seq) => erase({ ids: [log.tree(segment.segment.origin).node(0, seq).toHex()] }, exchange)),
   );
@@ -46,10 +48,34 @@ test('a retry erases all versions after a failure, even if it names an old one',
     },
   });
   const request = { ids: [log.tree(origin.id).node(0, 120).toHex()], allVersions: true };
-  const exchange = { identity: { subject: 'moderator', scopes: ['messages:erase'] }, response: {} };
+  const exchange = { identity: { subject: 'moderator', scopes: ['messages:erase'] }, response: {}, clock };
   await assert.rejects(erase(request, exchange), /the disk is full/);
   await erase(request, exchange);
   assert.equal(log.views.earlierOfKey(keyOfTopic('news', 'profile')).toArray().length, 0);
+});
+
+test('an erasure of many versions reports its progress, so that the BFF keeps waiting', async () => {
+  for (const allVersions of [false, true]) {
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    await log.commit([origin.segment(Array.from({ length: 250 }, () => ({ key: 'profile', author: 'ada' })))]);
+    let nowMs = 0;
+    const { erase } = eraseHandler({
+      views: log.views,
+      async erase() {
+        nowMs += 1_000;
+        return { results: [] };
+      },
+    });
+    const reports = [];
+    const exchange = {
+      identity: { subject: 'ada', scopes: ['messages:post'] },
+      response: { req: {}, writeProcessing: () => reports.push(nowMs) },
+      clock: { monotonicMs: () => nowMs },
+    };
+    await erase({ ids: [log.tree(origin.id).node(0, 249).toHex()], allVersions }, exchange);
+    assert.deepEqual(reports.slice(0, 2), [1_000, 2_000]);
+  }
 });
 
 const job = { headers: { 'keep-result': 'true' } };
@@ -112,7 +138,7 @@ async function eraseLast(drafts, group, rules, settled = 0) {
   const isSettled = ({ seq }) => seq < settled;
   const groups = group === undefined ? [] : [{ group, rules: { ...new GroupState(group).rules, ...rules }, isSettled }];
   const { erase } = eraseHandler(node, { groupsReading: async () => groups });
-  await erase({ ids: all.slice(-1) }, { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {} });
+  await erase({ ids: all.slice(-1) }, { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {}, clock });
   return erased;
 }
 
@@ -131,7 +157,7 @@ async function eraseAllVersions(scope, ...drafts) {
     },
   });
   const request = { ids: [log.tree(origin.id).node(0, 1).toHex()], allVersions: true };
-  await erase(request, { identity: { subject: 'ada', scopes: [scope] }, response: {} });
+  await erase(request, { identity: { subject: 'ada', scopes: [scope] }, response: {}, clock });
   return Array.from(log.views.earlierOfKey(keyOfTopic('news', 'page')), ({ entry }) => entry.seq);
 }
 

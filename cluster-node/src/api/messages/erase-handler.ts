@@ -15,6 +15,7 @@ import type { Views } from '../../views/views.ts';
 import type { Handlers } from '../dispatcher.ts';
 import { isEdit } from './edits.ts';
 import { getsResult, isNeededAsJob } from './job-keys.ts';
+import { stillWorking } from './still-working.ts';
 
 /** What a request with `allVersions` erases. */
 interface Plan {
@@ -35,7 +36,7 @@ interface Plan {
  */
 export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Handlers<'erase'> {
   return {
-    async erase({ ids, allVersions, acks, timeoutMs }, { identity, response }) {
+    async erase({ ids, allVersions, acks, timeoutMs }, { identity, response, clock }) {
       if (allVersions && ids.length > 1) {
         throw new GrapevineError('INVALID_ARGUMENT', `ids: found ${ids.length}, expected one with allVersions.`);
       }
@@ -50,13 +51,14 @@ export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Han
       const own = asAuthor.flatMap((id) => views.message(id)?.entry ?? []);
       if (own.length > 0) requireErasureQuota(views, subject);
       const ofKey = allVersions && (await planForKey(views, ids, subject, asAuthor.length === 0));
+      const reportProgress = stillWorking(response, clock);
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
       if (ofKey) {
         const node = sparing(service, (id) => ids.includes(id));
         // A plan for a whole key has already checked the limit on erasures for all its parts.
-        for (const versions of ofKey.inParts) await eraseVersions(node, versions, () => undefined);
+        for (const versions of ofKey.inParts) await eraseVersions(node, versions, reportProgress);
       }
-      const plan = ofKey || { ids, elsewhere: await eraseEarlier(service, ids, own, queues) };
+      const plan = ofKey || { ids, elsewhere: await eraseEarlier(service, ids, own, queues, reportProgress) };
       const concern = { acks, timeoutMs };
       const { results, token, acknowledged } = await service.erase(subject, plan.ids, concern, plan.elsewhere);
       response.statusCode = acknowledged ? 201 : 202;
@@ -85,6 +87,7 @@ async function eraseEarlier(
   named: readonly string[],
   own: readonly LocalEntry[],
   requests: WorkerRequests | undefined,
+  reportProgress: () => void,
 ): Promise<readonly Versions[]> {
   const { views } = service;
   const elsewhere: Versions[] = [];
@@ -103,7 +106,10 @@ async function eraseEarlier(
       mayHaveJobs ||= isJob;
       return isJob || named.includes(id);
     });
-    await eraseVersions(node, versions, () => requireErasureQuota(views, entry.author));
+    await eraseVersions(node, versions, () => {
+      requireErasureQuota(views, entry.author);
+      reportProgress();
+    });
     // `elsewhere` becomes a record that makes other nodes erase all earlier messages of the key. That record cannot
     // spare jobs, so it is left out if an earlier message may be a job.
     if (!mayHaveJobs) elsewhere.push(versions);

@@ -1,12 +1,13 @@
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
-/** Minimum time between two interim responses, in milliseconds. Most reads end before the first interim response. */
+/** Minimum time between two interim responses, in milliseconds. Most requests end before the first interim response. */
 const everyMs = 1_000;
 
 /**
- * Returns a function to call while a read makes progress. It sends `102 Processing`, at which a BFF starts its timeout
- * again. Otherwise the BFF would give up on a node that is receiving a large object from a slow archive.
+ * Returns a function to call while a request makes progress. It sends `102 Processing`, at which a BFF starts its timeout
+ * again. Otherwise the BFF would give up on a node that is receiving a large object from a slow archive, or
+ * erasing thousands of versions.
  */
 export function stillWorking(response: ServerResponse, clock: Clock): () => void {
   let lastMs = clock.monotonicMs();
