@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -359,4 +360,17 @@ test('a wipe that has to wait follows after its pause, also on a node without re
   left.push(await pass());
   await scheduler.stop();
   assert.deepEqual(left, [false, true, false]);
+});
+
+test('the check of old erasures after a start leaves turns of the event loop to requests', async () => {
+  const earlier = await MemoryLogStore.open(nodeTreeHash);
+  const author = new OriginLog('a');
+  const segment = author.segment(Array(100).fill({}));
+  await earlier.log.commit([segment, author.segment([request(idsOf(segment))])]);
+  await eraserOf(earlier)();
+  const store = await earlier.crash();
+  const step = newEraser(store).step(new AbortController().signal);
+  assert.equal(await Promise.race([step, nextTurn('served')]), 'served');
+  await step;
+  assert.deepEqual(store.log.erasures.takeDue(1), []);
 });

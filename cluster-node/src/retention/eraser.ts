@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Hurry, Pause, Task } from '../background/scheduler.ts';
@@ -82,7 +83,10 @@ export class Eraser implements Task {
   async step(stop: AbortSignal): Promise<Pause> {
     const { erasures, store } = this.#parts;
     // A failed transaction changed nothing; the next pass repeats it.
-    while (!stop.aborted && (await this.slice()));
+    while (!stop.aborted && (await this.slice())) {
+      // A transaction without changes waits for no disk, and a start causes one for every few messages ever erased.
+      await nextTurn();
+    }
     await this.wipe(stop);
     // Most clusters never erase a message. The first request brings forward the next pass.
     return erasures.any || remains(store.flushed).length > 0 ? undefined : idleMs;

@@ -93,6 +93,14 @@ export class PositionIndex {
       this.#flushing.shift();
       this.#filters?.noteFlush();
     }
+    this.extendFilters(flushed);
+  }
+
+  /**
+   * Builds a part of the filters that are missing after a start, which costs about as much as three searches without
+   * filters. Commits do so anyway, so only a long series of searches before the first commit needs this method.
+   */
+  extendFilters(flushed: KeyValueReader): void {
     this.#filters?.extend(flushed);
   }
 

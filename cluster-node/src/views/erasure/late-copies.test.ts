@@ -226,3 +226,20 @@ test('a late copy wakes the task that erases it', async () => {
   await log.commit([crashed.segment([secret], after(1))]);
   assert.equal(wakes, 1);
 });
+
+test('a start searches about one run of the index for each erased key, however many runs there are', async (t) => {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const keys = [];
+  for (let i = 0; i < 60; i++) {
+    const segment = origin.segment(Array.from({ length: 250 }, (_, j) => ({ ...secret, idempotencyKey: `${i} ${j}` })));
+    await store.log.commit([segment]);
+    if (i === 0) keys.push(...segment.entries.map((entry) => spentKeyOf({ id: '0'.repeat(64), entry }, 0)));
+  }
+  await store.log.commit([origin.segment([keyRecord('ann', { keys, erasedAtMs: startMs })])]);
+  const disk = store.disk.crash();
+  const get = t.mock.method(disk, 'get');
+  await MemoryLogStore.open(nodeTreeHash, disk);
+  const chunks = get.mock.calls.filter(({ arguments: [table] }) => table === 'runs').length;
+  assert.ok(chunks >= keys.length && chunks < 2 * keys.length, `${chunks} chunks`);
+});

@@ -33,6 +33,7 @@ export function hideLateCopiesIn(parts: LateCopyParts, { entries, leafHashes }: 
 /** Ignores entries that are not records of erased keys. A corrupted copy is found after its repair. */
 export function hideCopiesNamedBy({ reader, indexes, erasures, failedReads }: LateCopyParts, record: LocalEntry): void {
   for (const erased of erasedKeysIn(record)) {
+    indexes.keys.extendFilters(reader);
     failedReads.attempt(() => {
       for (const copy of storedCopiesOf(reader, indexes, erased))
         erasures.addLateCopy(checkedIdAt(reader, copy), erased);
