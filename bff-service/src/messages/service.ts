@@ -4,6 +4,7 @@ import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import type { Messages } from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
@@ -17,6 +18,7 @@ import { subscribe } from './subscribe.ts';
 /** The methods of `grapevine.v1.Messages`. */
 export function messagesService(ports: StreamPorts): ServiceImpl<typeof Messages> {
   const { cluster } = ports;
+  const subscribePorts = { ...ports, longLists: new Turns(1) };
   return {
     publish: (request, context) => publish(cluster, callerOf(context, 'publish'), request),
     publishIf: (request, context) => publishIf(cluster, callerOf(context, 'publishIf'), request),
@@ -35,6 +37,6 @@ export function messagesService(ports: StreamPorts): ServiceImpl<typeof Messages
         ...requirePosition({ after: given(after), since: given(since) }),
         consistency: readToken(consistencyToken),
       }),
-    subscribe: (request, context) => subscribe(ports, callerOf(context, 'stream'), request, cutterOf(context)),
+    subscribe: (request, context) => subscribe(subscribePorts, callerOf(context, 'stream'), request, cutterOf(context)),
   };
 }

@@ -1,14 +1,27 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Caller } from '@grapevine/bff-core/cluster-client/caller.ts';
 import { stopping } from '@grapevine/bff-core/cluster-client/feeds/feeds.ts';
 import { withReadTimeout } from '@grapevine/bff-core/cluster-client/streams/read-timeout.ts';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
+import type { Turns } from '@grapevine/shared/resilience/turns.ts';
 import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
 import { Pending } from '../pending.ts';
 import { givenFilter } from './filter.ts';
 import { readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
 import type { StreamPorts } from './stream-ports.ts';
+
+/** Number of messages from which a list is long. Encoding and writing that many takes about a millisecond. */
+const longListLength = 32;
+
+interface SubscribePorts extends StreamPorts {
+  /**
+   * Lets each principal begin one long list per turn of the event loop. Otherwise a page that hundreds of streams share
+   * would be written to all of them before any other call is served. At most one list per stream waits.
+   */
+  readonly longLists: Turns;
+}
 
 /** A message, or a heartbeat without one. */
 interface SubscribeEvent {
@@ -21,7 +34,7 @@ interface SubscribeEvent {
  * `UNAVAILABLE` when the service stops, and `SLOW_READER` if the client falls behind; `cut` closes its connection.
  */
 export async function* subscribe(
-  ports: StreamPorts,
+  ports: SubscribePorts,
   caller: Caller,
   request: SubscribeRequest,
   cut: () => void,
@@ -37,7 +50,7 @@ export async function* subscribe(
 
 /** Returns the events that arrive together in one list, so that they share their timers. */
 async function* withHeartbeats(
-  { cluster, closing, heartbeatMs }: StreamPorts,
+  { cluster, closing, heartbeatMs, longLists }: SubscribePorts,
   caller: Caller,
   request: SubscribeRequest,
 ): AsyncGenerator<readonly SubscribeEvent[], void, undefined> {
@@ -65,6 +78,7 @@ async function* withHeartbeats(
         continue;
       }
       if (step.done === true) return;
+      if (step.value.length >= longListLength) await longLists.run(caller.identity.subject, nextTurn);
       yield step.value;
       next = new Pending(events.nextBatch());
     }
