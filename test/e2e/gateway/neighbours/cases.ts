@@ -20,6 +20,8 @@ export interface Load {
   readonly caller: keyof typeof callers;
   /** Undefined if no argument of the operation has one. */
   readonly extreme: Extreme | undefined;
+  /** Undefined for a single burst. A bulk load moves many bytes, and repeats its calls. */
+  readonly bulk?: 'export' | 'import';
 }
 
 export interface Case {
@@ -29,19 +31,30 @@ export interface Case {
   readonly state: State;
 }
 
-/** Returns the cases of all published operations. Cases with the same state follow each other. */
-export async function allCases(): Promise<Case[]> {
-  const operations = [
+/** Returns the bursts of all published operations. Cases with the same state follow each other. */
+export async function burstCases(): Promise<Case[]> {
+  return casesOf((await allOperations()).flatMap(burstsOf));
+}
+
+/** Returns the bulk loads of all operations that read pages of messages, or publish without waiting for replicas. */
+export async function bulkCases(): Promise<Case[]> {
+  return casesOf((await allOperations()).flatMap(bulkLoadsOf));
+}
+
+async function allOperations(): Promise<Operation[]> {
+  return [
     ...restOperations(),
     ...graphqlOperations('GraphQL', 'bff-web/schema.graphql'),
     ...graphqlOperations('mobile GraphQL', 'bff-mobile/schema.graphql'),
     ...(await rpcOperations()),
   ];
-  const loads = operations.flatMap(loadsOf);
+}
+
+function casesOf(loads: readonly Load[]): Case[] {
   return states.flatMap((state) => loads.map((load) => ({ name: `${nameOf(load)}, ${state}`, load, state })));
 }
 
-function loadsOf(operation: Operation): Load[] {
+function burstsOf(operation: Operation): Load[] {
   const present = extremes.filter((extreme) => argumentsOf(operation.fields).some((one) => one.extreme === extreme));
   return (present.length === 0 ? [undefined] : present).flatMap((extreme): Load[] => [
     { operation, extreme, caller: 'end user' },
@@ -49,6 +62,19 @@ function loadsOf(operation: Operation): Load[] {
   ]);
 }
 
-function nameOf({ operation, extreme, caller }: Load): string {
-  return `${operation.api} ${operation.entry}, ${extreme ?? 'no extremes'}, ${caller}`;
+/** Only services get bulk loads, because end users have quotas in bytes. */
+function bulkLoadsOf(operation: Operation): Load[] {
+  const takes = (pattern: RegExp): boolean => pattern.test(JSON.stringify(operation.fields));
+  if (takes(/"name":"topics?"/) && takes(/"name":"(limit|first)"/)) {
+    return [{ operation, caller: 'service', extreme: 'highest numbers', bulk: 'export' }];
+  }
+  if (takes(/"name":"body"/) && takes(/"name":"acks"/)) {
+    return [{ operation, caller: 'service', extreme: 'longest texts', bulk: 'import' }];
+  }
+  return [];
+}
+
+function nameOf({ operation, extreme, bulk, caller }: Load): string {
+  const kind = bulk === undefined ? (extreme ?? 'no extremes') : `bulk ${bulk}`;
+  return `${operation.api} ${operation.entry}, ${kind}, ${caller}`;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { allCases, type Case, type Load } from './cases.ts';
+import { bulkCases, burstCases, type Case, type Load } from './cases.ts';
 import { manyOpenCalls } from './greedy-caller.ts';
 import { isFailure, Neighbourhood } from './neighbourhood.ts';
 import type { State } from './site.ts';
@@ -25,8 +25,13 @@ export async function checkCases(
   assert.ok(permitted > 0, 'every operation was forbidden');
 }
 
-/** Runs a quarter of all cases. One test file with all of them would count as hanging. */
+/** Runs a quarter of all bursts. One test file with all of them would count as hanging. */
 export async function checkAllCasesOf(context: TestContext, caller: Load['caller'], state: State): Promise<void> {
-  const cases = (await allCases()).filter((one) => one.load.caller === caller && one.state === state);
+  const cases = (await burstCases()).filter((one) => one.load.caller === caller && one.state === state);
+  await checkCases(context, cases, manyOpenCalls);
+}
+
+export async function checkBulkCasesIn(context: TestContext, state: State): Promise<void> {
+  const cases = (await bulkCases()).filter((one) => one.state === state);
   await checkCases(context, cases, manyOpenCalls);
 }

@@ -27,6 +27,10 @@ const shortCalls = 32;
 const shortCallMs = 3_000;
 /** Bytes in the requests and responses of a case, so that hundreds of cases take minutes. */
 const maxBytes = 16 * 1024 * 1024;
+/** Milliseconds for which a bulk load repeats its calls. A backlog needs time to grow beyond a timeout. */
+const bulkMs = 20_000;
+/** Bytes that an import has in progress. The manual promises nothing beyond about 10 MB ("Busy nodes"). */
+const maxImportBytes = 8 * 1024 * 1024;
 /** Milliseconds after which a trial can count as waiting. */
 const trialMs = 200;
 
@@ -37,6 +41,7 @@ export interface Plan {
   readonly leftOut: readonly string[];
   /** Whether the calls wait, or are streams. */
   readonly staysOpen: boolean;
+  /** The calls of a burst, or the concurrent calls of a bulk load. */
   readonly calls: number;
 }
 
@@ -54,7 +59,7 @@ export class GreedyCaller implements Disposable {
     setMaxListeners(0, this.#ended.signal);
   }
 
-  /** By code, the number of calls of the burst. */
+  /** By code, the number of calls of the load. */
   get outcomes(): ReadonlyMap<string, number> {
     return new Map(Array.from(Map.groupBy(this.#codes, String), ([code, calls]) => [code, calls.length]));
   }
@@ -64,7 +69,7 @@ export class GreedyCaller implements Disposable {
    * not cover the operation. `bounds` keeps the last bound of each name, where the next search begins.
    */
   async plan(bounds: Map<string, number>, openCallsOfService: number): Promise<Plan | undefined> {
-    const { operation, caller, extreme } = this.#load;
+    const { operation, caller, extreme, bulk } = this.#load;
     if ((await this.#trial(new Scene(this.#site), new Map())).code === 'FORBIDDEN') return undefined;
     const scene = await Scene.prepare(this.#site, operation);
     const sizes = new Map<string, number>();
@@ -83,25 +88,40 @@ export class GreedyCaller implements Disposable {
       else sizes.set(path, bound);
     }
     const { code, text } = await this.#trial(scene, sizes, scene.subject);
-    const bytes = text.length + JSON.stringify(new CallValues(scene, sizes).of(operation.fields)).length;
+    const requestBytes = JSON.stringify(new CallValues(scene, sizes).of(operation.fields)).length;
+    if (bulk !== undefined) {
+      const calls = Math.min(shortCalls, Math.floor(maxImportBytes / requestBytes));
+      return { sizes, leftOut, staysOpen: false, calls };
+    }
+    const bytes = text.length + requestBytes;
     const staysOpen = operation.isStream || code === waiting;
     const openCalls = caller === 'service' ? openCallsOfService : fewOpenCalls;
     const calls = Math.min(staysOpen ? openCalls : shortCalls, Math.ceil(maxBytes / bytes));
     return { sizes, leftOut, staysOpen, calls };
   }
 
-  /** Sends the calls at the permitted rate, without awaiting earlier ones. Disposing the caller ends all. */
-  async burst(scene: Scene, { sizes, staysOpen, calls }: Plan): Promise<void> {
-    const { operation, caller } = this.#load;
+  /**
+   * Sends the calls at the permitted rate, without awaiting earlier ones. In a bulk load, each call that ends is
+   * followed by another. Disposing the caller ends all.
+   */
+  async send(scene: Scene, { sizes, staysOpen, calls }: Plan): Promise<void> {
+    const { operation, caller, bulk } = this.#load;
     const token = await this.#site.tokenOf(scene.subject, callers[caller]);
     const values = new CallValues(scene, sizes);
     const { signal } = this.#ended;
-    for (let i = 0; i < calls && !signal.aborted; i++) {
-      this.#codes[i] = waiting;
-      const call = { token, values: values.of(operation.fields), signal };
-      void this.#client.call(operation.api, operation.entry, call).then(({ code }) => {
-        this.#codes[i] = code;
-      });
+    const endMs = performance.now() + bulkMs;
+    const hasMore = (): boolean => (bulk === undefined ? this.#codes.length < calls : performance.now() < endMs);
+    let inProgress = 0;
+    while (hasMore() && !signal.aborted) {
+      if (inProgress < calls) {
+        inProgress++;
+        const index = this.#codes.push(waiting) - 1;
+        const call = { token, values: values.of(operation.fields), signal };
+        void this.#client.call(operation.api, operation.entry, call).then(({ code }) => {
+          this.#codes[index] = code;
+          inProgress--;
+        });
+      }
       await delay(intervalMs);
     }
     // Whatever still waits after that is judged as a call that stays open.

@@ -4,7 +4,7 @@
  */
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { allCases } from './cases.ts';
+import { bulkCases, burstCases } from './cases.ts';
 import { manyOpenCalls } from './greedy-caller.ts';
 import { isFailure, Neighbourhood } from './neighbourhood.ts';
 
@@ -15,7 +15,8 @@ const { values } = parseArgs({
     list: { type: 'boolean' },
   },
 });
-const cases = (await allCases()).filter(({ name }) => new RegExp(values.cases).test(name));
+const all = [...(await burstCases()), ...(await bulkCases())];
+const cases = all.filter(({ name }) => new RegExp(values.cases).test(name));
 const counts = new Map<string, number>();
 
 await using neighbourhood = new Neighbourhood(Number(values['open-calls']));

@@ -27,6 +27,8 @@ const topic = 'neighbour';
 const beginning = encodeToken(new Map());
 /** Milliseconds between two rounds, which keep the neighbour far below its own rate. */
 const pauseMs = 500;
+/** Milliseconds for which a publish waits for its second replica, so that a busy machine fails no burst. */
+const patientReplicaMs = 20_000;
 
 export class Neighbour implements Disposable {
   /** What has gone wrong so far. */
@@ -62,14 +64,14 @@ export class Neighbour implements Disposable {
    * Publishes and reads through each API until `load` has ended, and at least once. Resolves when all messages have
    * been delivered, or something has gone wrong.
    */
-  async workDuring(load: Promise<unknown>): Promise<void> {
+  async workDuring(load: Promise<unknown>, replicaMs = patientReplicaMs): Promise<void> {
     let isLoading = true;
     const loaded = load.finally(() => {
       isLoading = false;
     });
     const work = async (entries: Entries): Promise<void> => {
       while (this.problems.length === 0) {
-        await this.#round(entries);
+        await this.#round(entries, replicaMs);
         await Promise.race([delay(pauseMs), loaded]);
         if (!isLoading) return;
       }
@@ -84,7 +86,7 @@ export class Neighbour implements Disposable {
     this.#client[Symbol.dispose]();
   }
 
-  async #round({ api, publish, publishIf, read }: Entries): Promise<void> {
+  async #round({ api, publish, publishIf, read }: Entries, replicaMs: number): Promise<void> {
     const send = (entry: string, series: string, values: Values): Promise<string> =>
       this.#call(api, entry, { topic, body: this.#deliveries.next(`${api} ${series}`), ...values });
     await send(publish, 'plain', {});
@@ -94,7 +96,7 @@ export class Neighbour implements Disposable {
       idempotencyKey: randomUUID(),
       acks: 2,
       requireAcks: true,
-      timeoutMs: 20_000,
+      timeoutMs: replicaMs,
     });
     const newest = this.#newest.get(api);
     const condition = { key: `${api} state`, newest, newestId: newest, idempotencyKey: randomUUID() };

@@ -6,6 +6,9 @@ import { Neighbour } from './neighbour.ts';
 import { Scene } from './scene.ts';
 import { Site, type State } from './site.ts';
 
+/** The default wait of a publish for its replicas, in milliseconds. No bulk load may make the neighbour exceed it. */
+const usualReplicaMs = 5_000;
+
 export interface Result {
   /** Those in capitals are failures. test/README.md explains them. */
   readonly verdict: 'harmless' | 'forbidden' | 'HARMFUL' | 'UNCLEAR' | 'UNTESTED';
@@ -48,7 +51,7 @@ export class Neighbourhood implements AsyncDisposable {
     return this.#resources.disposeAsync();
   }
 
-  /** The next case gets the same cluster, unless it needs another state or this case has done harm. */
+  /** The next case gets the same cluster, unless it needs another state, or this case was harmful or a bulk load. */
   async #attempt({ load, state }: Case, shareOfCalls = 1): Promise<Result> {
     const { site, neighbour } = await this.#runningIn(state);
     using greedy = new GreedyCaller(site, load);
@@ -56,11 +59,14 @@ export class Neighbourhood implements AsyncDisposable {
     this.#plans.set(load, plan);
     if (plan === undefined) return { verdict: 'forbidden', details: '' };
     const calls = Math.ceil(plan.calls * shareOfCalls);
-    await neighbour.workDuring(greedy.burst(await Scene.prepare(site, load.operation), { ...plan, calls }));
+    const scene = load.bulk === 'export' ? await Scene.prepareExport(site) : await Scene.prepare(site, load.operation);
+    const sent = greedy.send(scene, { ...plan, calls });
+    await neighbour.workDuring(sent, load.bulk === undefined ? undefined : usualReplicaMs);
     if (plan.staysOpen || greedy.outcomes.has(waiting)) await neighbour.workDuring(Promise.resolve());
     const { outcomes } = greedy;
     const problems = [...neighbour.problems, ...(await site.cluster.fatalLogLines())];
-    if (problems.length > 0) this.#running = undefined;
+    // Bulk loads on one cluster would add up to many gigabytes.
+    if (problems.length > 0 || load.bulk !== undefined) this.#running = undefined;
     const verdict = problems.length > 0 ? 'HARMFUL' : verdictOn([...outcomes.keys()]);
     return { verdict, details: [describe(plan, outcomes), ...problems.slice(0, 4)].join('\n    ') };
   }

@@ -14,6 +14,9 @@ export const greedyPrefix = 'greedy/';
 /** Arguments that name something that must exist. A list has the name of its items, with an `s`. */
 const references = /^(topic|group|name|pattern|id|receipt|snapshot|since|node|a|b|origin|nonce)s?$/;
 
+/** This many of the largest messages fit into one request. */
+const largeMessagesPerCall = 5;
+
 export function isReference(name: string): boolean {
   return references.test(name);
 }
@@ -23,6 +26,7 @@ export class Scene {
   readonly subject = randomUUID();
   readonly #name = `${greedyPrefix}${this.subject.slice(0, 8)}`;
   readonly #known = new Map<string, readonly string[]>();
+  #published = 0;
 
   /** A scene in which only the nodes exist. */
   constructor({ runningNodes, origin }: Site) {
@@ -48,6 +52,15 @@ export class Scene {
     return scene;
   }
 
+  /** Prepares a full page of the largest messages. `since` refers to the time before them. */
+  static async prepareExport(site: Site): Promise<Scene> {
+    const scene = new Scene(site);
+    for (let stored = 0; stored < limits.pageSize; stored += largeMessagesPerCall) {
+      await scene.#publish(site, largeMessagesPerCall, limits.messageBodyBytes);
+    }
+    return scene;
+  }
+
   /** Returns the value of an argument for which `isReference` holds, at a position of a list. */
   reference(name: string, index: number): string {
     const known = this.#known.get(name.replace(/s$/, ''));
@@ -55,11 +68,11 @@ export class Scene {
     return index === 0 ? this.#name : `${this.#name}/${index}`;
   }
 
-  async #publish(site: Site): Promise<void> {
-    const items = Array.from({ length: limits.pageSize }, (_, i) => ({
+  async #publish(site: Site, count: number = limits.pageSize, bodyBytes = 256): Promise<void> {
+    const items = Array.from({ length: count }, () => ({
       topic: this.#name,
-      key: `key-${i}`,
-      body: '1'.repeat(256),
+      key: `key-${this.#published++}`,
+      body: '1'.repeat(bodyBytes),
       idempotencyKey: randomUUID(),
     }));
     const text = await site.prepare('REST', 'sendOutbox', { items, ...site.everywhere }, this.subject);
