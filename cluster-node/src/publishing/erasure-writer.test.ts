@@ -5,7 +5,7 @@ import { nodeTreeHash } from '../network/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { ErasureWriter } from './erasure-writer.ts';
 
-test("a principal's erasures of several messages take turns, also after a failure, and delay no others", async () => {
+async function start() {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const writes = [];
   const publisher = {
@@ -14,19 +14,48 @@ test("a principal's erasures of several messages take turns, also after a failur
     writeRecords: (requester) => new Promise((resolve, reject) => writes.push({ requester, resolve, reject })),
   };
   const writer = new ErasureWriter(log.views, publisher, { wallMs: () => 0 });
-  const erase = (requester, ...digits) => {
-    const ids = digits.map((digit) => `${digit}`.repeat(64));
+  const erase = (requester, first, count) => {
+    const ids = Array.from({ length: count }, (_, i) => `${first + i}`.padStart(64, '0'));
     return writer.erase(requester, ids, { acks: 1, timeoutMs: 0 }, []);
   };
   const begun = async () => {
     await nextTurn();
     return writes.map(({ requester }) => requester);
   };
-  const [first, ...others] = [erase('eve', 1, 2), erase('eve', 3, 4), erase('eve', 5), erase('ada', 6, 7)];
-  assert.deepEqual(await begun(), ['eve', 'eve', 'ada']);
+  return { writes, erase, begun };
+}
+
+test('a principal erases 100 messages at a time, and continues after a failure', async () => {
+  const { writes, erase, begun } = await start();
+  const first = erase('eve', 0, 100);
+  void erase('eve', 100, 100);
+  void erase('ada', 200, 100);
+  assert.deepEqual(await begun(), ['eve', 'ada']);
   writes[0].reject(new Error('the disk is full'));
   await assert.rejects(first, /the disk is full/);
-  assert.deepEqual(await begun(), ['eve', 'eve', 'ada', 'eve']);
-  for (const { resolve } of writes) resolve({ results: [] });
-  await Promise.all(others);
+  assert.deepEqual(await begun(), ['eve', 'ada', 'eve']);
+});
+
+test('small erasures are written together', async () => {
+  const { erase, begun } = await start();
+  for (let i = 0; i < 60; i++) void erase('eve', 2 * i, 2);
+  assert.equal((await begun()).length, 50);
+});
+
+test("a message that waits in one principal's line can be erased by another at once", async () => {
+  const { erase, begun } = await start();
+  void erase('eve', 0, 100);
+  void erase('eve', 100, 100);
+  void erase('moderator', 150, 1);
+  assert.deepEqual(await begun(), ['eve', 'moderator']);
+});
+
+test('a principal whose line is too long is refused, and leaves room for others', async () => {
+  const { erase, begun } = await start();
+  void erase('eve', 0, 100);
+  await assert.rejects(Promise.all(Array.from({ length: 4_096 }, () => erase('eve', 100, 1))), {
+    code: 'RATE_LIMITED',
+  });
+  void erase('ada', 200, 1);
+  assert.deepEqual(await begun(), ['eve', 'ada']);
 });

@@ -1,4 +1,5 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
+import { Quota } from '@grapevine/shared/end-users/quota.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { Turns } from '@grapevine/shared/resilience/turns.ts';
 import type { EntryDraft } from '../log/entry-draft.ts';
@@ -13,6 +14,19 @@ import type { Views } from '../views/views.ts';
 import { type KnownEntry, knownEntry, type Publisher, type PublishOutcome, type WriteConcern } from './publisher.ts';
 
 const onOwnDisk: WriteConcern = { acks: 1, timeoutMs: 0 };
+/**
+ * Messages whose erasure one requester writes at a time. Concurrent writes share a transaction, which takes about a
+ * millisecond per message at every node, and which all publishes wait for.
+ */
+const maxWritingIds = 100;
+/** Erasures that wait for their turn. This many lists of 100 ids take about 30 MB. */
+const maxWaiting = 4_096;
+
+interface Write {
+  readonly requester: string;
+  /** The records that erase the messages, once they are flushed. */
+  readonly records: Promise<readonly KnownEntry[]>;
+}
 
 /**
  * Writes the records that erase messages. Writes no record for messages that are erased already, or are being erased:
@@ -22,14 +36,11 @@ export class ErasureWriter {
   readonly #views: Views;
   readonly #publisher: Publisher;
   readonly #agreedClock: Clock;
-  /** The writes in progress, by the ids that they erase. Limited by the replica's queue. */
-  readonly #writing = new Map<string, Promise<unknown>>();
-  /**
-   * A requester's erasures of several messages are written one at a time. Otherwise they would share a transaction,
-   * which takes about a millisecond per message at every node, and which all publishes wait for. What waits here is
-   * limited by the open requests.
-   */
+  /** The writes in progress, by the ids that they erase. Limited by `maxWritingIds` per requester. */
+  readonly #writing = new Map<string, Write>();
+  /** Lets the erasures of a requester begin in order. An erasure stays in line even if its caller has left. */
   readonly #turns = new Turns(1);
+  readonly #waiting = new Quota('waiting erasures', Number.POSITIVE_INFINITY, maxWaiting);
 
   constructor(views: Views, publisher: Publisher, agreedClock: Clock) {
     this.#views = views;
@@ -48,15 +59,25 @@ export class ErasureWriter {
     versions: readonly Versions[],
   ): Promise<PublishOutcome> {
     using _wait = this.#publisher.reserveWait(requester, concern);
-    while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)));
+    const release = this.#waiting.take(requester);
+    const { records } = await this.#turns.run(requester, () => this.#begin(requester, ids, versions)).finally(release);
+    return await this.#publisher.awaitReplicas(await records, concern);
+  }
+
+  /** Resolves as soon as the write has begun, so that the requester's next erasure can share its flush. */
+  async #begin(requester: string, ids: readonly string[], versions: readonly Versions[]): Promise<Write> {
+    const own = this.#writing.values().filter((write) => write.requester === requester);
+    const earlier = Array.from(own, ({ records }) => records);
+    if (earlier.length + ids.length > maxWritingIds) await Promise.allSettled(earlier);
+    while (ids.some((id) => this.#writing.has(id))) await Promise.all(ids.map((id) => this.#writing.get(id)?.records));
     const known = ids.flatMap((id) => unlessCorrupted(() => this.#views.erasureOf(id)) ?? []);
-    if (known.length === ids.length) return await this.#publisher.awaitReplicas(known.map(knownEntry), concern);
-    const write = () => this.#write(requester, ids, versions);
-    const written = (ids.length > 1 ? this.#turns.run(requester, write) : write()).finally(() => {
+    if (known.length === ids.length) return { requester, records: Promise.resolve(known.map(knownEntry)) };
+    const records = this.#write(requester, ids, versions).finally(() => {
       for (const id of ids) this.#writing.delete(id);
     });
-    for (const id of ids) this.#writing.set(id, written);
-    return await this.#publisher.awaitReplicas(await written, concern);
+    const write = { requester, records };
+    for (const id of ids) this.#writing.set(id, write);
+    return write;
   }
 
   async #write(

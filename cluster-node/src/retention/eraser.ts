@@ -84,7 +84,8 @@ export class Eraser implements Task {
     const { erasures, store } = this.#parts;
     // A failed transaction changed nothing; the next pass repeats it.
     while (!stop.aborted && (await this.slice())) {
-      // A transaction without changes waits for no disk, and a start causes one for every few messages ever erased.
+      // A start checks all old erasures again. These transactions change nothing, so on a quiet node they would follow
+      // each other without a wait, and no request would be read.
       await nextTurn();
     }
     await this.wipe(stop);

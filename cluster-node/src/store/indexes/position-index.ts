@@ -98,7 +98,7 @@ export class PositionIndex {
 
   /**
    * Builds a part of the filters that are missing after a start, which costs about as much as three searches without
-   * filters. Commits do so anyway, so only a long series of searches before the first commit needs this method.
+   * filters. Each commit does so too, but a start can search thousands of times before its first commit.
    */
   extendFilters(flushed: KeyValueReader): void {
     this.#filters?.extend(flushed);
