@@ -94,7 +94,7 @@ export function pipeline(
   ];
   const forwarding = [cacheResponses(cache, currentCache, forwarder, clock), forward(forwarder, clock)];
   // The parts of a composed route pass the same steps as a client's request, except the steps for its connection.
-  const partSteps = [trace, log, match, confinePart(), narrowComposedCors(routes), ...admission, ...forwarding];
+  const partSteps = [trace, log, match, confinePart(), ...admission, narrowComposedCors(routes), ...forwarding];
   const partApp = createEdgeApp(partSteps, onError);
   // A WebSocket that has waited for its `connectionParams` continues here.
   const acceptedApp = createEdgeApp([confineAccepted(routes), match, ...admission, ...forwarding], onError);

@@ -73,10 +73,11 @@ const extraRoutes = [
   forwarded('office', '/sites/office', { cors: { origins: [office], credentials: true } }),
   forwarded('anonymous', '/sites/anonymous', { cors: { origins: [office, partner] } }),
   forwarded('plain', '/sites/plain'),
+  forwarded('secret', '/sites/secret', { scopes: 'app:admin', cors: { origins: [office] } }),
   forwarded('alias', '/alias/**', { rewrite: '/sites' }),
   composed(
     '/shared/{name}',
-    { one: { path: '/alias/{name}' } },
+    { one: { path: '/alias/{name}', optional: true } },
     { cors: { origins: [office, partner], credentials: true } },
   ),
 ];
@@ -230,4 +231,5 @@ test('a page may read no more of a composed response than the CORS rules of its 
   assert.deepEqual(await allowed('office', partner), [null, true]);
   assert.deepEqual(await allowed('anonymous', partner), [partner, false]);
   assert.deepEqual(await allowed('plain', partner), [partner, true]);
+  assert.deepEqual(await allowed('secret', partner), [partner, true], 'a refused part has nothing to protect');
 });

@@ -12,7 +12,7 @@ import { readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
 import type { StreamPorts } from './stream-ports.ts';
 
-/** Number of messages from which a list is long. Encoding and writing that many takes about a millisecond. */
+/** Number of messages from which a list is long. That many small messages take about a millisecond to write. */
 const longListLength = 32;
 
 interface SubscribePorts extends StreamPorts {

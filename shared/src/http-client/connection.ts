@@ -8,7 +8,8 @@ export interface ConnectionHandler extends Dispatcher.DispatchHandler {
 
 /**
  * One connection of undici's pool, which carries one request at a time. For third-party servers, this class adds two
- * things to undici: it reports the socket's error, and hides valid parts of a response that undici would fail on.
+ * things to undici: it reports the socket's error, and it removes `100 Continue` and the padding of header values,
+ * which are valid but make undici fail.
  */
 export class Connection extends Client {
   #socket: Socket | undefined;
@@ -37,7 +38,7 @@ export class Connection extends Client {
     return super.dispatch(options, handler);
   }
 
-  /** Lets undici read the first bytes of each response through two filters. */
+  /** Changes only the first read of each response, which nearly always has the whole head. */
   #adopt(socket: Socket): void {
     this.#socket = socket;
     const read = socket.read.bind(socket);
@@ -66,15 +67,15 @@ function withoutContinue(bytes: Buffer): Buffer {
 }
 
 /**
- * Removes the spaces after header values (RFC 9110 section 5.5) from the head at the start of `bytes`. Some servers
+ * Removes white space after header values (RFC 9110 section 5.5) from the head at the start of `bytes`. Some servers
  * reserve room for `Content-Length` that way, and undici would take the spaces for digits.
  */
 function withoutPadding(bytes: Buffer): Buffer {
   const emptyLine = bytes.indexOf('\r\n\r\n');
   const headEnd = emptyLine === -1 ? bytes.length : emptyLine + '\r\n'.length;
   const head = bytes.toString('latin1', 0, headEnd);
-  if (!head.includes(' \r\n')) return bytes;
-  // A line of only spaces stays, because an empty line would end the head.
-  const trimmed = head.replace(/(?<=[^ \n]) +(?=\r\n)/g, '');
+  if (!/[ \t]\r\n/.test(head)) return bytes;
+  // A line of only white space stays, because an empty line would end the head.
+  const trimmed = head.replace(/(?<=[^ \t\n])[ \t]+(?=\r\n)/g, '');
   return Buffer.concat([Buffer.from(trimmed, 'latin1'), bytes.subarray(headEnd)]);
 }

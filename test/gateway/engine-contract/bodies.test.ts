@@ -164,6 +164,7 @@ for (const engine of engines) {
         for (const padding of [' ', '          ']) {
           for (const framed of [
             `Content-Length: 9${padding}\r\n\r\n${body}`,
+            `Content-Length: 9${padding}\t\r\n\r\n${body}`,
             `Transfer-Encoding: chunked${padding}\r\n\r\n9\r\n${body}\r\n0\r\n\r\n`,
           ]) {
             answerRaw(`HTTP/1.1 200 \r\nConnection: close\r\n${framed}`);
