@@ -127,7 +127,9 @@ export class ClusterClient implements Stoppable {
     if (choice === 'withQueues') return (await this.#queues.call(caller, undefined, name, request)).body;
     const followsWrites = choice === 'lastWriter' || choice === 'lastWriterWithData';
     const prefers = followsWrites ? this.#lastWriter((request as { topic?: string }).topic) : undefined;
-    const options = { prefers, ...(name === 'readOverview' && { rest: restOfOverview }) };
+    // Erasures of the same messages at several nodes would write a record each, which all nodes have to apply.
+    const affinity = name === 'erase' ? publishAffinity : undefined;
+    const options = { prefers, affinity, ...(name === 'readOverview' && { rest: restOfOverview }) };
     return foundIn((await this.#calls.call(caller, name, request, options)).body);
   }
 
@@ -338,7 +340,7 @@ export class ClusterClient implements Stoppable {
       if (erased !== undefined) return erased;
       if (consistency !== request.consistency) {
         // All nodes that were asked may have been behind, so ask once more with the consistency token.
-        const { body } = await this.#calls.call(caller, 'erase', request, { further: 0 });
+        const { body } = await this.#calls.call(caller, 'erase', request, { further: 0, affinity: publishAffinity });
         if (!(body instanceof GrapevineError)) return body;
       }
     } finally {

@@ -361,6 +361,7 @@ describe("an end user's erasure", () => {
     identity: { subject: 'ada', scopes: ['messages:post'] },
     response: {},
     clock: { monotonicMs: () => 0 },
+    requireCaller: () => {},
   };
   const version = (body: string, key = '~ada~k') => ({ messages: [{ topic: 'a', key, body }] });
   /** Keeps a node from erasing versions in the background, which leaves them to the other node. */
@@ -410,6 +411,7 @@ describe("an end user's erasure", () => {
       identity: { subject: 'mod', scopes: ['messages:erase'] },
       response: {},
       clock: { monotonicMs: () => 0 },
+      requireCaller: () => {},
     };
     await eraseHandler(near.node).erase({ ids: [results[0].id], allVersions: true, acks: 1, timeoutMs: 0 }, moderator);
 

@@ -11,6 +11,7 @@ import { keyOfTopic } from '../../views/state-records.ts';
 import { eraseHandler } from './erase-handler.ts';
 
 const clock = { monotonicMs: () => 0 };
+const requireCaller = () => {};
 
 test('messages:erase erases messages, also expired ones, but no records of the nodes', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
@@ -23,7 +24,12 @@ test('messages:erase erases messages, also expired ones, but no records of the n
   ]);
   await log.commit([segment]);
   const { erase } = eraseHandler({ name: 'node-1', views: log.views, erase: async () => ({ results: [] }) });
-  const exchange = { identity: { subject: 'moderator', scopes: ['messages:erase'] }, response: {}, clock };
+  const exchange = {
+    identity: { subject: 'moderator', scopes: ['messages:erase'] },
+    response: {},
+    clock,
+    requireCaller,
+  };
   const outcomes = await Promise.allSettled(
     segment.entries.map((_, seq) => erase({ ids: [log.tree(segment.segment.origin).node(0, seq).toHex()] }, exchange)),
   );
@@ -48,7 +54,12 @@ test('a retry erases all versions after a failure, even if it names an old one',
     },
   });
   const request = { ids: [log.tree(origin.id).node(0, 120).toHex()], allVersions: true };
-  const exchange = { identity: { subject: 'moderator', scopes: ['messages:erase'] }, response: {}, clock };
+  const exchange = {
+    identity: { subject: 'moderator', scopes: ['messages:erase'] },
+    response: {},
+    clock,
+    requireCaller,
+  };
   await assert.rejects(erase(request, exchange), /the disk is full/);
   await erase(request, exchange);
   assert.equal(log.views.earlierOfKey(keyOfTopic('news', 'profile')).toArray().length, 0);
@@ -72,9 +83,44 @@ test('an erasure of many versions reports its progress, so that the BFF keeps wa
       identity: { subject: 'ada', scopes: ['messages:post'] },
       response: { req: {}, writeProcessing: () => reports.push(nowMs) },
       clock: { monotonicMs: () => nowMs },
+      requireCaller,
     };
     await erase({ ids: [log.tree(origin.id).node(0, 249).toHex()], allVersions }, exchange);
     assert.deepEqual(reports.slice(0, 2), [1_000, 2_000]);
+  }
+});
+
+test('concurrent erasures of one key walk its versions once, and the waiting ones report progress', async () => {
+  for (const allVersions of [false, true]) {
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    const versions = () => origin.segment(Array(250).fill({ key: 'profile', author: 'ada' }));
+    await log.commit([versions(), versions(), versions(), versions()]);
+    let erasedIds = 0;
+    const { erase } = eraseHandler({
+      views: log.views,
+      async erase(requester, ids) {
+        erasedIds += ids.length;
+        const messages = ids.map((id) => ({ id, topic: 'news' }));
+        await log.commit([origin.segment([erasureRecord(requester, messages)])]);
+        return { results: [] };
+      },
+    });
+    const reporting = new Set();
+    const eraseVersion = (seq) =>
+      erase(
+        { ids: [log.tree(origin.id).node(0, seq).toHex()], allVersions },
+        {
+          identity: { subject: 'ada', scopes: ['messages:post'] },
+          response: { req: {}, writeProcessing: () => reporting.add(seq) },
+          clock: { monotonicMs: () => 10 * erasedIds },
+          requireCaller,
+        },
+      );
+    await Promise.all([999, 998, 500, 997, 3].map(eraseVersion));
+    assert.equal(log.views.earlierOfKey(keyOfTopic('news', 'profile')).toArray().length, 0);
+    assert.ok(erasedIds < 1_500, `${erasedIds} ids`);
+    assert.equal(reporting.size, 5);
   }
 });
 
@@ -138,7 +184,10 @@ async function eraseLast(drafts, group, rules, settled = 0) {
   const isSettled = ({ seq }) => seq < settled;
   const groups = group === undefined ? [] : [{ group, rules: { ...new GroupState(group).rules, ...rules }, isSettled }];
   const { erase } = eraseHandler(node, { groupsReading: async () => groups });
-  await erase({ ids: all.slice(-1) }, { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {}, clock });
+  await erase(
+    { ids: all.slice(-1) },
+    { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {}, clock, requireCaller },
+  );
   return erased;
 }
 
@@ -157,7 +206,7 @@ async function eraseAllVersions(scope, ...drafts) {
     },
   });
   const request = { ids: [log.tree(origin.id).node(0, 1).toHex()], allVersions: true };
-  await erase(request, { identity: { subject: 'ada', scopes: [scope] }, response: {}, clock });
+  await erase(request, { identity: { subject: 'ada', scopes: [scope] }, response: {}, clock, requireCaller });
   return Array.from(log.views.earlierOfKey(keyOfTopic('news', 'page')), ({ entry }) => entry.seq);
 }
 

@@ -15,16 +15,12 @@ import type { Views } from '../../views/views.ts';
 import type { Handlers } from '../dispatcher.ts';
 import { isEdit } from './edits.ts';
 import { getsResult, isNeededAsJob } from './job-keys.ts';
-import { stillWorking } from './still-working.ts';
+import { VersionWalks, type Walker } from './version-walks.ts';
 
-/** What a request with `allVersions` erases. */
+/** What the last record of a request erases. */
 interface Plan {
   /** One record erases these messages, so they disappear together. */
   readonly ids: readonly string[];
-  /**
-   * Earlier versions of the key that are erased before `ids`. There can be any number, so they take several records.
-   */
-  readonly inParts: readonly Versions[];
   /** Versions that all nodes erase when they find them, because this node may be missing some versions. */
   readonly elsewhere: readonly Versions[];
 }
@@ -35,8 +31,10 @@ interface Plan {
  * versions. With `allVersions`, both scopes erase the whole history of the key, or nothing.
  */
 export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Handlers<'erase'> {
+  const walks = new VersionWalks();
   return {
-    async erase({ ids, allVersions, acks, timeoutMs }, { identity, response, clock }) {
+    async erase({ ids, allVersions, acks, timeoutMs }, exchange) {
+      const { identity, response } = exchange;
       if (allVersions && ids.length > 1) {
         throw new GrapevineError('INVALID_ARGUMENT', `ids: found ${ids.length}, expected one with allVersions.`);
       }
@@ -50,15 +48,10 @@ export function eraseHandler(service: ClusterNode, queues?: WorkerRequests): Han
       const { subject } = identity;
       const own = asAuthor.flatMap((id) => views.message(id)?.entry ?? []);
       if (own.length > 0) requireErasureQuota(views, subject);
-      const ofKey = allVersions && (await planForKey(views, ids, subject, asAuthor.length === 0));
-      const reportProgress = stillWorking(response, clock);
+      using walker = walks.walkerFor(exchange);
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
-      if (ofKey) {
-        const node = sparing(service, (id) => ids.includes(id));
-        // A plan for a whole key has already checked the limit on erasures for all its parts.
-        for (const versions of ofKey.inParts) await eraseVersions(node, versions, reportProgress);
-      }
-      const plan = ofKey || { ids, elsewhere: await eraseEarlier(service, ids, own, queues, reportProgress) };
+      const ofKey = allVersions && (await eraseOlderOfKey(service, ids, subject, asAuthor.length === 0, walker));
+      const plan = ofKey || { ids, elsewhere: await eraseEarlier(service, ids, own, queues, walker) };
       const concern = { acks, timeoutMs };
       const { results, token, acknowledged } = await service.erase(subject, plan.ids, concern, plan.elsewhere);
       response.statusCode = acknowledged ? 201 : 202;
@@ -87,7 +80,7 @@ async function eraseEarlier(
   named: readonly string[],
   own: readonly LocalEntry[],
   requests: WorkerRequests | undefined,
-  reportProgress: () => void,
+  walker: Walker,
 ): Promise<readonly Versions[]> {
   const { views } = service;
   const elsewhere: Versions[] = [];
@@ -106,10 +99,11 @@ async function eraseEarlier(
       mayHaveJobs ||= isJob;
       return isJob || named.includes(id);
     });
-    await eraseVersions(node, versions, () => {
+    const beforePart = (): void => {
       requireErasureQuota(views, entry.author);
-      reportProgress();
-    });
+      walker.reportProgress();
+    };
+    await walker.inTurn(versions.key, () => eraseVersions(node, versions, beforePart));
     // `elsewhere` becomes a record that makes other nodes erase all earlier messages of the key. That record cannot
     // spare jobs, so it is left out if an earlier message may be a job.
     if (!mayHaveJobs) elsewhere.push(versions);
@@ -117,30 +111,40 @@ async function eraseEarlier(
   return elsewhere;
 }
 
-/** Returns undefined if the message has no key or is erased. Throws `FORBIDDEN` unless all versions can be erased. */
-async function planForKey(
-  views: Views,
+/**
+ * Erases the versions of the named message's key that do not fit into one record, and returns the plan for the rest.
+ * Returns undefined if the message has no key or is erased. Throws `FORBIDDEN` unless all versions can be erased.
+ */
+async function eraseOlderOfKey(
+  service: ClusterNode,
   [id = '']: readonly string[],
   author: string,
   ofAnyAuthor: boolean,
+  walker: Walker,
 ): Promise<Plan | undefined> {
+  const { views } = service;
+  // Read before the turn, because an earlier request may erase this message and then fail.
   const named = views.message(id)?.entry;
   if (named?.key === undefined) return undefined;
   const key = keyOfTopic(named.topic, named.key);
-  const latest = views.earlierOfKey(key).take(limits.idsPerRead).toArray();
-  if (!ofAnyAuthor) await requireSoleAuthor(views, key, author);
   const before = ({ hlc, origin, seq }: OrderPosition): Versions => ({
     author,
     ofAnyAuthor,
     key,
     before: { hlc, origin, seq },
   });
-  const erased = latest.filter(({ entry }) => ofAnyAuthor || entry.author === author);
-  return {
-    ids: [...new Set([id, ...erased.map((version) => version.id)])],
-    inParts: [before(latest.at(-1)?.entry ?? named)],
-    elsewhere: [before(latest[0]?.entry ?? named)],
-  };
+  return await walker.inTurn(key, async () => {
+    const latest = views.earlierOfKey(key).take(limits.idsPerRead).toArray();
+    // This checks the limit on erasures for all parts.
+    if (!ofAnyAuthor) await requireSoleAuthor(views, key, author);
+    const node = sparing(service, (other) => other === id);
+    await eraseVersions(node, before(latest.at(-1)?.entry ?? named), walker.reportProgress);
+    const erased = latest.filter(({ entry }) => ofAnyAuthor || entry.author === author);
+    return {
+      ids: [...new Set([id, ...erased.map((version) => version.id)])],
+      elsewhere: [before(latest[0]?.entry ?? named)],
+    };
+  });
 }
 
 /**
