@@ -7,8 +7,11 @@ import { type Mismatch, mismatchOf } from './mismatch.ts';
 import type { Keyword, Schema, SchemaDocument, SchemaObject } from './schema.ts';
 import { valueKeywords } from './value-keywords.ts';
 
-/** Returns the first reason why a JSON value does not match; undefined if it matches. */
-export type Validator = (value: unknown) => Mismatch | undefined;
+/**
+ * Returns the first reason why a JSON value does not match; undefined if it matches. If the check was unusually costly,
+ * `onExcess` gets the steps beyond those of an ordinary check.
+ */
+export type Validator = (value: unknown, onExcess?: (steps: number) => void) => Mismatch | undefined;
 
 /** Levels of arrays and objects in a message. Recursive schemas take several stack frames per level. */
 const maxLevels = 100;
@@ -17,6 +20,8 @@ const maxLevels = 100;
  * message, so that many small messages in one request take hardly longer than one large message.
  */
 const maxSteps = { once: 100_000, perCharacter: 32 } as const;
+/** Steps that no ordinary check exceeds. */
+const ordinarySteps = { once: 1_000, perCharacter: 8 } as const;
 
 const keywords: Keywords = { ...valueKeywords, ...inPlaceKeywords, ...childKeywords };
 
@@ -25,12 +30,15 @@ export function compileSchema(document: SchemaDocument): Validator {
   const effort = new Effort();
   const check = new DocumentCompiler(document, effort).checkOf({ $ref: 0 });
   const tooLong = { reason: 'takes too many steps to check; simplify the schema or send less at once' };
-  return (value) => {
+  return (value, onExcess) => {
     if (isDeeperThan(maxLevels, value)) {
       return { pointer: '', reason: `must have at most ${maxLevels} levels of arrays and objects` };
     }
-    const steps = maxSteps.once + maxSteps.perCharacter * JSON.stringify(value).length;
+    const { length } = JSON.stringify(value);
+    const steps = maxSteps.once + maxSteps.perCharacter * length;
     const failure = effort.within(steps, () => check(value), tooLong);
+    const excess = steps - effort.left - (ordinarySteps.once + ordinarySteps.perCharacter * length);
+    if (excess > 0) onExcess?.(excess);
     return failure && mismatchOf(failure);
   };
 }

@@ -9,6 +9,11 @@ class TooMuchEffort extends Error {}
 export class Effort {
   #left = 0;
 
+  /** The steps that the last work has not used. Negative if that work took too many. */
+  get left(): number {
+    return this.#left;
+  }
+
   /** Returns the result of `work`; `otherwise` if it takes more than `steps`, or more levels than the stack has. */
   within<Result>(steps: number, work: () => Result, otherwise: Result): Result {
     this.#left = steps;

@@ -13,6 +13,7 @@ import type { EntryDraft } from '../log/entry-draft.ts';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
 import { schemaChangeIn, schemaRecord } from '../views/records/schema-record.ts';
 import type { SchemaVersion, TopicSchemas } from '../views/records/topic-schemas.ts';
+import type { CheckBudgets } from './check-budgets.ts';
 import type { Validator } from './compile-schema.ts';
 import type { Mismatch } from './mismatch.ts';
 
@@ -30,6 +31,7 @@ type Compiler = typeof import('./compiler.ts');
 /** Checks messages against the schemas of their topics, and changes schemas. */
 export class MessageSchemas {
   readonly #schemas: TopicSchemas;
+  readonly #budgets: CheckBudgets;
   readonly #write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>;
   /**
    * The validators are not keyed by the positions of their records: after a fork was resolved, another schema can be at
@@ -41,8 +43,13 @@ export class MessageSchemas {
   #compiler: Compiler | undefined;
   #loading: Promise<Compiler> | undefined;
 
-  constructor(schemas: TopicSchemas, write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>) {
+  constructor(
+    schemas: TopicSchemas,
+    write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>,
+    budgets: CheckBudgets,
+  ) {
     this.#schemas = schemas;
+    this.#budgets = budgets;
     this.#write = write;
     schemas.onChange(() => this.#prepare());
     this.#prepare();
@@ -65,14 +72,19 @@ export class MessageSchemas {
     return newest?.schema === undefined ? undefined : newest;
   }
 
+  /** Call it once before the checks of a request. See `CheckBudgets.require`. */
+  requireBudget(principal: string): void {
+    this.#budgets.require(principal);
+  }
+
   /**
    * Throws `SCHEMA_MISMATCH` if a schema applies to the message and its body does not match. Call it when nothing is
    * `loading`.
    */
-  requireMatch(message: Draft): void {
+  requireMatch(message: Draft, principal: string): void {
     const applied = this.#appliedTo(message);
     if (applied === undefined) return;
-    this.requireMatchWith(applied, message.body);
+    this.requireMatchWith(applied, message.body, principal);
     if (isReadAsBytes(message)) this.#refuse(applied, { pointer: '', reason: 'must be JSON, not bytes in base64' });
   }
 
@@ -86,8 +98,9 @@ export class MessageSchemas {
   }
 
   /** Throws `SCHEMA_MISMATCH` if the body does not match this schema. Call it when nothing is `loading`. */
-  requireMatchWith(schema: SchemaVersion, body: string): void {
-    const mismatch = mismatchIn(body, this.#validatorOf(schema));
+  requireMatchWith(schema: SchemaVersion, body: string, principal: string): void {
+    const validator = this.#validatorOf(schema);
+    const mismatch = mismatchIn(body, (value) => validator(value, (steps) => this.#budgets.charge(principal, steps)));
     if (mismatch !== undefined) this.#refuse(schema, mismatch);
   }
 

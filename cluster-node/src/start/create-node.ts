@@ -1,3 +1,4 @@
+import { CheckBudgets } from '../message-schemas/check-budgets.ts';
 import { MessageSchemas } from '../message-schemas/message-schemas.ts';
 import { ClusterNode } from '../node/cluster-node.ts';
 import { LocalEligibility } from '../node/local-eligibility.ts';
@@ -34,7 +35,7 @@ export function createNode(
 
   const replica = createReplica(startup, data, network, { ...queues, hasDiskTrouble });
   const members = createMembers(startup, data, network, { replica, onCorruption }, stopping);
-  const schemas = new MessageSchemas(store.schemas, writeSchema);
+  const schemas = new MessageSchemas(store.schemas, writeSchema, new CheckBudgets(startup.clock));
   const driver = createDriver(startup, data, network, { replica, members, schemas });
   const comparison = createComparison(startup, data, driver, members);
   const cluster = insecure ? undefined : { members, comparison };

@@ -32,7 +32,8 @@ export function schemaHandlers(
       const found = requireSchema(service, identity, pattern);
       requireBodySize(Buffer.byteLength(body), maxBodyBytes);
       await service.schemas.loading;
-      service.schemas.requireMatchWith(found, body);
+      service.schemas.requireBudget(identity.subject);
+      service.schemas.requireMatchWith(found, body, identity.subject);
       return infoOf(found);
     },
   };
