@@ -7,11 +7,8 @@ import { type Mismatch, mismatchOf } from './mismatch.ts';
 import type { Keyword, Schema, SchemaDocument, SchemaObject } from './schema.ts';
 import { valueKeywords } from './value-keywords.ts';
 
-/**
- * Returns the first reason why a JSON value does not match; undefined if it matches. If the check was unusually costly,
- * `onExcess` gets the steps beyond those of an ordinary check.
- */
-export type Validator = (value: unknown, onExcess?: (steps: number) => void) => Mismatch | undefined;
+/** Returns the first reason why a JSON value does not match; undefined if it matches. `onSteps` gets the cost. */
+export type Validator = (value: unknown, onSteps?: (steps: number) => void) => Mismatch | undefined;
 
 /** Levels of arrays and objects in a message. Recursive schemas take several stack frames per level. */
 const maxLevels = 100;
@@ -20,8 +17,6 @@ const maxLevels = 100;
  * message, so that many small messages in one request take hardly longer than one large message.
  */
 const maxSteps = { once: 100_000, perCharacter: 32 } as const;
-/** Steps that no ordinary check exceeds. */
-const ordinarySteps = { once: 1_000, perCharacter: 8 } as const;
 
 const keywords: Keywords = { ...valueKeywords, ...inPlaceKeywords, ...childKeywords };
 
@@ -30,15 +25,13 @@ export function compileSchema(document: SchemaDocument): Validator {
   const effort = new Effort();
   const check = new DocumentCompiler(document, effort).checkOf({ $ref: 0 });
   const tooLong = { reason: 'takes too many steps to check; simplify the schema or send less at once' };
-  return (value, onExcess) => {
+  return (value, onSteps) => {
     if (isDeeperThan(maxLevels, value)) {
       return { pointer: '', reason: `must have at most ${maxLevels} levels of arrays and objects` };
     }
-    const { length } = JSON.stringify(value);
-    const steps = maxSteps.once + maxSteps.perCharacter * length;
+    const steps = maxSteps.once + maxSteps.perCharacter * JSON.stringify(value).length;
     const failure = effort.within(steps, () => check(value), tooLong);
-    const excess = steps - effort.left - (ordinarySteps.once + ordinarySteps.perCharacter * length);
-    if (excess > 0) onExcess?.(excess);
+    onSteps?.(steps - effort.left);
     return failure && mismatchOf(failure);
   };
 }

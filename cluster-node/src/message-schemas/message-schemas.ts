@@ -8,6 +8,7 @@ import type {
 import { sealedType } from '@grapevine/shared/contracts/messages/sealed-type.ts';
 import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { LRUCache } from 'lru-cache';
 import type { EntryDraft } from '../log/entry-draft.ts';
 import type { PublishOutcome, WriteConcern } from '../publishing/publisher.ts';
@@ -73,8 +74,8 @@ export class MessageSchemas {
   }
 
   /** Call it once before the checks of a request. See `CheckBudgets.require`. */
-  requireBudget(principal: string): void {
-    this.#budgets.require(principal);
+  requireBudget(identity: Identity): void {
+    this.#budgets.require(identity);
   }
 
   /**
@@ -100,7 +101,8 @@ export class MessageSchemas {
   /** Throws `SCHEMA_MISMATCH` if the body does not match this schema. Call it when nothing is `loading`. */
   requireMatchWith(schema: SchemaVersion, body: string, principal: string): void {
     const validator = this.#validatorOf(schema);
-    const mismatch = mismatchIn(body, (value) => validator(value, (steps) => this.#budgets.charge(principal, steps)));
+    const charge = (steps: number): void => this.#budgets.charge(principal, steps, body.length);
+    const mismatch = mismatchIn(body, (value) => validator(value, charge));
     if (mismatch !== undefined) this.#refuse(schema, mismatch);
   }
 

@@ -102,11 +102,7 @@ test('the refusal of a message keeps its time for a retry', async () => {
   const requireMatch = () => {
     throw new GrapevineError('UNAVAILABLE', 'A later release has written the schema.', { retryAfterSeconds: 1 });
   };
-  const { publish } = startPublisher(undefined, {
-    requireBudget() {},
-    requireMatch,
-    withStoredType: (message) => message,
-  });
+  const { publish } = startPublisher(undefined, { requireMatch, withStoredType: (message) => message });
   await assert.rejects(publish('ann', { body: 'a' }), { retryAfterSeconds: 1, extensions: { message: 0 } });
 });
 
@@ -126,11 +122,7 @@ test('a message that another node may accept is not listed among the refused one
   const requireMatch = () => {
     throw new GrapevineError('UNAVAILABLE', 'A later release has written the schema.');
   };
-  const { publish } = startPublisher(undefined, {
-    requireBudget() {},
-    requireMatch,
-    withStoredType: (message) => message,
-  });
+  const { publish } = startPublisher(undefined, { requireMatch, withStoredType: (message) => message });
   const published = publish('ann', { body: 'more than ten bytes' }, { body: 'a' });
   await assert.rejects(published, { code: 'UNAVAILABLE', extensions: { message: 1 } });
 });

@@ -81,8 +81,6 @@ export interface PublisherParts {
   readonly maxBodyBytes: number;
   /** Absent if there are no schemas. */
   readonly schemas?: {
-    /** Throws if the author's earlier messages took too long to check. */
-    requireBudget(author: string): void;
     /** Throws if the message does not match the schema of its topic. */
     requireMatch(message: Draft, author: string): void;
     /** Returns the message with the content type under which it is stored. */
@@ -142,7 +140,6 @@ export class Publisher {
 
   /** Publishes the messages whose idempotency keys are new, all or none. */
   publish(author: string, request: Publication, admission?: Admission): Promise<PublishOutcome> {
-    this.#parts.schemas?.requireBudget(author);
     const draftOf = (message: Draft, index: number): EntryDraft => this.#draftOf(author, message, index);
     const messages = request.messages.map((message) => this.#parts.schemas?.withStoredType(message) ?? message);
     const written = this.#write(author, messages, request, 'new', draftOf, admission);
@@ -152,7 +149,6 @@ export class Publisher {
 
   /** Applies the rules of `publish` to a new message that is written later, with `append`. Throws like `publish`. */
   admit(author: string, message: Draft, admission?: Admission): AdmittedDraft {
-    this.#parts.schemas?.requireBudget(author);
     const draft = this.#draftOf(author, this.#parts.schemas?.withStoredType(message) ?? message, 0);
     const admitted = admission?.admit([draft]);
     if (admitted !== undefined && 'refused' in admitted) throw admitted.error;

@@ -89,7 +89,7 @@ export class JsonCall implements ResponseSink {
     this.#outgoing.cancel();
   }
 
-  /** A node sends 102 when a request begins to wait, and again while it reads a slow archive or erases many versions. */
+  /** A node sends 102 when a request begins to wait, and again during long erasures and reads of the archive. */
   interim(status: number): void {
     if (status === 102 && this.#reports++ < maxReports) this.#onProgress?.();
   }

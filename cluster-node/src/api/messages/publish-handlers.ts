@@ -80,7 +80,10 @@ export function publishIfHandler(
         using _report = reportWaiting(response, clock);
         await awaitConsistency(service, { consistency, waitMs: defaultWaitMs });
       }
-      const requireAllowed = (): void => requireNoCronKey(service.views, identity, messages);
+      const requireAllowed = (): void => {
+        requireNoCronKey(service.views, identity, messages);
+        service.schemas.requireBudget(identity);
+      };
       return await conditional.publish(identity.subject, { message, newest, requireAllowed, requireCaller });
     },
   };
@@ -94,6 +97,7 @@ async function publish(
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
   const { messages, mayRepeat } = publicationAs(identity, request.messages);
   requireNoCronKey(service.views, identity, messages);
+  service.schemas.requireBudget(identity);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',

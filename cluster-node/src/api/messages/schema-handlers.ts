@@ -32,7 +32,7 @@ export function schemaHandlers(
       const found = requireSchema(service, identity, pattern);
       requireBodySize(Buffer.byteLength(body), maxBodyBytes);
       await service.schemas.loading;
-      service.schemas.requireBudget(identity.subject);
+      service.schemas.requireBudget(identity);
       service.schemas.requireMatchWith(found, body, identity.subject);
       return infoOf(found);
     },

@@ -5,8 +5,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 const everyMs = 1_000;
 
 /**
- * Returns a function to call while a request makes progress. It sends `102 Processing`, at which a BFF starts its timeout
- * again. Otherwise the BFF would give up on a node that is receiving a large object from a slow archive, or
+ * Returns a function to call while a request makes progress. It sends `102 Processing`, at which a BFF starts its
+ * timeout again. Otherwise the BFF would give up on a node that is receiving a large object from a slow archive, or
  * erasing thousands of versions.
  */
 export function stillWorking(response: ServerResponse, clock: Clock): () => void {

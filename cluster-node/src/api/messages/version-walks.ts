@@ -16,8 +16,9 @@ export interface Walker extends Disposable {
  * would each read and erase all its versions. In turns, the later walks find the work done.
  */
 export class VersionWalks {
+  /** A walk whose caller has left ends as soon as it has its turn, so the open requests limit the work that waits. */
   readonly #turns = new Turns(1);
-  /** One function for each open erasure. Erasures wait for each other, so the progress of one counts for all. */
+  /** One function for each open erasure. An erasure may wait for any other, so all progress counts for all. */
   readonly #reporters = new Set<() => void>();
 
   walkerFor({ identity, response, clock, requireCaller }: Exchange): Walker {
