@@ -59,7 +59,7 @@ test('the result of a job is stored under its true id', async () => {
   assert.equal([...resultPositions(node.database, job.id)].length, 1);
 });
 
-test('an erasure that finds nothing in the index takes place after the repair', async () => {
+test('an erasure that finds nothing in the index takes place after the repair', async (t) => {
   await using node = await TestNode.start();
   await using peer = await TestNode.start({ joins: node });
   const messages = ['secret', 'other text'].map((body) => ({ topic: 'news', body }));
@@ -67,10 +67,11 @@ test('an erasure that finds nothing in the index takes place after the repair', 
   await flipId(node, results[0]);
   // A start does this too, and so indexes the corrupted id.
   await node.service.log.maintain((_batch, indexes) => indexes.load(node.database));
+  // As if the eraser took both ids at their arrival, and found only one.
+  const { erasures } = node.service.log;
+  t.mock.method(erasures, 'onDue', () => erasures.takeDue(1), { times: 2 });
   await peer.post('/v1/erasures', { ids: results.map(({ id }) => id) });
   await until('the erasure has arrived', () => !stores(node, 'other text'));
-  // The eraser takes both ids, and finds only one.
-  node.service.log.erasures.takeDue(2);
 
   node.service.suspect(corrupted('a flipped bit', results[0]));
   await until('the text is gone', () => !stores(node, 'secret'));
