@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { vouched } from '@grapevine/test/fixtures/nodes/node-http.ts';
@@ -18,16 +19,24 @@ function pacedImports(peerState = 'alive') {
   return { clock, waits };
 }
 
-test('an import waits once per MiB, however large its publishes are, and other principals do not wait', () => {
+test('an import waits once per MiB, however large its publishes are, and other principals do not wait', async () => {
   for (const kibibytes of [1, 16, 256, 1_024]) {
     const { waits } = pacedImports();
-    const publishes = Array.from({ length: 4_096 / kibibytes }, (_, i) => [
-      waits('import', kibibytes),
-      waits(`${i}`, 1),
-    ]);
+    const publishes = [];
+    for (let i = 0; i < 4_096 / kibibytes; i++) {
+      publishes.push([waits('import', kibibytes), waits(`${i}`, 1)]);
+      await nextTurn();
+    }
     assert.equal(publishes.filter(([ofImport]) => ofImport).length, 4, `${kibibytes} KiB`);
     assert.ok(publishes.every(([, ofOther]) => !ofOther));
   }
+});
+
+test('during a pause, the concurrent publishes of an import wait too', async () => {
+  const { waits } = pacedImports();
+  assert.deepEqual([waits('import', 1_024), waits('import', 1), waits('shop', 1)], [true, true, false]);
+  await nextTurn();
+  assert.equal(waits('import', 1), false);
 });
 
 test('a principal that publishes less than a MiB per second never waits', () => {

@@ -21,6 +21,8 @@ export class ImportPacer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** What each principal has published in this period, since its last wait. */
   readonly #lengths = new Map<string, number>();
+  /** The principals that are waiting for the replication of a `freeLength`. */
+  readonly #pausing = new Set<string>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: Pick<ClusterNode, 'replica' | 'driver'>, clock: Pick<Clock, 'monotonicMs'>) {
@@ -39,9 +41,14 @@ export class ImportPacer {
     }
     const length = messages.reduce((sum, message) => sum + lengthOf(message), this.#lengths.get(principal) ?? 0);
     this.#lengths.set(principal, length < freeLength ? length : 0);
-    if (length < freeLength || !this.#hasLivePeer()) return undefined;
+    // During a pause, all responses to the principal wait. Otherwise each concurrent caller could add a `freeLength`.
+    const isPausing = this.#pausing.has(principal);
+    if ((length < freeLength && !isPausing) || !this.#hasLivePeer()) return undefined;
     const concern = { acks: 2, timeoutMs: Math.min(timeoutMs, limits.importPauseMs) };
-    return this.#node.driver.publisher.awaitReplicas(results, concern);
+    const replicated = this.#node.driver.publisher.awaitReplicas(results, concern);
+    if (isPausing) return replicated;
+    this.#pausing.add(principal);
+    return replicated.finally(() => this.#pausing.delete(principal));
   }
 
   #hasLivePeer(): boolean {
