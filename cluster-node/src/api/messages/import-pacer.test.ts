@@ -32,11 +32,12 @@ test('an import waits once per MiB, however large its publishes are, and other p
   }
 });
 
-test('during a pause, the concurrent publishes of an import wait too', async () => {
+test('during a pause, the large concurrent publishes of an import wait too', async () => {
   const { waits } = pacedImports();
-  assert.deepEqual([waits('import', 1_024), waits('import', 1), waits('shop', 1)], [true, true, false]);
+  assert.deepEqual([waits('import', 1_024), waits('import', 64)], [true, true]);
+  assert.deepEqual([waits('import', 63), waits('shop', 64)], [false, false]);
   await nextTurn();
-  assert.equal(waits('import', 1), false);
+  assert.equal(waits('import', 64), false);
 });
 
 test('a principal that publishes less than a MiB per second never waits', () => {

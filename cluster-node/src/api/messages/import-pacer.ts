@@ -7,6 +7,11 @@ import type { ClusterNode } from '../../node/cluster-node.ts';
 /** Characters that a principal may publish within a period without a wait. Nodes replicate many times as much. */
 const freeLength = 1024 * 1024;
 const periodMs = 1_000;
+/**
+ * Characters from which a publish joins its principal's pause. The limit on the bytes of requests in progress then
+ * limits the number of waits.
+ */
+const largeLength = 64 * 1024;
 /** What a message counts in addition to its body and headers: its topic, author, keys and hashes. */
 const overheadLength = 256;
 
@@ -39,11 +44,13 @@ export class ImportPacer {
       this.#lengths.clear();
       this.#periodEndMs = nowMs + periodMs;
     }
-    const length = messages.reduce((sum, message) => sum + lengthOf(message), this.#lengths.get(principal) ?? 0);
+    const ownLength = messages.reduce((sum, message) => sum + lengthOf(message), 0);
+    const length = ownLength + (this.#lengths.get(principal) ?? 0);
     this.#lengths.set(principal, length < freeLength ? length : 0);
-    // During a pause, all responses to the principal wait. Otherwise each concurrent caller could add a `freeLength`.
+    // If large publishes did not join the pause, each concurrent caller could add a `freeLength` to the backlog.
     const isPausing = this.#pausing.has(principal);
-    if ((length < freeLength && !isPausing) || !this.#hasLivePeer()) return undefined;
+    const mustWait = length >= freeLength || (isPausing && ownLength >= largeLength);
+    if (!mustWait || !this.#hasLivePeer()) return undefined;
     const concern = { acks: 2, timeoutMs: Math.min(timeoutMs, limits.importPauseMs) };
     const replicated = this.#node.driver.publisher.awaitReplicas(results, concern);
     if (isPausing) return replicated;
