@@ -32,12 +32,18 @@ test('an import waits once per MiB, however large its publishes are, and other p
   }
 });
 
-test('during a pause, the large concurrent publishes of an import wait too', async () => {
+test('during a pause, the concurrent publishes of an import wait too, whatever their size', async () => {
   const { waits } = pacedImports();
   assert.deepEqual([waits('import', 1_024), waits('import', 64)], [true, true]);
-  assert.deepEqual([waits('import', 63), waits('shop', 64)], [false, false]);
+  assert.deepEqual([waits('import', 63), waits('import', 1), waits('shop', 64)], [true, true, false]);
   await nextTurn();
   assert.equal(waits('import', 64), false);
+});
+
+test('a limited number of publishes join a pause', () => {
+  const { waits } = pacedImports();
+  waits('import', 1_024);
+  assert.equal(Array.from({ length: 1_000 }, () => waits('import', 1)).filter(Boolean).length, 256);
 });
 
 test('a principal that publishes less than a MiB per second never waits', () => {

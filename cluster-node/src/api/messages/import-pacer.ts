@@ -7,11 +7,8 @@ import type { ClusterNode } from '../../node/cluster-node.ts';
 /** Characters that a principal may publish within a period without a wait. Nodes replicate many times as much. */
 const freeLength = 1024 * 1024;
 const periodMs = 1_000;
-/**
- * Characters from which a publish joins its principal's pause. The limit on the bytes of requests in progress then
- * limits the number of waits.
- */
-const largeLength = 64 * 1024;
+/** Publishes that can join one pause. Each step of the replica checks all waits. */
+const maxJoined = 256;
 /** What a message counts in addition to its body and headers: its topic, author, keys and hashes. */
 const overheadLength = 256;
 
@@ -26,8 +23,8 @@ export class ImportPacer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** What each principal has published in this period, since its last wait. */
   readonly #lengths = new Map<string, number>();
-  /** The principals that are waiting for the replication of a `freeLength`. */
-  readonly #pausing = new Set<string>();
+  /** For each principal that is waiting for the replication of a `freeLength`, the publishes that have joined. */
+  readonly #pauses = new Map<string, { joined: number }>();
   #periodEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: Pick<ClusterNode, 'replica' | 'driver'>, clock: Pick<Clock, 'monotonicMs'>) {
@@ -44,18 +41,20 @@ export class ImportPacer {
       this.#lengths.clear();
       this.#periodEndMs = nowMs + periodMs;
     }
-    const ownLength = messages.reduce((sum, message) => sum + lengthOf(message), 0);
-    const length = ownLength + (this.#lengths.get(principal) ?? 0);
+    const length = messages.reduce((sum, message) => sum + lengthOf(message), this.#lengths.get(principal) ?? 0);
     this.#lengths.set(principal, length < freeLength ? length : 0);
-    // If large publishes did not join the pause, each concurrent caller could add a `freeLength` to the backlog.
-    const isPausing = this.#pausing.has(principal);
-    const mustWait = length >= freeLength || (isPausing && ownLength >= largeLength);
-    if (!mustWait || !this.#hasLivePeer()) return undefined;
+    // If publishes did not join the pause, each concurrent caller could add a `freeLength` to the backlog.
+    const pause = this.#pauses.get(principal);
+    const joins = pause !== undefined && pause.joined < maxJoined;
+    if ((length < freeLength && !joins) || !this.#hasLivePeer()) return undefined;
     const concern = { acks: 2, timeoutMs: Math.min(timeoutMs, limits.importPauseMs) };
     const replicated = this.#node.driver.publisher.awaitReplicas(results, concern);
-    if (isPausing) return replicated;
-    this.#pausing.add(principal);
-    return replicated.finally(() => this.#pausing.delete(principal));
+    if (pause !== undefined) {
+      pause.joined++;
+      return replicated;
+    }
+    this.#pauses.set(principal, { joined: 0 });
+    return replicated.finally(() => this.#pauses.delete(principal));
   }
 
   #hasLivePeer(): boolean {
