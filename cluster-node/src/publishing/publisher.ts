@@ -323,16 +323,14 @@ export class Publisher {
     const messages = await Promise.all(
       earlier.map(async (one) => ('written' in one ? this.#placed(await one.written, one.index) : one)),
     );
-    return { ...(await this.#awaitHolders(messages, concern)), messages };
+    return { ...(await this.#awaitHolders(messages, concern, newestHlcOf(messages))), messages };
   }
 
-  #awaitHolders(positions: readonly KnownEntry[], { acks, timeoutMs }: WriteConcern): Promise<SettledOutcome> {
+  #awaitHolders(positions: readonly KnownEntry[], concern: WriteConcern, keyedHlc?: bigint): Promise<SettledOutcome> {
+    const { acks, timeoutMs } = concern;
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
-    const hlc = positions
-      .map((position) => hlcFromHex(position.hlc))
-      .reduce((newest, one) => (one > newest ? one : newest));
-    this.#parts.step({ type: 'await-holders', order: { ticket, positions, hlc, acks, timeoutMs } });
+    this.#parts.step({ type: 'await-holders', order: { ticket, positions, keyedHlc, acks, timeoutMs } });
     return settled;
   }
 
@@ -354,7 +352,8 @@ export class Publisher {
     });
     const lostTo = owners.filter((owner) => owner !== undefined);
     if (lostTo.length === 0) return outcomeOf(results, acknowledged);
-    const held = await this.#awaitHolders(lostTo, { acks, timeoutMs: Math.min(timeoutMs, ownerHoldersMs) });
+    const concern = { acks, timeoutMs: Math.min(timeoutMs, ownerHoldersMs) };
+    const held = await this.#awaitHolders(lostTo, concern, newestHlcOf(lostTo));
     const owned = results.map((result, i): Result => {
       const owner = owners[i];
       return owner === undefined ? result : { ...result, ...owner, duplicate: true, heldBy: held.heldBy };
@@ -505,4 +504,8 @@ export function requireBodySize(bytes: number, maxBodyBytes: number): void {
     'PAYLOAD_TOO_LARGE',
     `body: found ${bytes} bytes of UTF-8, expected at most ${maxBodyBytes}.`,
   );
+}
+
+function newestHlcOf(entries: readonly KnownEntry[]): bigint {
+  return entries.map(({ hlc }) => hlcFromHex(hlc)).reduce((newest, one) => (one > newest ? one : newest));
 }

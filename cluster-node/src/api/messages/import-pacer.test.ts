@@ -69,6 +69,17 @@ test('a large publish with one ack waits for a peer that is behind, and succeeds
   assert.deepEqual([status, body.results.map(({ heldBy }) => heldBy)], [201, Array(6).fill(1)]);
 });
 
+test('a wait for replicas does not ask a silent peer about idempotency keys', async () => {
+  await using node = await TestNode.start();
+  await using _peer = await TestNode.start({ joins: node });
+  await using silent = await TestNode.start({ joins: node });
+  silent.connected = false;
+  const { results } = await node.publish({ messages: [{ topic: 'a', body: 'x' }], acks: 2, timeoutMs: 30_000 });
+  // The peer already has the message, so the wait must end without any timer.
+  const outcome = node.service.driver.publisher.awaitReplicas(results, { acks: 2, timeoutMs: 2_000 });
+  assert.equal(await Promise.race([outcome.then(() => 'ended'), nextTurn('waits')]), 'ended');
+});
+
 test('an import pauses only in a batch that it shares with no other principal', async (t) => {
   await using node = await TestNode.start();
   await using _peer = await TestNode.start({ joins: node });

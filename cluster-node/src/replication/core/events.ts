@@ -10,8 +10,8 @@ export interface HoldersOrder {
   readonly ticket: number;
   /** At least one position. */
   readonly positions: readonly LogPosition[];
-  /** The newest clock value of these messages. All of them have idempotency keys. */
-  readonly hlc: bigint;
+  /** The newest clock value of these messages, if the wait is also for the owners of their idempotency keys. */
+  readonly keyedHlc: bigint | undefined;
   readonly acks: number;
   readonly timeoutMs: number;
 }

@@ -479,9 +479,9 @@ export class Replica {
     this.#reject(this.#writer.takeOutOfTime(), 'out-of-time', outOfTime);
   }
 
-  #awaitHolders({ ticket, positions, hlc, acks, timeoutMs }: HoldersOrder, now: Now): void {
+  #awaitHolders({ ticket, positions, keyedHlc, acks, timeoutMs }: HoldersOrder, now: Now): void {
     const deadlineMs = now.monotonicMs + timeoutMs;
-    this.#acks.add({ ticket, placements: [], last: positions, acks, deadlineMs, keyedHlc: hlc });
+    this.#acks.add({ ticket, placements: [], last: positions, acks, deadlineMs, keyedHlc });
     this.#followAwaited();
   }
 
