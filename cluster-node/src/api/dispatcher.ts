@@ -44,6 +44,8 @@ export interface Exchange {
   readonly random: Random;
   /** Throws `DEADLINE_EXCEEDED` if the caller has given up, and closed its connection. */
   readonly requireCaller: () => void;
+  /** Gives other requests their turn. A long read calls it between its parts: see `ReadPacer`. */
+  readonly nextStep: () => Promise<void>;
 }
 
 /** The result of a handler that has sent its response itself, such as a stream or 304. */
@@ -87,7 +89,7 @@ export function routeOperations(
   forwarder: Forwarder,
 ): void {
   const bodies = new Quota('bytes of requests in progress', Number.POSITIVE_INFINITY, maxBodiesBytes);
-  const readPacer = new ReadPacer(clock);
+  const readPacer = new ReadPacer(service.views, clock);
   const readBody = ({ maxBytes }: Command, { subject }: Identity, response: ServerResponse): Promise<unknown> => {
     const { req: request } = response;
     if (maxBytes !== 'ofMessages') return readJson(request, maxBytes);
@@ -116,8 +118,12 @@ export function routeOperations(
       using _report = isReported ? reportWaiting(response, clock, writer) : undefined;
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
-      const turn = pacer?.turnOf(identity.subject);
-      if (turn !== undefined) await turn;
+      let endStep = pacer && (await pacer.beginStep(identity.subject));
+      const nextStep = async (): Promise<void> => {
+        endStep?.();
+        await nextTurn();
+        endStep = await pacer?.beginStep(identity.subject);
+      };
       const requireCaller = (): void => {
         if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       };
@@ -125,7 +131,7 @@ export function routeOperations(
       // together with the request.
       if ('overwrites' in operation) await nextTurn().then(nextTurn).then(requireCaller);
       try {
-        const result = await handle(decoded, { identity, request, response, clock, random, requireCaller });
+        const result = await handle(decoded, { identity, request, response, clock, random, requireCaller, nextStep });
         if (result === responded) return;
         if (cpu.isBusy) response.setHeader(busyHeader, 'true');
         const bytes = sendJson(response, response.statusCode, result ?? {});
@@ -133,6 +139,8 @@ export function routeOperations(
       } catch (error) {
         if (operation.node !== 'owner') throw error;
         await forwarder.forward(error, { operation, request, json, response });
+      } finally {
+        endStep?.();
       }
     };
   };

@@ -12,11 +12,12 @@ const mebibyte = 1024 * 1024;
 
 function pacedReads() {
   const clock = new ManualClock();
-  const pacer = new ReadPacer(clock);
+  const views = { loadedBytes: 0 };
+  const pacer = new ReadPacer(views, clock);
   const responses = [];
   const refusals = [];
   const read = async (principal, bytes) => {
-    await pacer.turnOf(principal);
+    await pacer.beginStep(principal);
     const response = new EventEmitter();
     responses.push(response);
     pacer.sent(principal, response, bytes);
@@ -27,17 +28,25 @@ function pacedReads() {
     for (let turn = 0; turn < 10; turn++) await nextTurn();
   };
   const begin = (principal, bytes) => void read(principal, bytes).catch(({ code }) => refusals.push(code));
-  return { pacer, responses, refusals, read, begin, wait };
+  const step = async (principal, bytes, ms, interrupt = () => {}) => {
+    const endStep = await pacer.beginStep(principal);
+    await interrupt();
+    views.loadedBytes += bytes;
+    clock.advance(ms);
+    endStep();
+  };
+  const isPaused = (principal) => Promise.race([pacer.beginStep(principal).then(() => false), nextTurn(true)]);
+  return { responses, refusals, read, begin, wait, step, isPaused };
 }
 
 test('small responses cause no pause', async () => {
-  const { pacer, read } = pacedReads();
+  const { isPaused, read } = pacedReads();
   await read('export', mebibyte - 1);
-  assert.equal(pacer.turnOf('export'), undefined);
+  assert.equal(await isPaused('export'), false);
 });
 
 test('large responses are sent one at a time, with a rest after each, and other principals do not wait', async () => {
-  const { pacer, responses, read, begin, wait } = pacedReads();
+  const { isPaused, responses, read, begin, wait } = pacedReads();
   await read('export', 20 * mebibyte);
   for (let i = 0; i < 3; i++) begin('export', 20 * mebibyte);
   for (let sent = 1; sent <= 3; sent++) {
@@ -45,7 +54,7 @@ test('large responses are sent one at a time, with a rest after each, and other 
     responses.at(-1).emit('close');
     await wait(199);
     assert.equal(responses.length, sent);
-    assert.equal(pacer.turnOf('shop'), undefined);
+    assert.equal(await isPaused('shop'), false);
     await wait(1);
     assert.equal(responses.length, sent + 1);
   }
@@ -61,13 +70,73 @@ test('a response that is never taken ends its pause after seconds, and overdue r
 });
 
 test('after a pause, any number of small reads continue at once', async () => {
-  const { pacer, responses, read, begin, wait } = pacedReads();
+  const { isPaused, responses, read, begin, wait } = pacedReads();
   await read('shop', mebibyte);
   for (let i = 0; i < 100; i++) begin('shop', 100);
   responses[0].emit('close');
   await wait(10);
   assert.equal(responses.length, 101);
-  assert.equal(pacer.turnOf('shop'), undefined);
+  assert.equal(await isPaused('shop'), false);
+});
+
+test('after a large step, the principal rests for twice as long as the step took, and for at most 2 s', async () => {
+  for (const [stepMs, restMs] of [
+    [10, 20],
+    [700, 1_400],
+    [60_000, 2_000],
+  ]) {
+    const { step, isPaused, wait } = pacedReads();
+    await step('export', mebibyte, stepMs);
+    await wait(restMs - 1);
+    assert.deepEqual([await isPaused('export'), await isPaused('shop')], [true, false]);
+    await wait(1);
+    assert.equal(await isPaused('export'), false);
+  }
+});
+
+test('a read causes no pause if it loads little, or if it has waited while others loaded much', async () => {
+  const { step, isPaused } = pacedReads();
+  await step('shop', mebibyte - 1, 500);
+  assert.equal(await isPaused('shop'), false);
+  await step('shop', mebibyte, 500, nextTurn);
+  assert.equal(await isPaused('shop'), false);
+});
+
+test('a pause lasts until both the step and the response have had their rest', async () => {
+  for (const [stepMs, restMs] of [
+    [1, 10],
+    [100, 200],
+  ]) {
+    const { responses, read, step, isPaused, wait } = pacedReads();
+    await Promise.all([step('export', mebibyte, stepMs), read('export', mebibyte)]);
+    responses[0].emit('close');
+    await wait(restMs - 1);
+    assert.equal(await isPaused('export'), true);
+    await wait(1);
+    assert.equal(await isPaused('export'), false);
+  }
+});
+
+test('concurrent counts of large messages leave the node time between them, although their responses are small', async (t) => {
+  await using node = await TestNode.start();
+  // The cache holds only a part of these messages.
+  for (let i = 0; i < 60; i++) await node.publish({ messages: [{ topic: 'a', body: 'x'.repeat(200_000) }] });
+  const { views } = node.service;
+  const newestSince = views.newestSince.bind(views);
+  let counts = [];
+  t.mock.method(views, 'newestSince', function* (...args) {
+    const beganMs = performance.now();
+    yield* newestSince(...args);
+    counts.push({ beganMs, endedMs: performance.now() });
+  });
+  const count = () => node.get('/v1/topics/a/unread');
+  const overview = () => node.post('/v1/overview', { topics: ['a'], positions: [] });
+  for (const read of [count, overview]) {
+    counts = [];
+    for (const { status, text } of await Promise.all([read(), read()])) assert.equal(status, 200, text);
+    const [first, second] = counts;
+    assert.ok(second.beganMs - first.endedMs >= Math.min(first.endedMs - first.beganMs, 1_000), read.name);
+  }
 });
 
 test('a node does not begin the next read of a principal while a large page is on its way', async (t) => {

@@ -2,11 +2,16 @@ import type { ServerResponse } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Views } from '../views/views.ts';
 
-/** Size from which a response is large, in bytes. A node needs about 10 ms for such a response. */
+/** Size from which a response or a step is large, in bytes. A fast node needs about 10 ms for such a response. */
 const largeBytes = 1024 * 1024;
 /** The rest after a large response, per `largeBytes`. Other callers get about as much time as the response took. */
 const restMs = 10;
+/** The rest after a large step, as a multiple of the step's duration. A write needs several nodes to be free. */
+const restPerStep = 2;
+/** Longest rest after a step, in milliseconds. A step can seem very long if the process was frozen. */
+const maxRestMs = 2_000;
 /** Longest wait until a BFF has taken a large response, in milliseconds. A frozen BFF never takes the response. */
 const maxSendMs = 2_000;
 /**
@@ -16,30 +21,52 @@ const maxSendMs = 2_000;
 const maxWaitMs = 2_000;
 
 /**
- * Lets the reads of a principal pause after each large response to that principal. Neither a node nor a BFF can
- * interrupt its work on a response, so a series of large pages would leave no time for other callers.
+ * Lets the reads of a principal pause after each large step or response of that principal. A *step* is the work that a
+ * node does for a read without interruption. A count or a filter can load many messages in one step, and still have a
+ * small response. A series of large steps would leave the node no time for other callers, and a series of large
+ * responses would do the same to a BFF.
  *
- * The size of a response is known only afterwards. That is early enough, because a node completes a read from its
- * own disk before it begins the next read.
+ * A size is known only afterwards. That is early enough, because a node completes one step before it begins the next.
  */
 export class ReadPacer {
+  readonly #views: Pick<Views, 'loadedBytes'>;
   readonly #clock: Clock;
   /** For each principal whose reads pause, a promise that resolves at the end of the pause. */
   readonly #pauses = new Map<string, Promise<void>>();
 
-  constructor(clock: Clock) {
+  constructor(views: Pick<Views, 'loadedBytes'>, clock: Clock) {
+    this.#views = views;
     this.#clock = clock;
   }
 
-  /** Returns a promise if a read of `principal` must wait. The promise rejects with `OVERLOADED` after a long wait. */
-  turnOf(principal: string): Promise<void> | undefined {
-    return this.#pauses.has(principal) ? this.#awaitTurn(principal) : undefined;
+  /**
+   * Resolves when a read of `principal` may take its next step, with a function that ends the step. Rejects with
+   * `OVERLOADED` after a long wait.
+   */
+  async beginStep(principal: string): Promise<() => void> {
+    if (this.#pauses.has(principal)) await this.#awaitTurn(principal);
+    const beganMs = this.#clock.monotonicMs();
+    const { loadedBytes } = this.#views;
+    // If the read waits, for example for the archive, the bytes and the time can be those of other callers.
+    let isOwnWork = true;
+    setImmediate(() => {
+      isOwnWork = false;
+    });
+    return () => {
+      if (!isOwnWork || this.#views.loadedBytes - loadedBytes < largeBytes) return;
+      const stepMs = this.#clock.monotonicMs() - beganMs;
+      this.#pause(principal, this.#rest(Math.min(restPerStep * stepMs, maxRestMs)));
+    };
   }
 
   /** Call this method as soon as the `bytes` of a read are written to `response`. */
   sent(principal: string, response: ServerResponse, bytes: number): void {
-    if (bytes < largeBytes) return;
-    const pause = this.#pauseAfter(response, bytes).then(() => {
+    if (bytes >= largeBytes) this.#pause(principal, this.#restAfter(response, bytes));
+  }
+
+  /** Begins a pause, or extends the current pause. */
+  #pause(principal: string, until: Promise<void>): void {
+    const pause = Promise.all([this.#pauses.get(principal), until]).then(() => {
       if (this.#pauses.get(principal) === pause) this.#pauses.delete(principal);
     });
     this.#pauses.set(principal, pause);
@@ -49,7 +76,7 @@ export class ReadPacer {
     const latestMs = this.#clock.monotonicMs() + maxWaitMs;
     while (this.#pauses.has(principal)) {
       if (this.#clock.monotonicMs() > latestMs) {
-        const message = 'This principal reads too many large pages at a time. Read fewer pages, or smaller pages.';
+        const message = 'This principal has too many large reads at a time. Send fewer reads, or read smaller pages.';
         throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
       }
       await this.#pauses.get(principal);
@@ -58,12 +85,16 @@ export class ReadPacer {
     }
   }
 
-  async #pauseAfter(response: ServerResponse, bytes: number): Promise<void> {
+  async #restAfter(response: ServerResponse, bytes: number): Promise<void> {
     const taken = Promise.withResolvers<void>();
     const timer = this.#clock.setTimer(taken.resolve, response.closed ? 0 : maxSendMs).unref();
     response.once('close', taken.resolve);
     await taken.promise;
     timer.close();
-    await new Promise<void>((resolve) => this.#clock.setTimer(resolve, (restMs * bytes) / largeBytes).unref());
+    await this.#rest((restMs * bytes) / largeBytes);
+  }
+
+  #rest(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#clock.setTimer(resolve, ms).unref());
   }
 }

@@ -37,6 +37,7 @@ import { isNewestOfKey, walkKey } from './topic-state.ts';
 export class Views {
   readonly #reader: KeyValueReader;
   readonly #indexes: Indexes;
+  readonly #segments: SegmentCache;
   readonly #entries: EntryLookup;
   readonly #pages: TopicPages;
   readonly #sync: LogSync;
@@ -56,12 +57,18 @@ export class Views {
   ) {
     this.#reader = reader;
     this.#indexes = indexes;
+    this.#segments = segments;
     this.#entries = new EntryLookup(segments, erasures);
     this.#pages = new TopicPages(reader, this.#entries, heads);
     this.#sync = new LogSync(reader, segments, this.#entries, closedLogs, heads);
     this.#erasures = erasures;
     this.#closedLogs = closedLogs;
     this.#heads = heads;
+  }
+
+  /** The bytes of entries that all reads so far have loaded from the store. */
+  get loadedBytes(): number {
+    return this.#segments.loadedBytes;
   }
 
   /** Number of flushed entries per origin. Like all vectors here, it names closed logs together: see `ClosedLogs`. */

@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
@@ -22,7 +21,7 @@ import { countUnreadMessages } from './unread-messages.ts';
 const archiveWaitMs = 2_000;
 
 export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
-  return async ({ topics, positions, limit, after }, { identity, request, clock }) => {
+  return async ({ topics, positions, limit, after }, { identity, request, clock, nextStep }) => {
     const access = topicAccess(identity, 'messages:read').within(topics.map(requireTopicPattern));
     const views = readableViews(service.views, access);
     const read = new Map<string, Vector | undefined>();
@@ -61,7 +60,7 @@ export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
     const items = [];
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
       // One count can read 1,000 messages. Other requests get their turn in between.
-      await nextTurn();
+      await nextStep();
       if (request.socket.destroyed) return responded;
       const count = () => countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);
       const unread = (await attempt(topic, count)) ?? { count: 0, exact: false, examined: 0 };

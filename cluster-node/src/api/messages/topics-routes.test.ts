@@ -44,7 +44,8 @@ test('an overview stops counting when its caller has left', async (t) => {
     socket.destroyed = true;
     return [];
   });
-  const exchange = { identity: { subject: 'bob', scopes: ['messages:read'] }, request: { socket }, clock: systemClock };
+  const identity = { subject: 'bob', scopes: ['messages:read'] };
+  const exchange = { identity, request: { socket }, clock: systemClock, nextStep: async () => {} };
   await overviewHandler(node.service)({ topics: ['*'], positions: [], limit: 3 }, exchange);
   assert.equal(counts.mock.callCount(), 1);
 });

@@ -57,6 +57,7 @@ export class SegmentCache {
   /** The most recently used segment: readers take one entry after another. */
   #latest: CachedSegment | undefined;
   #bytes = 0;
+  #loadedBytes = 0;
   /** The segment of each origin in which an entry was last looked up without knowing its start. */
   readonly #lookedUp = new Map<string, { readonly firstSeq: number; readonly endSeq: number }>();
   /** The tile of the tree that was read last. Most entries of a page have their ids in the same few tiles. */
@@ -65,6 +66,11 @@ export class SegmentCache {
   constructor(reader: KeyValueReader, hash: TreeHash) {
     this.#reader = reader;
     this.#hash = hash;
+  }
+
+  /** The size of all entries that were not in the cache, and so had to be decoded and checked. */
+  get loadedBytes(): number {
+    return this.#loadedBytes;
   }
 
   /**
@@ -82,6 +88,7 @@ export class SegmentCache {
     const entry = readStored(`Entry ${origin}/${seq}`, () => decodeRecord(record), { origin, seq });
     const stored = { id: this.#provenId(record, origin, seq), entry };
     cached.entries.set(seq, stored);
+    if (record.kind === 'entry') this.#loadedBytes += record.bytes.length;
     this.#charge(cached, decodedBytes(entry) + (lone?.bytes.length ?? 0));
     return stored;
   }
