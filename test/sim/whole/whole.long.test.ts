@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { sweepSeeds } from './sweep-seeds.ts';
 
 test('real nodes keep the promises of the manual, and one seed gives one trace', async () => {
-  const seeds = Array.from({ length: 30 }, (_, i) => i + 1);
+  // A sample. The nightly run has 2,000 seeds.
+  const seeds = Array.from({ length: 8 }, (_, i) => i + 1);
   const outcomes = await sweepSeeds({ seeds: [...seeds, 2], jobs: 1 });
   for (const { failure } of outcomes) assert.equal(failure, undefined, failure);
   assert.equal(new Set(outcomes.map(({ trace }) => trace)).size, seeds.length);
