@@ -118,12 +118,8 @@ export function routeOperations(
       using _report = isReported ? reportWaiting(response, clock, writer) : undefined;
       if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitReadable(service, decoded, clock);
-      let endStep = pacer && (await pacer.beginStep(identity.subject));
-      const nextStep = async (): Promise<void> => {
-        endStep?.();
-        await nextTurn();
-        endStep = await pacer?.beginStep(identity.subject);
-      };
+      using read = pacer && (await pacer.begin(identity.subject));
+      const nextStep = read?.nextStep ?? nextTurn;
       const requireCaller = (): void => {
         if (!request.socket.writable) throw new GrapevineError('DEADLINE_EXCEEDED', 'The caller has disconnected.');
       };
@@ -139,8 +135,6 @@ export function routeOperations(
       } catch (error) {
         if (operation.node !== 'owner') throw error;
         await forwarder.forward(error, { operation, request, json, response });
-      } finally {
-        endStep?.();
       }
     };
   };

@@ -17,7 +17,7 @@ function pacedReads() {
   const responses = [];
   const refusals = [];
   const read = async (principal, bytes) => {
-    await pacer.beginStep(principal);
+    using _read = await pacer.begin(principal);
     const response = new EventEmitter();
     responses.push(response);
     pacer.sent(principal, response, bytes);
@@ -28,15 +28,18 @@ function pacedReads() {
     for (let turn = 0; turn < 10; turn++) await nextTurn();
   };
   const begin = (principal, bytes) => void read(principal, bytes).catch(({ code }) => refusals.push(code));
-  const step = async (principal, bytes, ms, interrupt = () => {}) => {
-    const endStep = await pacer.beginStep(principal);
-    await interrupt();
+  const load = (bytes, ms) => {
     views.loadedBytes += bytes;
     clock.advance(ms);
-    endStep();
   };
-  const isPaused = (principal) => Promise.race([pacer.beginStep(principal).then(() => false), nextTurn(true)]);
-  return { responses, refusals, read, begin, wait, step, isPaused };
+  const step = async (principal, bytes, ms, interrupt = () => {}) => {
+    using _read = await pacer.begin(principal);
+    await interrupt();
+    load(bytes, ms);
+  };
+  const isPaused = (principal) =>
+    Promise.race([step(principal, 0, 0).then(() => false), nextTurn(true).then(nextTurn)]);
+  return { pacer, responses, refusals, read, begin, wait, load, step, isPaused };
 }
 
 test('small responses cause no pause', async () => {
@@ -102,14 +105,50 @@ test('a read causes no pause if it loads little, or if it has waited while other
   assert.equal(await isPaused('shop'), false);
 });
 
+test('reads that arrive at the same moment take their steps one after another', async () => {
+  const { step, isPaused, wait } = pacedReads();
+  const done = [];
+  for (const [principal, bytes] of [
+    ['shop', 1],
+    ['export', mebibyte],
+    ['export', mebibyte],
+  ]) {
+    void step(principal, bytes, 100).then(() => done.push(principal));
+  }
+  await wait(0);
+  assert.deepEqual([done, await isPaused('shop')], [['shop', 'export'], false]);
+});
+
+test('reads with many parts take turns for large parts, and do small parts together after a pause', async () => {
+  const { pacer, load, wait } = pacedReads();
+  const parts = [];
+  const read = async (name, sizes) => {
+    using paced = await pacer.begin('shop');
+    for (const bytes of sizes) {
+      await paced.nextStep();
+      load(bytes, bytes === 0 ? 0 : 100);
+      parts.push(name);
+    }
+  };
+  void read('large', Array(3).fill(mebibyte));
+  void read('small', Array(100).fill(0));
+  const doneBy = (name) => parts.filter((one) => one === name).length;
+  await wait(0);
+  assert.equal(doneBy('large'), 1);
+  await wait(200);
+  assert.deepEqual([doneBy('large'), doneBy('small')], [2, 100]);
+});
+
 test('a pause lasts until both the step and the response have had their rest', async () => {
   for (const [stepMs, restMs] of [
     [1, 10],
     [100, 200],
   ]) {
-    const { responses, read, step, isPaused, wait } = pacedReads();
-    await Promise.all([step('export', mebibyte, stepMs), read('export', mebibyte)]);
-    responses[0].emit('close');
+    const { pacer, step, isPaused, wait } = pacedReads();
+    await step('export', mebibyte, stepMs);
+    const response = new EventEmitter();
+    pacer.sent('export', response, mebibyte);
+    response.emit('close');
     await wait(restMs - 1);
     assert.equal(await isPaused('export'), true);
     await wait(1);

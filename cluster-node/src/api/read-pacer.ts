@@ -12,6 +12,11 @@ const restMs = 10;
 const restPerStep = 2;
 /** Longest rest after a step, in milliseconds. A step can seem very long if the process was frozen. */
 const maxRestMs = 2_000;
+/**
+ * Milliseconds for which a read keeps the node after it has waited for a pause. Otherwise each of the hundred small
+ * counts of an overview could wait for another page of an export.
+ */
+const stepAfterPauseMs = 25;
 /** Longest wait until a BFF has taken a large response, in milliseconds. A frozen BFF never takes the response. */
 const maxSendMs = 2_000;
 /**
@@ -19,6 +24,20 @@ const maxSendMs = 2_000;
  * leaves the BFF time to ask another node.
  */
 const maxWaitMs = 2_000;
+
+/** A read in progress. Disposing of it ends its last step. */
+export interface PacedRead extends Disposable {
+  /** Call it between two parts of the work. It can wait for a pause, or reject, as `ReadPacer.begin` does. */
+  readonly nextStep: () => Promise<void>;
+}
+
+interface Step {
+  readonly beganMs: number;
+  /** `Views.loadedBytes` at that time. */
+  readonly loadedBytes: number;
+  /** Whether the read has waited for a pause before this step. */
+  readonly hasWaited: boolean;
+}
 
 /**
  * Lets the reads of a principal pause after each large step or response of that principal. A *step* is the work that a
@@ -33,35 +52,53 @@ export class ReadPacer {
   readonly #clock: Clock;
   /** For each principal whose reads pause, a promise that resolves at the end of the pause. */
   readonly #pauses = new Map<string, Promise<void>>();
+  /** The step in progress. A step whose read has begun to wait is forgotten, and causes no pause. */
+  #step: Step | undefined;
 
   constructor(views: Pick<Views, 'loadedBytes'>, clock: Clock) {
     this.#views = views;
     this.#clock = clock;
   }
 
-  /**
-   * Resolves when a read of `principal` may take its next step, with a function that ends the step. Rejects with
-   * `OVERLOADED` after a long wait.
-   */
-  async beginStep(principal: string): Promise<() => void> {
-    if (this.#pauses.has(principal)) await this.#awaitTurn(principal);
-    const beganMs = this.#clock.monotonicMs();
-    const { loadedBytes } = this.#views;
-    // If the read waits, for example for the archive, the bytes and the time can be those of other callers.
-    let isOwnWork = true;
-    setImmediate(() => {
-      isOwnWork = false;
-    });
-    return () => {
-      if (!isOwnWork || this.#views.loadedBytes - loadedBytes < largeBytes) return;
-      const stepMs = this.#clock.monotonicMs() - beganMs;
-      this.#pause(principal, this.#rest(Math.min(restPerStep * stepMs, maxRestMs)));
+  /** Resolves when a read of `principal` may take its first step. Rejects with `OVERLOADED` after a long wait. */
+  async begin(principal: string): Promise<PacedRead> {
+    let step = await this.#beginStep(principal);
+    return {
+      nextStep: async () => {
+        if (step.hasWaited && this.#clock.monotonicMs() - step.beganMs < stepAfterPauseMs) return;
+        this.#endStep(principal, step);
+        await nextTurn();
+        step = await this.#beginStep(principal);
+      },
+      [Symbol.dispose]: () => this.#endStep(principal, step),
     };
   }
 
   /** Call this method as soon as the `bytes` of a read are written to `response`. */
   sent(principal: string, response: ServerResponse, bytes: number): void {
     if (bytes >= largeBytes) this.#pause(principal, this.#restAfter(response, bytes));
+  }
+
+  async #beginStep(principal: string): Promise<Step> {
+    // Reads that have waited for the same write continue at the same moment. Each needs a callback of its own.
+    if (this.#step !== undefined) await nextTurn();
+    const hasWaited = this.#pauses.has(principal);
+    if (hasWaited) await this.#awaitTurn(principal);
+    const step = { beganMs: this.#clock.monotonicMs(), loadedBytes: this.#views.loadedBytes, hasWaited };
+    this.#step = step;
+    // If the read waits, for example for the archive, the bytes and the time from here on can be those of others.
+    setImmediate(() => {
+      if (this.#step === step) this.#step = undefined;
+    });
+    return step;
+  }
+
+  #endStep(principal: string, step: Step): void {
+    if (this.#step !== step) return;
+    this.#step = undefined;
+    if (this.#views.loadedBytes - step.loadedBytes < largeBytes) return;
+    const stepMs = this.#clock.monotonicMs() - step.beganMs;
+    this.#pause(principal, this.#rest(Math.min(restPerStep * stepMs, maxRestMs)));
   }
 
   /** Begins a pause, or extends the current pause. */

@@ -66,7 +66,7 @@ export class Views {
     this.#heads = heads;
   }
 
-  /** The bytes of entries that all reads so far have loaded from the store. */
+  /** The size of all entries that reads have had to decode and check so far, because they were not in the cache. */
   get loadedBytes(): number {
     return this.#segments.loadedBytes;
   }

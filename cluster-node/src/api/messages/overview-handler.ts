@@ -19,6 +19,8 @@ import { countUnreadMessages } from './unread-messages.ts';
  * continue afterwards, so a later request can return more bodies.
  */
 const archiveWaitMs = 2_000;
+/** Milliseconds of counting after which a page ends early. A full page could then take longer than a BFF waits. */
+const maxCountingMs = 4_000;
 
 export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
   return async ({ topics, positions, limit, after }, { identity, request, clock, nextStep }) => {
@@ -58,6 +60,7 @@ export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
     const timer = clock.setTimer(() => late.resolve(undefined), archiveWaitMs);
     const lasts = await newest.finally(() => timer.close());
     const items = [];
+    const latestMs = clock.monotonicMs() + maxCountingMs;
     for (const [index, topic] of names.slice(0, countThatFits(identity, lasts)).entries()) {
       // One count can read 1,000 messages. Other requests get their turn in between.
       await nextStep();
@@ -65,6 +68,7 @@ export function overviewHandler(service: ClusterNode): Handler<'readOverview'> {
       const count = () => countUnreadMessages(views, topic, read.get(topic) ?? new Map(), identity.subject, until);
       const unread = (await attempt(topic, count)) ?? { count: 0, exact: false, examined: 0 };
       items.push({ topic, last: lasts[index] ?? undefined, unread, lacks: lacks.get(topic) });
+      if (clock.monotonicMs() > latestMs) break;
     }
     const next = found.length > items.length ? (items.at(-1)?.topic ?? null) : null;
     return { items, next, token: encodeToken(vector) };

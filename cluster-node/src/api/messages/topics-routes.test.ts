@@ -11,7 +11,7 @@ import {
 import { closingPrefix, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { codeOf } from '@grapevine/test/fixtures/nodes/node-http.ts';
 import { TestNode } from '@grapevine/test/fixtures/nodes/test-node.ts';
 import { overviewHandler } from './overview-handler.ts';
@@ -48,6 +48,20 @@ test('an overview stops counting when its caller has left', async (t) => {
   const exchange = { identity, request: { socket }, clock: systemClock, nextStep: async () => {} };
   await overviewHandler(node.service)({ topics: ['*'], positions: [], limit: 3 }, exchange);
   assert.equal(counts.mock.callCount(), 1);
+});
+
+test('an overview whose counts take seconds ends its page early, and the next page has the rest', async () => {
+  await using node = await TestNode.start();
+  await node.publish({ messages: ['a', 'b', 'c'].map((topic) => ({ topic, body: 'x' })) });
+  const clock = new ManualClock();
+  const identity = { subject: 'bob', scopes: ['messages:read'] };
+  const exchange = { identity, request: { socket: {} }, clock, nextStep: async () => clock.advance(2_500) };
+  const overview = (after) =>
+    overviewHandler(node.service)({ topics: ['*'], positions: [], limit: 3, after }, exchange);
+  const first = await overview();
+  const second = await overview(first.next);
+  const topicsOf = ({ items }) => items.map(({ topic }) => topic);
+  assert.deepEqual([topicsOf(first), topicsOf(second), second.next], [['a', 'b'], ['c'], null]);
 });
 
 test('the entity tag of the topic list changes only after a publish', async () => {
